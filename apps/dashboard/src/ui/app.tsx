@@ -22,6 +22,7 @@ import {
   followCluster,
   forgetCluster,
   isStreaming,
+  unitNoun,
   units,
 } from "./state/cluster.js";
 import { href, route } from "./state/route.js";
@@ -85,7 +86,7 @@ function Shell(): VNode {
         <nav aria-label="Main">
           {[...PAGES].map(([path, { label }]) => (
             <a key={path} href={href(path)} aria-current={path === section ? "page" : undefined}>
-              {label}
+              {path === "units" ? `${unitNoun.value}s` : label}
             </a>
           ))}
         </nav>

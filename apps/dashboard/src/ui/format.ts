@@ -5,6 +5,7 @@ const day = { month: "short", day: "numeric" } as const;
 const minutes = new Intl.DateTimeFormat(undefined, minute);
 const days = new Intl.DateTimeFormat(undefined, day);
 const daysAndMinutes = new Intl.DateTimeFormat(undefined, { ...day, ...minute });
+const daysAndSeconds = new Intl.DateTimeFormat(undefined, { ...day, ...minute, second: "2-digit" });
 
 export function bytes(count: number): string {
   const power = Math.min(BYTE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, count)) / 10));
@@ -27,6 +28,11 @@ export function timeOfDay(timeMs: number): string {
 
 export function dateAndTime(timeMs: number): string {
   return daysAndMinutes.format(timeMs);
+}
+
+/** The date and time of a line in a log. */
+export function logTime(timeMs: number): string {
+  return daysAndSeconds.format(timeMs);
 }
 
 /** The label of a tick on a time axis whose ticks are `stepMs` apart. Midnight has its date. */

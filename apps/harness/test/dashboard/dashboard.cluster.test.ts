@@ -133,13 +133,27 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     await waitFor("new lines", async () => (await newest()) > seen);
     await page.keyboard.press("/");
     await page.keyboard.type("ONERROR");
-    await expect.poll(() => log.getByText(MARKUP, { exact: true }).count()).toBe(3);
-    await log
-      .getByText(/^v1 request/)
-      .first()
-      .waitFor({ state: "detached" });
+    await page.getByText("3 matching lines").waitFor();
+    expect(await log.getByText(MARKUP, { exact: true }).count()).toBe(3);
+    expect(await log.getByText(/^v1 request/).count()).toBe(0);
     expect(await page.locator("img").count()).toBe(0);
     expect(page.url()).toMatch(/#\/units\/web@.service\/logs\?q=ONERROR$/);
+  });
+
+  it("searches the whole log, far above the lines that it shows", async () => {
+    const script = "seq 700; echo ERROR cannot open the library; seq 3000; exec sleep 1d";
+    const content = `[Service]\nExecStart=/bin/sh -c '${script}'\n`;
+    await api.put("player.service", { content, desired: "launched" });
+    const page = await openPage(browser, dashboard.url);
+    await visit(page, "units/player.service/logs");
+    const log = page.getByRole("log");
+    await log.getByText("3000", { exact: true }).waitFor();
+    expect(await log.locator("time").last().innerText()).toMatch(/^\w{3} \d+, \d\d:\d\d:\d\d$/);
+
+    await page.getByRole("searchbox").fill("error");
+    await log.getByText("ERROR cannot open the library").waitFor();
+    await page.getByText("1 matching line in the whole log.").waitFor();
+    await api.destroy("player.service");
   });
 
   it("promotes a canary, shows the revision's diff, and rolls back", async () => {
@@ -251,11 +265,17 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     const page = await openPage(browser, `${apiUrl}/ui/#token=${token}`);
     await page.getByText("Role: deploy in shop").waitFor();
     await visit(page, "projects/shop");
-    await page.getByRole("row", { name: /^api-1 .*It waits for db-1/ }).waitFor();
+    await page.getByRole("row", { name: /^shop-api-1 .*It waits for / }).waitFor();
     await page.getByRole("link", { name: "Events", exact: true }).last().click();
-    await page.getByRole("cell", { name: /^front-1 became healthy on \w+$/ }).waitFor();
+    await page.getByRole("cell", { name: /^shop-front-1 became healthy on \w+$/ }).waitFor();
     await visit(page, "projects/shop/revisions");
     await page.getByRole("row", { name: /^1 latest .* the unix socket compose up/ }).waitFor();
+    await visit(page, "projects/shop/files");
+    await page.getByText("Only an admin can see the Compose file").waitFor();
+    const search = (unit) => `${apiUrl}/flotilla/v1/units/${unit}/journal/search?text=a`;
+    const bearer = { authorization: `Bearer ${token}` };
+    expect(await statusOf(search("shop-front@1.service"), bearer)).toBe(200);
+    expect(await statusOf(search("blog-db@1.service"), bearer)).toBe(404);
     const { target } = await api.unit("shop-front@1.service");
     const paths = ["", "projects", "units", "machines", "images", "volumes", "secrets", "events"];
     for (const path of [...paths, "units/shop-front@1.service", `machines/${target}`, "audit"]) {

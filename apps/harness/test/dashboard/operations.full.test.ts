@@ -222,7 +222,7 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
       .getByText(/^total .*iB$/)
       .waitFor();
     await visit(page, "units/shop-web@.service");
-    await legend(page, "Memory").getByText("web-2").waitFor();
+    await legend(page, "Memory").getByText("shop-web-2").waitFor();
     await page.getByRole("link", { name: /^Revision 2 by .*: db, web$/ }).click();
     await page.getByRole("region", { name: "Difference" }).getByText("+ 8").waitFor();
   });
@@ -282,7 +282,7 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
     ]);
     expect(download.suggestedFilename()).toMatch(/^shop-\d{8}T\d{6}Z\.log$/);
     const text = readFileSync(await download.path(), "utf8");
-    expect(text).toContain(`Z n2 web-1 | v1 red \uFFFD ${MARKUP}\n`);
+    expect(text).toContain(`Z n2 shop-web-1 | v1 red \uFFFD ${MARKUP}\n`);
     expect(text).toMatch(/web-2 \| v1 .*web-2 \| v2 /s);
   });
 

@@ -1,5 +1,6 @@
 import type { Availability, MachineInfo } from "@flotilla/client";
 import { call } from "../api/http.js";
+import { isSingleServer } from "../state/cluster.js";
 import type { Action } from "./action.js";
 
 const CHANGES: Readonly<Record<Availability, Pick<Action, "verb" | "explanation">>> = {
@@ -11,10 +12,12 @@ const CHANGES: Readonly<Record<Availability, Pick<Action, "verb" | "explanation"
   },
 };
 
+/** A single server has no other machine for its units, so it can only be uncordoned. */
 export function machineActions({ id, name, availability: current }: MachineInfo): Action[] {
   const next: Availability[] = [current === "active" ? "cordoned" : "active"];
   if (current !== "draining") next.push("draining");
-  return next.map((availability) => ({
+  const offered = isSingleServer.value ? next.filter((one) => one === "active") : next;
+  return offered.map((availability) => ({
     ...CHANGES[availability],
     subject: name,
     role: "admin",

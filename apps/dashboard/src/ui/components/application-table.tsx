@@ -2,10 +2,12 @@ import type { VNode } from "preact";
 import { count } from "../format.js";
 import { projects } from "../state/cluster.js";
 import { type Application, isTemplate } from "../state/model.js";
-import { Badge, Few, MachineLinks, ProjectLink, UnitLink } from "./basics.js";
-import { Links, useIngress } from "./links.js";
-import { Table } from "./table.js";
-import { machinesOf } from "./unit-table.js";
+import { href } from "../state/route.js";
+import { Badge, Few, ProjectLink, UnitLink } from "./basics.js";
+import { FaultLink } from "./fault.js";
+import { Links, useAddresses } from "./links.js";
+import { searchText, Table } from "./table.js";
+import { machineColumn, machinesOf } from "./unit-table.js";
 
 interface Props {
   readonly applications: readonly Application[];
@@ -17,31 +19,68 @@ function servicesOf({ name, units }: Application): readonly string[] {
   return listed ?? [...new Set(units.flatMap(({ compose }) => compose?.service ?? []))].sort();
 }
 
-/** Compose projects. */
-export function ProjectTable({ applications, filter }: Props): VNode {
-  const ingress = useIngress();
+function machinesOfAll({ units }: Application): string[] {
+  return units.flatMap(machinesOf);
+}
+
+/** Compose projects. Those that are down are folded away below the others. */
+export function ProjectTable(props: Props & { readonly rowsMax?: number }): VNode {
+  const { applications, filter, rowsMax } = props;
+  const addresses = useAddresses().data;
+  const deployed = applications.filter(({ isDown }) => !isDown);
+  const down = applications.filter(({ isDown }) => isDown);
+  const shown = deployed.slice(0, rowsMax);
   const textOf = (project: Application): string => [project.name, ...servicesOf(project)].join(" ");
   return (
-    <Table
-      label="Projects"
-      rows={applications}
-      keyOf={({ name }) => name}
-      empty={
-        <>
-          No project is deployed yet. Run <code>flotilla compose up</code> in a folder with a{" "}
-          <code>compose.yaml</code>.
-        </>
-      }
-      {...(filter && { textOf })}
-      columns={{
-        Project: ({ name }) => <ProjectLink name={name} />,
-        Status: ({ condition }) => <Badge {...condition} />,
-        Services: (project) => <Few items={servicesOf(project)} />,
-        Links: ({ units }) => <Links ingress={ingress} units={units} />,
-        Revision: ({ name }) => projects.value.find((one) => one.name === name)?.revision ?? "–",
-        Machines: ({ units }) => <MachineLinks ids={units.flatMap(machinesOf)} />,
-      }}
-    />
+    <>
+      <Table
+        label="Projects"
+        rows={shown}
+        keyOf={({ name }) => name}
+        isCompact
+        empty={
+          <>
+            No project is deployed. Run <code>flotilla compose up</code> in a folder with a{" "}
+            <code>compose.yaml</code>.
+          </>
+        }
+        {...(filter && { textOf })}
+        columns={{
+          Project: ({ name, condition }) => (
+            <>
+              <ProjectLink name={name} /> <FaultLink condition={condition} />
+            </>
+          ),
+          Status: ({ condition }) => <Badge {...condition} />,
+          Links: ({ units }) => <Links addresses={addresses} units={units} />,
+          Services: (project) => <Few items={servicesOf(project)} />,
+          ...machineColumn(machinesOfAll),
+        }}
+      />
+      {deployed.length > shown.length && (
+        <a href={href("projects")}>{count(deployed.length - shown.length, "more project")}</a>
+      )}
+      {down.length > 0 && <DownProjects names={down.map(({ name }) => name)} />}
+    </>
+  );
+}
+
+function DownProjects({ names }: { readonly names: readonly string[] }): VNode {
+  const filter = searchText();
+  const found = names.filter((name) => name.includes(filter));
+  return (
+    <details class="down" open={filter !== "" && found.length > 0}>
+      <summary>
+        {count(names.length, "project")} {names.length === 1 ? "is" : "are"} down
+      </summary>
+      <ul>
+        {found.map((name) => (
+          <li key={name}>
+            <ProjectLink name={name} />
+          </li>
+        ))}
+      </ul>
+    </details>
   );
 }
 
@@ -59,7 +98,7 @@ export function OtherUnitTable({ applications, filter }: Props): VNode {
         Status: ({ condition }) => <Badge {...condition} />,
         Type: ({ name, units }) =>
           isTemplate(name) ? `Template, ${count(units.length, "instance")}` : "Single unit",
-        Machines: ({ units }) => <MachineLinks ids={units.flatMap(machinesOf)} />,
+        ...machineColumn(machinesOfAll),
       }}
     />
   );

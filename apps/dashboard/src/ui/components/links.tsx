@@ -1,16 +1,29 @@
-import type { IngressInfo } from "@flotilla/client";
 import type { VNode } from "preact";
-import { call } from "../api/http.js";
-import { type Link, linkOf, routesOf } from "../state/links.js";
+import { call, ifNotFound } from "../api/http.js";
+import { isSingleServer, machines } from "../state/cluster.js";
+import { type Addresses, isLoopback, type Link, linksOf } from "../state/links.js";
 import type { Unit } from "../state/model.js";
-import { useQuery } from "../state/use-query.js";
+import { type Query, useQuery } from "../state/use-query.js";
 import { Few } from "./basics.js";
 
-/** Undefined while it loads, and on a machine of an earlier release. */
-export function useIngress(): IngressInfo | undefined {
-  return useQuery((signal) => call("GET /flotilla/v1/ingress", { signal })).data;
+/** Loads the routes of ingress and the published ports. */
+export function useAddresses(): Query<Addresses> {
+  return useQuery(async (signal) => {
+    const [ingress, network] = await Promise.all([
+      call("GET /flotilla/v1/ingress", { signal }).catch(ifNotFound),
+      call("GET /flotilla/v1/network", { signal }).catch(ifNotFound),
+    ]);
+    return { ingress, network, hostOf };
+  });
 }
 
+/** A single server's own address may be a private one, but the name in the address bar reaches it. */
+function hostOf(machine: string): string {
+  if (isSingleServer.value && !isLoopback(location.hostname)) return location.hostname;
+  return machines.value.find(({ id }) => id === machine)?.ip ?? location.hostname;
+}
+
+/** Opens an application in a new tab. */
 export function ExternalLink({ text, href }: Link): VNode {
   if (href === undefined) return <>{text}</>;
   return (
@@ -20,12 +33,11 @@ export function ExternalLink({ text, href }: Link): VNode {
   );
 }
 
-/** The addresses at which ingress serves these units. */
+/** The addresses at which these units are served: by ingress, by another proxy, and on published ports. */
 export function Links(props: {
-  readonly ingress: IngressInfo | undefined;
+  readonly addresses: Addresses | undefined;
   readonly units: readonly Unit[];
 }): VNode {
-  const { ingress, units } = props;
-  const links = ingress ? routesOf(ingress, units).map((route) => linkOf(route, ingress)) : [];
+  const links = props.addresses ? linksOf(props.units, props.addresses) : [];
   return <Few items={links.map((link) => <ExternalLink key={link.text} {...link} />)} />;
 }

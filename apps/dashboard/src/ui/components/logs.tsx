@@ -1,25 +1,93 @@
+import { sleep } from "@flotilla/internal";
 import type { VNode } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { callForLines, ifNotFound } from "../api/http.js";
-import { count, timeOfDay } from "../format.js";
-import { machineName, nameOf } from "../state/cluster.js";
+import { count } from "../format.js";
 import {
   appendLines,
   BATCH_LINES,
   EMPTY_LOG,
-  LINES_MAX,
   type LogBuffer,
-  type LogLine,
   resumeTime,
 } from "../state/log-buffer.js";
+import { MATCHES_MAX, type Matches, searchLogs } from "../state/log-search.js";
 import type { Unit } from "../state/model.js";
+import { route } from "../state/route.js";
 import { useQuery } from "../state/use-query.js";
-import { Empty, ErrorNote, Loading } from "./basics.js";
+import { Empty, Loaded } from "./basics.js";
 import { LogDownload } from "./log-download.js";
-import { SearchBox, searchText } from "./table.js";
+import { LogLines } from "./log-lines.js";
+import { SearchBox } from "./table.js";
 
-const UNITS_MAX = 12;
-const SHOWN_LINES_MAX = 500;
+const FOLLOWED_UNITS_MAX = 12;
+const OMISSIONS_MAX = 5;
+/** A search reads whole logs, so it waits until the user has stopped typing. */
+const TYPING_MS = 300;
+
+/** The newest lines of some units, or the result of a search. `name` is for the downloaded file. */
+export function Logs(props: { readonly name: string; readonly units: readonly Unit[] }): VNode {
+  const [isPaused, setPaused] = useState(false);
+  const [round, setRound] = useState(0);
+  // A timer has no log of its own.
+  const units = props.units.filter(({ name, compose }) => !(compose && name.endsWith(".timer")));
+  const names = units.map(({ name }) => name);
+  const text = route.value.query.get("q") ?? "";
+
+  return (
+    <>
+      <div class="toolbar">
+        <SearchBox label="Search logs" />
+        {text === "" ? (
+          <button type="button" onClick={() => setPaused(!isPaused)}>
+            {isPaused ? "Resume" : "Pause"}
+          </button>
+        ) : (
+          <button type="button" onClick={() => setRound(round + 1)}>
+            Search again
+          </button>
+        )}
+        <LogDownload name={props.name} units={units} />
+      </div>
+      {text === "" ? (
+        <NewestLines names={names} isPaused={isPaused} />
+      ) : (
+        <Search key={`${round} ${text}`} names={names} text={text} />
+      )}
+    </>
+  );
+}
+
+function NewestLines(props: {
+  readonly names: readonly string[];
+  readonly isPaused: boolean;
+}): VNode {
+  const { names, isPaused } = props;
+  const followed = names.slice(0, FOLLOWED_UNITS_MAX);
+  const query = useQuery<LogBuffer>(
+    async (signal, buffer = EMPTY_LOG) =>
+      isPaused ? buffer : fetchLines(followed, buffer, signal),
+    { intervalMs: 1_000, onChange: false },
+  );
+  return (
+    <Loaded query={query}>
+      {({ lines }) => (
+        <>
+          {names.length > followed.length && (
+            <p class="muted">
+              These are the logs of {followed.length} of {count(names.length, "container")}. A
+              search covers all of them.
+            </p>
+          )}
+          {lines.length === 0 ? (
+            <Empty>No output yet.</Empty>
+          ) : (
+            <LogLines lines={lines} showUnit={names.length > 1} />
+          )}
+        </>
+      )}
+    </Loaded>
+  );
+}
 
 /**
  * Fetches the newest lines of each unit. Polling bounds the traffic of a unit that floods its log,
@@ -48,80 +116,41 @@ async function fetchLines(
   return buffer;
 }
 
-/** `name` is for the downloaded file. */
-export function Logs({
-  name,
-  units,
-}: {
-  readonly name: string;
-  readonly units: readonly Unit[];
-}): VNode {
-  const [isPaused, setPaused] = useState(false);
-  const names = units.slice(0, UNITS_MAX).map(({ name }) => name);
-  const { data, error } = useQuery<LogBuffer>(
-    async (signal, buffer = EMPTY_LOG) => (isPaused ? buffer : fetchLines(names, buffer, signal)),
-    { intervalMs: 1_000, onChange: false },
+function Search(props: { readonly names: readonly string[]; readonly text: string }): VNode {
+  const { names, text } = props;
+  const query = useQuery<Matches>(
+    async (signal, known) => {
+      if (known !== undefined) return known;
+      await sleep(TYPING_MS, signal);
+      return searchLogs(names, text, signal);
+    },
+    { onChange: false },
   );
-  const search = searchText();
-  const found = (data?.lines ?? []).filter(({ message }) => message.toLowerCase().includes(search));
-  const shown = found.slice(-SHOWN_LINES_MAX);
-
-  const view = useRef<HTMLDivElement>(null);
-  const isAtEnd = useRef(true);
-  useLayoutEffect(() => {
-    if (view.current && isAtEnd.current) view.current.scrollTop = view.current.scrollHeight;
-  });
-
   return (
-    <>
-      <div class="toolbar">
-        <SearchBox label="Search logs" />
-        <button type="button" onClick={() => setPaused(!isPaused)}>
-          {isPaused ? "Resume" : "Pause"}
-        </button>
-        <LogDownload name={name} units={units} />
-        <span class="muted">
-          {count(shown.length, "line")}. The search covers the last {count(LINES_MAX, "line")}
-          {units.length > UNITS_MAX && ` of the first ${UNITS_MAX} units`}.
-        </span>
-      </div>
-      {error && <ErrorNote error={error} />}
-      {data === undefined && !error && <Loading />}
-      {data && shown.length === 0 && (
-        <Empty>{search ? "No line matches." : "No output yet."}</Empty>
-      )}
-      {shown.length > 0 && (
-        <div
-          ref={view}
-          class="card code log"
-          role="log"
-          aria-label="Log lines"
-          aria-live="off"
-          // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll
-          tabIndex={0}
-          onScroll={({ currentTarget: { scrollHeight, scrollTop, clientHeight } }) => {
-            isAtEnd.current = scrollHeight - scrollTop - clientHeight < 40;
-          }}
-        >
-          {shown.map((line) => (
-            <Line key={line.id} line={line} showUnit={units.length > 1} />
+    <Loaded query={query}>
+      {({ lines, omissions }) => (
+        <>
+          <p class="muted" role="status">
+            {summaryOf(lines.length, omissions.length === 0)}
+          </p>
+          {omissions.slice(0, OMISSIONS_MAX).map((omission) => (
+            <p key={omission} class="note busy">
+              {omission}
+            </p>
           ))}
-        </div>
+          {omissions.length > OMISSIONS_MAX && (
+            <p class="muted">{omissions.length - OMISSIONS_MAX} more logs are incomplete.</p>
+          )}
+          {lines.length > 0 && <LogLines lines={lines} showUnit={names.length > 1} />}
+        </>
       )}
-    </>
+    </Loaded>
   );
 }
 
-function Line({ line, showUnit }: { readonly line: LogLine; readonly showUnit: boolean }): VNode {
-  const tone = line.priority <= 3 ? "error" : line.source === "supervisor" ? "muted" : "";
-  return (
-    <>
-      {line.afterGap && <div class="gap">Lines were skipped here. flotilla logs shows them.</div>}
-      <div class="line">
-        <span class="muted">{timeOfDay(line.timestamp)}</span>
-        <span class="origin">{showUnit ? nameOf(line.unit).text : machineName(line.machine)}</span>
-        <span class={tone}>{line.message}</span>
-      </div>
-    </>
-  );
+function summaryOf(matches: number, isComplete: boolean): string {
+  const scope = isComplete ? "in the whole log" : "in the logs that were searched";
+  if (matches === 0) return `No line matches ${scope}.`;
+  if (matches === MATCHES_MAX) return `The newest ${matches} matching lines ${scope}.`;
+  return `${count(matches, "matching line")} ${scope}.`;
 }

@@ -14,10 +14,13 @@ export interface TableProps<T> {
   readonly empty: ComponentChildren;
   /** The text that the filter searches. Without it there is no filter. */
   readonly textOf?: (row: T) => string;
+  /** On a phone, a row has only its first two cells and its links, so that many fit on the screen. */
+  readonly isCompact?: boolean;
 }
 
 /** A table that shows 100 rows at a time. On a phone, each row becomes a list of labelled values. */
-export function Table<T>({ label, rows, keyOf, columns, empty, textOf }: TableProps<T>): VNode {
+export function Table<T>(props: TableProps<T>): VNode {
+  const { label, rows, keyOf, columns, empty, textOf, isCompact } = props;
   const [wantedPage, setPage] = useState(0);
   if (rows.length === 0) return <Empty>{empty}</Empty>;
   const filter = textOf ? searchText() : "";
@@ -30,7 +33,7 @@ export function Table<T>({ label, rows, keyOf, columns, empty, textOf }: TablePr
       {found.length === 0 ? (
         <Empty>Nothing matches the filter.</Empty>
       ) : (
-        <div class="card table">
+        <div class={isCompact ? "card table compact" : "card table"}>
           <table aria-label={label}>
             <thead>
               <tr>

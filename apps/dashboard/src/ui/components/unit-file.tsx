@@ -26,10 +26,16 @@ export function UnitFile({ content }: { readonly content: string }): VNode {
   return <Lines lines={content.trimEnd().split(/\r?\n/)} classOf={classOf} />;
 }
 
+/** A file that a user has written. Comments are dimmed. */
+export function TextFile({ text }: { readonly text: string }): VNode {
+  const classOf = (line: string): string => (/^\s*#/.test(line) ? "muted" : "");
+  return <Lines lines={text.trimEnd().split(/\r?\n/)} classOf={classOf} />;
+}
+
 export function Diff({ from, to }: { readonly from: string; readonly to: string }): VNode {
   const patch = structuredPatch("", "", from, to, "", "", { context: 3, timeout: DIFF_TIMEOUT_MS });
   if (patch === undefined) return <Empty>The versions differ too much to compare here.</Empty>;
-  if (patch.hunks.length === 0) return <Empty>The unit file is the same.</Empty>;
+  if (patch.hunks.length === 0) return <Empty>The file is the same.</Empty>;
   const lines = patch.hunks.flatMap((hunk, i) => [...(i > 0 ? ["…"] : []), ...hunk.lines]);
   const classOf = (line: string): string =>
     line.startsWith("+") ? "added" : line.startsWith("-") ? "removed" : "";

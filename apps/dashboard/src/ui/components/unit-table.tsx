@@ -1,5 +1,5 @@
 import type { ComponentChildren, VNode } from "preact";
-import { explained, machineName, nameOf } from "../state/cluster.js";
+import { explained, isSingleServer, machineName, nameOf } from "../state/cluster.js";
 import type { Unit } from "../state/model.js";
 import { qualified } from "../state/names.js";
 import { Ago, Badge, MachineLinks, UnitLink } from "./basics.js";
@@ -7,6 +7,14 @@ import { Table } from "./table.js";
 
 export function machinesOf(unit: Unit): string[] {
   return unit.target === undefined ? unit.states.map(({ machine }) => machine) : [unit.target];
+}
+
+/** A table's column of machines. A single server has none. */
+export function machineColumn<Row>(
+  idsOf: (row: Row) => readonly string[],
+  heading = "Machines",
+): Record<string, (row: Row) => VNode> {
+  return isSingleServer.value ? {} : { [heading]: (row) => <MachineLinks ids={idsOf(row)} /> };
 }
 
 export function UnitTable(props: {
@@ -35,7 +43,7 @@ export function UnitTable(props: {
       columns={{
         Name: ({ name }) => <UnitLink name={name} within={props.within} />,
         Status: ({ condition }) => <Badge {...condition} />,
-        Machine: (unit) => <MachineLinks ids={machinesOf(unit)} />,
+        ...machineColumn(machinesOf, "Machine"),
         Restarts: ({ states }) => states.reduce((sum, { restarts }) => sum + restarts, 0),
         Changed: ({ states }) => <Ago time={states[0]?.changedAt || undefined} />,
         Details: ({ condition: { detail }, compose, description }) =>

@@ -11,6 +11,7 @@ import { now } from "../state/browser.js";
 import { isLimited, nameOf } from "../state/cluster.js";
 import { type Exposure, exposuresOf } from "../state/exposure.js";
 import { qualified } from "../state/names.js";
+import { volumeName } from "../state/resource-names.js";
 import { useQuery } from "../state/use-query.js";
 
 const METHODS = {
@@ -129,7 +130,7 @@ function Summary({ all, status }: { readonly all: Exposure[]; readonly status: B
         label="Oldest copy"
         value={worst ? duration(worst.lossMs) : "–"}
         tone={worst?.tone === "busy" ? "busy" : undefined}
-        note={worst?.item.name ?? "There is no copy"}
+        note={worst ? volumeName(worst.volume ?? worst.item).text : "There is no copy"}
       />
       <Tile
         label="Next backup"
@@ -146,7 +147,7 @@ function Name({ item: { name, machineName, units }, volume }: Exposure): VNode {
   const owner = volume?.anonymous && qualified(nameOf(units[0] ?? ""));
   return (
     <>
-      {owner ? `${volume.destination} of ${owner}` : name}
+      {owner ? `${volume.destination} of ${owner}` : volumeName(volume ?? { name }).text}
       <div class="muted">
         on {machineName || "every machine"}{" "}
         {volume?.machineUp === false && <Badge tone="bad" label="down" />}

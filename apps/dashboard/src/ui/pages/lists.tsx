@@ -6,8 +6,7 @@ import { EventTable } from "../components/event-table.js";
 import { searchText } from "../components/table.js";
 import { machinesOf, UnitTable } from "../components/unit-table.js";
 import { count } from "../format.js";
-import { applications, machineName, shownEvents, units } from "../state/cluster.js";
-import { isTemplate } from "../state/model.js";
+import { applications, listedUnits, machineName, shownEvents, unitNoun } from "../state/cluster.js";
 import { href, route } from "../state/route.js";
 
 export function ProjectsPage(): VNode {
@@ -16,7 +15,10 @@ export function ProjectsPage(): VNode {
   const found = others.filter(({ name }) => name.toLowerCase().includes(searchText()));
   return (
     <>
-      <PageHead title="Projects" subtitle={count(projects.length, "Compose project")} />
+      <PageHead
+        title="Projects"
+        subtitle={count(projects.filter(({ isDown }) => !isDown).length, "Compose project")}
+      />
       <ProjectTable applications={projects} filter />
       {others.length > 0 && (
         <Section title="Units outside Compose projects">
@@ -33,19 +35,20 @@ export function ProjectsPage(): VNode {
 
 export function UnitsPage(): VNode {
   const machine = route.value.query.get("machine");
-  const shown = (units.value ?? []).filter(
-    (unit) => !isTemplate(unit.name) && (machine === null || machinesOf(unit).includes(machine)),
+  const shown = listedUnits.value.filter(
+    (unit) => machine === null || machinesOf(unit).includes(machine),
   );
+  const noun = unitNoun.value;
   return (
     <>
       <PageHead
-        title={machine === null ? "Units" : `Units on ${machineName(machine)}`}
-        subtitle={count(shown.length, "unit")}
+        title={machine === null ? `${noun}s` : `${noun}s on ${machineName(machine)}`}
+        subtitle={count(shown.length, noun.toLowerCase())}
       >
         {machine !== null && <a href={href("units")}>Show all machines</a>}
       </PageHead>
       <UnitTable
-        label="Units"
+        label={`${noun}s`}
         units={shown}
         filter
         empty={

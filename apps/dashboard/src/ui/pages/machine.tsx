@@ -2,39 +2,35 @@ import type { VNode } from "preact";
 import { ActionButtons } from "../actions/dialog.js";
 import { machineActions } from "../actions/machines.js";
 import { call } from "../api/http.js";
-import { Ago, Facts, Loading, PageHead, Section } from "../components/basics.js";
+import { Ago, Facts, PageHead, Section } from "../components/basics.js";
 import { EventTable } from "../components/event-table.js";
 import { ResourceUse } from "../components/history.js";
 import { MachineMeters } from "../components/machine-meters.js";
 import { machinesOf, UnitTable } from "../components/unit-table.js";
-import { caller, shownEvents, units } from "../state/cluster.js";
+import { caller, listedUnits, shownEvents, unitNoun } from "../state/cluster.js";
 import { capacityOf, metadataOf, useMachines } from "../state/machines.js";
 import { useQuery } from "../state/use-query.js";
 import { NotFound } from "./not-found.js";
-import { Problem } from "./overview/problems.js";
+import { Problem, useDiagnosis } from "./overview/problems.js";
 import { VolumeTable } from "./resources.js";
 
 const EVENTS_MAX = 20;
 
 /** The page of one machine. `id` may also be its name. */
 export function MachinePage({ id }: { readonly id: string }): VNode {
-  const { machines, isLoaded } = useMachines();
+  const machines = useMachines();
   const volumes = useQuery((signal) => call("GET /flotilla/v1/volumes", { signal })).data ?? [];
-  const diagnosis = useQuery((signal) => call("GET /flotilla/v1/doctor", { signal }), {
-    intervalMs: 10_000,
-    pauseMs: 2_000,
-  }).data;
+  const diagnosis = useDiagnosis().data;
   const machine = machines.find((one) => one.id === id || one.name === id);
-  if (machine === undefined)
-    return isLoaded ? <NotFound what={`The machine ${id}`} /> : <Loading />;
+  if (machine === undefined) return <NotFound what={`The machine ${id}`} />;
   const { name, ip, condition, info, down, report, member } = machine;
-  const here = (units.value ?? []).filter((unit) => machinesOf(unit).includes(machine.id));
+  const here = listedUnits.value.filter((unit) => machinesOf(unit).includes(machine.id));
   const stored = volumes.filter((volume) => volume.machine === machine.id);
   const events = shownEvents.value.filter((one) => "machine" in one && one.machine === machine.id);
   const project = caller.value?.project;
   return (
     <>
-      <PageHead title={name} condition={condition} subtitle={`Machine ${machine.id}`}>
+      <PageHead title={name} condition={condition} subtitle="Machine">
         {info && <ActionButtons actions={machineActions(info)} />}
       </PageHead>
       {condition.detail && <p class={`note ${condition.tone}`}>{condition.detail}</p>}
@@ -53,6 +49,7 @@ export function MachinePage({ id }: { readonly id: string }): VNode {
             Architecture: info?.architecture,
             Capacity: capacityOf(machine),
             Metadata: metadataOf(machine),
+            ID: machine.id,
           }}
         />
         {report && (
@@ -62,7 +59,7 @@ export function MachinePage({ id }: { readonly id: string }): VNode {
         )}
       </div>
       <ResourceUse of={{ machine: machine.id }} />
-      <Section title={project === undefined ? "Containers and units" : `Containers of ${project}`}>
+      <Section title={project === undefined ? `${unitNoun.value}s` : `Containers of ${project}`}>
         <UnitTable label="Units" units={here} empty="Nothing is placed on this machine." />
       </Section>
       {stored.length > 0 && (

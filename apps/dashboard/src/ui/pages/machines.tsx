@@ -8,13 +8,14 @@ import { Table } from "../components/table.js";
 import { machinesOf } from "../components/unit-table.js";
 import { UpdateProgress } from "../components/update-progress.js";
 import { count } from "../format.js";
-import { hasRole, isLimited, units } from "../state/cluster.js";
+import { hasRole, isLimited, isSingleServer, listedUnits, unitNoun } from "../state/cluster.js";
 import { capacityOf, type Machine, metadataOf, useMachines } from "../state/machines.js";
 import { groupBy } from "../state/model.js";
 
 export function MachinesPage(): VNode {
-  const { machines } = useMachines();
-  const placed = groupBy((units.value ?? []).flatMap(machinesOf), (id) => id);
+  const machines = useMachines();
+  const placed = groupBy(listedUnits.value.flatMap(machinesOf), (id) => id);
+  const hasActions = machines.some(({ info }) => info && machineActions(info).length > 0);
   return (
     <>
       <PageHead title="Machines" subtitle={count(machines.length, "machine")} />
@@ -30,16 +31,20 @@ export function MachinesPage(): VNode {
           Name: ({ id }) => <MachineLink id={id} />,
           Status: ({ condition }) => <Badge {...condition} />,
           Address: ({ ip }) => ip,
-          ...(!isLimited() && { Role: ({ member }: Machine) => member?.role ?? "–" }),
+          ...(!isLimited() &&
+            !isSingleServer.value && { Role: ({ member }: Machine) => member?.role ?? "–" }),
           Version: ({ info }) => (info ? `${info.version} ${info.architecture ?? ""}` : "–"),
           Capacity: (machine) => capacityOf(machine) || "–",
-          Units: ({ id }) => placed.get(id)?.length ?? 0,
+          [`${unitNoun.value}s`]: ({ id }: Machine) => placed.get(id)?.length ?? 0,
           Metadata: (machine) => metadataOf(machine) || "–",
-          ...(hasRole("admin") && {
-            Actions: ({ info }: Machine) => (
-              <div class="buttons">{info && <ActionButtons actions={machineActions(info)} />}</div>
-            ),
-          }),
+          ...(hasRole("admin") &&
+            hasActions && {
+              Actions: ({ info }: Machine) => (
+                <div class="buttons">
+                  {info && <ActionButtons actions={machineActions(info)} />}
+                </div>
+              ),
+            }),
         }}
       />
       {!isLimited() && <ResourceUse of={{}} />}

@@ -1,12 +1,16 @@
 import type { SecretInfo, VolumeInfo } from "@flotilla/client";
 import type { VNode } from "preact";
 import { call } from "../api/http.js";
-import { Ago, Badge, Few, Loaded, MachineLinks, PageHead, UnitLink } from "../components/basics.js";
+import { Ago, Badge, Few, Loaded, PageHead, ProjectLink, UnitLink } from "../components/basics.js";
 import { LastBackup } from "../components/last-backup.js";
 import { Standby } from "../components/standby.js";
 import { Table } from "../components/table.js";
+import { machineColumn } from "../components/unit-table.js";
 import { bytes, shortDigest } from "../format.js";
+import { isSingleServer, nameOf } from "../state/cluster.js";
 import { type Condition, templateOf } from "../state/model.js";
+import { qualified } from "../state/names.js";
+import { type SecretName, secretName, volumeName } from "../state/resource-names.js";
 import { href } from "../state/route.js";
 import { useQuery } from "../state/use-query.js";
 
@@ -14,7 +18,9 @@ function Users({ units }: { readonly units: readonly string[] }): VNode {
   // A template stands for its instances.
   const all = new Set(units);
   const shown = units.filter((name) => !all.has(templateOf(name) ?? ""));
-  return <Few items={shown.map((name) => <UnitLink key={name} name={name} />)} />;
+  // A helper has the name of its service.
+  const distinct = new Map(shown.map((name) => [qualified(nameOf(name)), name]));
+  return <Few items={[...distinct.values()].map((name) => <UnitLink key={name} name={name} />)} />;
 }
 
 export function ImagesPage(): VNode {
@@ -40,7 +46,7 @@ export function ImagesPage(): VNode {
               Digest: ({ digest }) => <code>{shortDigest(digest)}</code>,
               Size: ({ size }) => bytes(size),
               Built: ({ createdAt }) => <Ago time={createdAt || undefined} />,
-              Machines: ({ machines }) => <MachineLinks ids={machines} />,
+              ...machineColumn(({ machines }: (typeof images)[number]) => machines),
               "Used by": ({ units }) => <Users units={units} />,
             }}
           />
@@ -66,8 +72,8 @@ export function VolumeTable(props: {
 }): VNode {
   const { volumes, filter } = props;
   const backups = useQuery((signal) => call("GET /flotilla/v1/backup-status", { signal })).data;
-  const textOf = ({ name, machineName, state, units }: VolumeInfo): string =>
-    [name, machineName, state, ...units].join(" ");
+  const textOf = ({ name, path, machineName, state, units }: VolumeInfo): string =>
+    [name, path, machineName, state, ...units].join(" ");
   return (
     <Table
       label="Volumes"
@@ -76,17 +82,20 @@ export function VolumeTable(props: {
       {...(filter && { textOf })}
       empty={
         <>
-          No volumes. A container with <code>Volume=NAME:/PATH</code> creates one.
+          No volumes. Compose's <code>volumes</code> create them, and so does <code>Volume=</code>{" "}
+          in a unit file.
         </>
       }
       columns={{
-        Name: ({ name, anonymous, destination }) => (anonymous && destination) || name,
+        Name: (volume) => <span title={volume.name}>{volumeName(volume).text}</span>,
         Status: (volume) => <Badge {...volumeCondition(volume)} />,
-        Type: ({ anonymous }) => (anonymous ? "Anonymous" : "Named"),
-        Machine: ({ machine, machineName }) => (
-          <a href={href("machines", machine)}>{machineName}</a>
-        ),
-        Standby: ({ standby }) => (standby ? <Standby standby={standby} /> : "None"),
+        Type: (volume) => volumeName(volume).type,
+        ...(!isSingleServer.value && {
+          Machine: ({ machine, machineName }: VolumeInfo) => (
+            <a href={href("machines", machine)}>{machineName}</a>
+          ),
+          Standby: ({ standby }: VolumeInfo) => (standby ? <Standby standby={standby} /> : "None"),
+        }),
         "Last backup": (volume) => <LastBackup volume={volume} status={backups} />,
         "Used by": ({ units }) => <Users units={units} />,
       }}
@@ -102,34 +111,43 @@ function volumeCondition({ state, machineUp, machineRemoved }: VolumeInfo): Cond
   };
 }
 
+type SecretRow = SecretInfo & SecretName & { readonly type: string };
+
+/** Lists what users have declared. Compose stores each value under a new name, so earlier ones are left out. */
+function rowsOf(stored: readonly SecretInfo[], type: string): SecretRow[] {
+  return stored.flatMap((info) => {
+    const name = secretName(info.name);
+    const isEarlier = name?.project !== undefined && info.units.length === 0;
+    return name === undefined || isEarlier ? [] : { ...info, ...name, type };
+  });
+}
+
 export function SecretsPage(): VNode {
-  const query = useQuery(async (signal): Promise<(SecretInfo & { readonly type: string })[]> => {
+  const query = useQuery(async (signal): Promise<SecretRow[]> => {
     const [secrets, configs] = await Promise.all([
       call("GET /flotilla/v1/secrets", { signal }),
       call("GET /flotilla/v1/configs", { signal }),
     ]);
-    return [
-      ...secrets.map((one) => ({ ...one, type: "Secret" })),
-      ...configs.map((one) => ({ ...one, type: "Config file" })),
-    ];
+    return [...rowsOf(secrets, "Secret"), ...rowsOf(configs, "Config file")];
   });
   return (
     <>
-      <PageHead title="Secrets" subtitle="Names only; the dashboard never loads a value" />
+      <PageHead title="Secrets" subtitle="Names only; this page never loads a value" />
       <Loaded query={query}>
         {(secrets) => (
           <Table
             label="Secrets"
             rows={secrets}
             keyOf={({ type, name }) => `${type}/${name}`}
-            textOf={({ name }) => name}
+            textOf={({ text, project }) => `${text} ${project ?? ""}`}
             empty={
               <>
                 No secrets. <code>flotilla secret set NAME</code> adds one.
               </>
             }
             columns={{
-              Name: ({ name }) => name,
+              Name: ({ name, text }) => <span title={name}>{text}</span>,
+              Project: ({ project }) => <ProjectLink name={project} />,
               Type: ({ type }) => type,
               Version: ({ version }) => version,
               Updated: ({ updatedAt }) => <Ago time={updatedAt} />,

@@ -1,10 +1,25 @@
-import type { CallerInfo, ClusterEvent, MachineInfo, ProjectInfo, Role } from "@flotilla/client";
+import type {
+  CallerInfo,
+  ClusterEvent,
+  DownMachine,
+  MachineInfo,
+  ProjectInfo,
+  Role,
+  UnitInfo,
+} from "@flotilla/client";
 import { sleep } from "@flotilla/internal";
 import { batch, computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import { readEvents } from "../api/events.js";
 import { ApiError, call, ifNotFound } from "../api/http.js";
 import { type Described, describeEvents } from "./event-text.js";
-import { type Application, groupApplications, joinUnits, type Unit } from "./model.js";
+import {
+  type Application,
+  groupApplications,
+  isHelper,
+  isListed,
+  joinUnits,
+  type Unit,
+} from "./model.js";
 import { type ComposeUnits, type DisplayName, displayName, withDisplayNames } from "./names.js";
 import { refresher } from "./refresher.js";
 
@@ -26,6 +41,7 @@ export const caller: Signal<CallerInfo | undefined> = signal(undefined);
 /** Undefined until the first response. Problems come first. */
 export const units: Signal<readonly Unit[] | undefined> = signal(undefined);
 export const machines: Signal<readonly MachineInfo[]> = signal([]);
+export const downMachines: Signal<readonly DownMachine[]> = signal([]);
 /** Empty on a machine of an earlier release. */
 export const projects: Signal<readonly ProjectInfo[]> = signal([]);
 /** Newest first. */
@@ -42,6 +58,21 @@ export const unitsByName: ReadonlySignal<ReadonlyMap<string, Unit>> = computed(
   () => new Map(units.value?.map((unit) => [unit.name, unit])),
 );
 
+/** The units that lists show and count. */
+export const listedUnits: ReadonlySignal<readonly Unit[]> = computed(
+  () => units.value?.filter(isListed) ?? [],
+);
+
+/** Someone who runs only containers need not know about units. */
+export const unitNoun: ReadonlySignal<"Container" | "Unit"> = computed(() =>
+  listedUnits.value.every(({ compose, oneOff }) => compose || oneOff) ? "Container" : "Unit",
+);
+
+/** With one machine, there is nothing to say about placement, quorums or drains. */
+export const isSingleServer: ReadonlySignal<boolean> = computed(
+  () => machines.value.length === 1 && downMachines.value.length === 0,
+);
+
 /** It keeps the units that events still mention after their removal. */
 const composeUnits = signal<ComposeUnits>(new Map());
 
@@ -53,9 +84,14 @@ export const applications: ReadonlySignal<readonly Application[]> = computed(() 
 );
 
 /** The events in words, newest first. */
-export const shownEvents: ReadonlySignal<readonly ShownEvent[]> = computed(() =>
-  describeEvents(events.value, machineName),
-);
+export const shownEvents: ReadonlySignal<readonly ShownEvent[]> = computed(() => {
+  const isOfHelper = (event: ClusterEvent): boolean => {
+    const unit = "unit" in event ? composeUnits.value.get(event.unit) : undefined;
+    return unit !== undefined && isHelper(unit);
+  };
+  const shown = events.value.filter((event) => !isOfHelper(event));
+  return describeEvents(shown, machineName);
+});
 
 /** The name under which a unit is shown. */
 export function nameOf(unit: string): DisplayName {
@@ -66,7 +102,7 @@ export function nameOf(unit: string): DisplayName {
 export function explained(message: string, within?: string): string {
   return withDisplayNames(message, composeUnits.value, within).replaceAll(
     /\b[0-9a-f]{8}\b/g,
-    (short) => machines.value.find(({ id }) => id.startsWith(short))?.name ?? short,
+    (short) => [...knownNames.value].find(([id]) => id.startsWith(short))?.[1] ?? short,
   );
 }
 
@@ -99,6 +135,7 @@ export function forgetCluster(): void {
     caller.value = undefined;
     units.value = undefined;
     machines.value = [];
+    downMachines.value = [];
     projects.value = [];
     composeUnits.value = new Map();
     events.value = [];
@@ -115,24 +152,28 @@ export function followCluster(signal: AbortSignal): void {
 
 async function loadLists(signal: AbortSignal): Promise<void> {
   try {
-    const [me, unitList, states, machineList, projectList = []] = await Promise.all([
+    const [me, unitList, states, machineList, downList = [], projectList = []] = await Promise.all([
       caller.peek() ?? call("GET /flotilla/v1/whoami", { signal }),
       call("GET /flotilla/v1/units", { signal }),
       call("GET /flotilla/v1/states", { signal }),
       call("GET /flotilla/v1/machines", { signal }),
+      call("GET /flotilla/v1/machines/down", { signal }).catch(ifNotFound),
       call("GET /flotilla/v1/projects", { signal }).catch(ifNotFound),
     ]);
     const joined = joinUnits(unitList, states);
-    const awaits = await loadReasons(joined, signal);
+    // The first page does not wait for a second round of requests.
+    const isFirst = units.peek() === undefined;
+    const awaits = isFirst ? new Map<string, string>() : await loadReasons(joined, signal);
     // The user may have logged out meanwhile.
     if (signal.aborted) return;
     batch(() => {
       caller.value = me;
       units.value = awaits.size === 0 ? joined : joinUnits(unitList, states, awaits);
       projects.value = projectList;
-      rememberComposeUnits(joined);
+      rememberComposeUnits(unitList);
       machines.value = machineList;
-      rememberNames(machineList);
+      downMachines.value = downList.filter(({ id }) => !machineList.some((up) => up.id === id));
+      rememberNames([...downList, ...machineList]);
       failure.value = undefined;
     });
   } catch (error) {
@@ -160,15 +201,15 @@ async function loadReasons(
   return new Map(details.flatMap((unit) => (unit?.awaits ? [[unit.name, unit.awaits]] : [])));
 }
 
-function rememberComposeUnits(all: readonly Unit[]): void {
+function rememberComposeUnits(all: readonly UnitInfo[]): void {
   const before = composeUnits.peek();
   const listed = new Set(all.map(({ name }) => name));
   const gone = events.peek().flatMap((e) => ("unit" in e && !listed.has(e.unit) ? e.unit : []));
   const entries = [
     ...gone.map((name) => [name, before.get(name)] as const),
-    ...all.map(({ name, compose }) => [name, compose] as const),
+    ...all.map((unit) => [unit.name, unit.compose || unit.oneOff ? unit : undefined] as const),
   ];
-  composeUnits.value = new Map(entries.flatMap(([name, of]) => (of ? [[name, of]] : [])));
+  composeUnits.value = new Map(entries.flatMap(([name, unit]) => (unit ? [[name, unit]] : [])));
 }
 
 let nextEventId = 0;

@@ -1,6 +1,25 @@
-import type { IngressInfo, IngressRoute } from "@flotilla/client";
+import type { IngressInfo, IngressRoute, NetworkInfo, NetworkPorts } from "@flotilla/client";
 
-/** The address of an ingress route. One with a wildcard cannot be opened, and has no `href`. */
+/** Containers serve HTTPS on these ports by convention. */
+const HTTPS_PORTS = [443, 8443, 9443];
+
+/** The sources of links. A machine of an earlier release may lack the first two. */
+export interface Addresses {
+  readonly ingress: IngressInfo | undefined;
+  readonly network: NetworkInfo | undefined;
+  /** Returns the name or address at which the browser reaches a machine. */
+  readonly hostOf: (machine: string) => string;
+}
+
+/** The fields of a unit that lead to its addresses. */
+interface Served {
+  readonly name: string;
+  readonly template: string | undefined;
+  readonly pod?: string;
+  readonly sites?: readonly string[];
+}
+
+/** An address. One that a browser cannot open, such as a wildcard or a UDP port, has no `href`. */
 export interface Link {
   readonly text: string;
   readonly href?: string;
@@ -21,8 +40,54 @@ export function linkOf(route: IngressRoute, { proxies }: Pick<IngressInfo, "prox
 /** Returns the ingress routes that these units, or their templates, declare. */
 export function routesOf(
   ingress: IngressInfo | undefined,
-  units: readonly { readonly name: string; readonly template: string | undefined }[],
+  units: readonly Served[],
 ): IngressRoute[] {
   const names = new Set(units.flatMap(({ name, template }) => [name, template]));
   return (ingress?.routes ?? []).filter(({ owners }) => owners.some((name) => names.has(name)));
+}
+
+/** Returns all addresses of these units, each once: host names first, and then published ports. */
+export function linksOf(units: readonly Served[], addresses: Addresses): Link[] {
+  const { ingress, network, hostOf } = addresses;
+  const routes = ingress ? routesOf(ingress, units).map((route) => linkOf(route, ingress)) : [];
+  const ports = attachmentsOf(network, units).flatMap(({ machine, ports }) =>
+    ports.map((published) => portLink(published, hostOf(machine))),
+  );
+  const all = [...routes, ...siteLinks(units), ...ports];
+  return [...new Map(all.map((link) => [link.text, link])).values()];
+}
+
+/** Returns the sites that these units declare for Traefik or a similar proxy. */
+export function siteLinks(units: readonly Served[]): Link[] {
+  const urls = new Set(units.flatMap(({ sites = [] }) => sites));
+  return [...urls].map((url) => ({ text: url, href: url }));
+}
+
+/** Returns the places of these units on the network. Containers that share one have their pod's. */
+export function attachmentsOf(
+  network: NetworkInfo | undefined,
+  units: readonly Served[],
+): NetworkInfo["attachments"] {
+  const names = new Set(units.map(({ name, pod }) => pod ?? name));
+  return (network?.attachments ?? []).filter(({ unit }) => names.has(unit));
+}
+
+/** Returns the address of a published port. `machineHost` stands for "all addresses". */
+export function portLink(ports: NetworkPorts, machineHost: string): Link {
+  const { ip, host: first, container, count, protocol } = ports;
+  const isEverywhere = ip === undefined || ip === "0.0.0.0" || ip === "::";
+  const address = isEverywhere ? machineHost : ip;
+  const host = address.includes(":") && !address.startsWith("[") ? `[${address}]` : address;
+  const range = count > 1 ? `${first}-${first + count - 1}` : `${first}`;
+  const text = `${host}:${range}${protocol === "tcp" ? "" : `/${protocol}`}`;
+
+  // A port on the machine's loopback address would lead to the browser's own computer.
+  const isLocal = !isEverywhere && isLoopback(host);
+  if (protocol !== "tcp" || count > 1 || isLocal) return { text };
+  return { text, href: `${HTTPS_PORTS.includes(container) ? "https" : "http"}://${text}` };
+}
+
+/** Tells whether the host of a URL is a loopback address. */
+export function isLoopback(host: string): boolean {
+  return /^(?:localhost|127(?:\.\d+){3}|\[::1\])$/.test(host);
 }

@@ -1,14 +1,15 @@
 import type { JournalLine } from "@flotilla/client";
+import { isOneOf, withoutColours } from "@flotilla/internal";
 
 /** The lines that a log view keeps. */
-export const LINES_MAX = 2_000;
+export const LINES_MAX = 500;
 /** The lines that one request asks for. A unit that writes more between two requests leaves a gap. */
 export const BATCH_LINES = 500;
 const MESSAGE_CHARACTERS_MAX = 2_000;
 /** How far the clocks of two machines may differ without losing lines. */
 const CLOCK_SKEW_MS = 5_000;
-// biome-ignore lint/suspicious/noControlCharactersInRegex: it matches terminal colour codes
-const COLOUR_CODES = /\u001b\[[\d;]*[A-Za-z]/g;
+/** The lines that explain a failure. */
+const FAILURE_LINES = 8;
 
 export interface LogLine extends JournalLine {
   readonly id: number;
@@ -48,9 +49,7 @@ export function appendLines(
   if (fresh.length === 0) return buffer;
   const hasGap = known !== undefined && fresh.length >= BATCH_LINES;
   const added = fresh.map((line, i) => ({
-    ...line,
-    message: shorten(line.message.replace(COLOUR_CODES, "")),
-    id: buffer.nextId + i,
+    ...shownLine(line, buffer.nextId + i),
     afterGap: hasGap && i === 0,
   }));
   const newest = new Map([...(known ?? []), ...added.map((line) => [line.machine, line] as const)]);
@@ -59,6 +58,25 @@ export function appendLines(
     newest: new Map(buffer.newest).set(unit, newest),
     nextId: buffer.nextId + added.length,
   };
+}
+
+/** Prepares a line for the page. */
+export function shownLine(line: JournalLine, id: number): LogLine {
+  return { ...line, message: shorten(withoutColours(line.message)), id, afterGap: false };
+}
+
+/** Returns the last output before a unit's latest failure, without what a new run has written since. */
+export function linesBeforeFailure(journal: readonly JournalLine[]): LogLine[] {
+  const failure = journal.findLastIndex(({ event }) =>
+    isOneOf(event, ["crashed", "start-failed", "unhealthy"]),
+  );
+  const before = failure < 0 ? journal : journal.slice(0, failure + 1);
+  // Each earlier run of a crash loop would repeat the same error.
+  const start = before.findLastIndex(({ event }) => event === "restarting");
+  const telling = before
+    .slice(start + 1)
+    .filter(({ event }) => !isOneOf(event, ["starting", "started", "progress"]));
+  return telling.slice(-FAILURE_LINES).map(shownLine);
 }
 
 function shorten(message: string): string {
@@ -75,7 +93,7 @@ export function logText(
   return lines
     .toSorted((a, b) => a.timestamp - b.timestamp)
     .map((line) => {
-      const text = `${originOf(line)} | ${line.message.replace(COLOUR_CODES, "")}`;
+      const text = `${originOf(line)} | ${withoutColours(line.message)}`;
       return `${new Date(line.timestamp).toISOString()} ${text.replace(/(?!\t)\p{Cc}/gu, "\uFFFD")}\n`;
     })
     .join("");

@@ -1,7 +1,7 @@
 import type { DownMachine, MachineInfo, MachineReport, MemberInfo } from "@flotilla/client";
-import { call, ifNotFound } from "../api/http.js";
+import { call } from "../api/http.js";
 import { bytes, count } from "../format.js";
-import { isLimited, machines, rememberNames } from "./cluster.js";
+import { downMachines, isLimited, isSingleServer, machines } from "./cluster.js";
 import { type Condition, compareNames } from "./model.js";
 import { useQuery } from "./use-query.js";
 
@@ -15,19 +15,16 @@ export interface Machine {
   readonly info?: MachineInfo;
   readonly down?: DownMachine;
   readonly report?: MachineReport | undefined;
-  /** Absent in a cluster that was not set up with `flotillad init`. */
+  /** Absent on a single server, and in a cluster that was not set up with `flotillad init`. */
   readonly member?: MemberInfo | undefined;
 }
 
-/** Returns the machines by name. Those that are down are missing until `isLoaded`. */
-export function useMachines(): { readonly machines: Machine[]; readonly isLoaded: boolean } {
-  const { data } = useQuery(async (signal) => {
-    const [down = [], members = []] = await Promise.all([
-      call("GET /flotilla/v1/machines/down", { signal }).catch(ifNotFound),
-      isLimited() ? [] : call("GET /flotilla/v1/members", { signal }).catch(() => undefined),
-    ]);
-    rememberNames(down);
-    return { down, members: new Map(members.map((member) => [member.id, member])) };
+/** Returns the machines by name. */
+export function useMachines(): Machine[] {
+  const { data: members } = useQuery(async (signal) => {
+    if (isLimited() || isSingleServer.peek()) return undefined;
+    const all = await call("GET /flotilla/v1/members", { signal });
+    return new Map(all.map((member) => [member.id, member]));
   });
   const reports = useQuery((signal) => call("GET /flotilla/v1/reports", { signal }), {
     intervalMs: 10_000,
@@ -50,22 +47,18 @@ export function useMachines(): { readonly machines: Machine[]; readonly isLoaded
       condition,
       info,
       report: reportOf.get(id),
-      member: data?.members.get(id),
+      member: members?.get(id),
     };
   });
-  const isUp = new Set(up.map(({ id }) => id));
-  const down = (data?.down ?? [])
-    .filter(({ id }) => !isUp.has(id))
-    .map(
-      (one): Machine => ({
-        ...one,
-        condition: { tone: "bad", label: "down" },
-        down: one,
-        member: data?.members.get(one.id),
-      }),
-    );
-  const all = [...down, ...up].sort((a, b) => compareNames(a.name, b.name));
-  return { machines: all, isLoaded: data !== undefined };
+  const down = downMachines.value.map(
+    (one): Machine => ({
+      ...one,
+      condition: { tone: "bad", label: "down" },
+      down: one,
+      member: members?.get(one.id),
+    }),
+  );
+  return [...down, ...up].sort((a, b) => compareNames(a.name, b.name));
 }
 
 export function metadataOf({ info }: Machine): string {

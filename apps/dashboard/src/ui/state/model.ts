@@ -1,5 +1,16 @@
-import type { ContainerStatus, UnitInfo, UnitStateInfo } from "@flotilla/client";
-import { containerStatus, runStatus } from "@flotilla/client/status";
+import type {
+  ContainerStatus,
+  ContainerVerdict,
+  ServiceVerdict,
+  UnitInfo,
+  UnitStateInfo,
+} from "@flotilla/client";
+import {
+  containerStatus,
+  isServiceContainer,
+  judgeServices,
+  runStatus,
+} from "@flotilla/client/status";
 
 export type Tone = "good" | "busy" | "bad" | "idle";
 
@@ -8,6 +19,8 @@ export interface Condition {
   readonly tone: Tone;
   readonly label: string;
   readonly detail?: string;
+  /** Present if a container has a problem. `reason` follows its name, such as `exited with code 1`. */
+  readonly fault?: { readonly unit: string; readonly reason: string };
 }
 
 /** A unit joined with its states on machines. */
@@ -16,6 +29,8 @@ export interface Unit extends UnitInfo {
   readonly condition: Condition;
   /** The template of an instance, such as `web@.service`. */
   readonly template: string | undefined;
+  /** The verdict on the service that it is a replica of. */
+  readonly verdict: ServiceVerdict | undefined;
 }
 
 /** The units of a Compose project, the instances of a template, or one unit. */
@@ -24,6 +39,8 @@ export interface Application {
   readonly kind: "project" | "template" | "unit";
   readonly units: readonly Unit[];
   readonly condition: Condition;
+  /** It is a project that was taken down, or has never been started. */
+  readonly isDown: boolean;
 }
 
 /** A service of a Compose project. */
@@ -61,6 +78,18 @@ export function isTemplate(name: string): boolean {
   return /@\.[a-z]+$/.test(name);
 }
 
+/** Tells whether a unit only holds the network that some Compose services share. Users do not see it. */
+export function isHelper(unit: UnitInfo): boolean {
+  const { name, compose } = unit;
+  if (compose === undefined || isTemplate(name) || name.endsWith(".timer")) return false;
+  return !isServiceContainer(unit);
+}
+
+/** Tells whether a unit is listed and counted: it is neither a template nor a helper. */
+export function isListed(unit: UnitInfo): boolean {
+  return !isTemplate(unit.name) && !isHelper(unit);
+}
+
 export function templateOf(name: string): string | undefined {
   const match = /^([^@]+@).+(\.[a-z]+)$/.exec(name);
   return match === null ? undefined : `${match[1]}${match[2]}`;
@@ -79,8 +108,37 @@ export function byCondition(
   return SEVERITY[a.condition.tone] - SEVERITY[b.condition.tone] || compareNames(a.name, b.name);
 }
 
-export function stateCondition(state: UnitStateInfo, unit: UnitInfo): Condition {
-  // A socket or a timer may have started a unit that is not launched.
+/** The condition of a unit on one of its machines. */
+export function conditionOn(unit: Unit, machine: string): Condition {
+  const judged = judgedContainers(unit, unit.verdict).find((one) => one.state?.machine === machine);
+  if (judged) return verdictCondition(judged);
+  const state = unit.states.find((one) => one.machine === machine);
+  return state ? stateCondition(state, unit) : unit.condition;
+}
+
+/** A unit that is not launched has no problem to judge, but a socket or a timer may have started it. */
+function judgedContainers(unit: UnitInfo, verdict: ServiceVerdict | undefined): ContainerVerdict[] {
+  if (unit.desired !== "launched") return [];
+  return verdict?.containers.filter((one) => one.unit.name === unit.name) ?? [];
+}
+
+function verdictCondition({ unit, state, status, reason }: ContainerVerdict): Condition {
+  if (reason !== undefined) {
+    return {
+      tone: "bad",
+      label: status,
+      detail: `It ${reason}`,
+      fault: { unit: unit.name, reason },
+    };
+  }
+  // Without a problem, a restart is a planned one.
+  const tone = TONES[status] === "bad" ? "busy" : TONES[status];
+  const detail = state && detailOf(state, status);
+  return { tone, label: status, ...(detail && { detail }) };
+}
+
+/** For units that have no verdict, such as timers, sockets and one-off containers. */
+function stateCondition(state: UnitStateInfo, unit: UnitInfo): Condition {
   const label = state.active === "inactive" ? containerStatus(unit, state) : runStatus(state);
   const detail = detailOf(state, label);
   return { tone: TONES[label], label, ...(detail && { detail }) };
@@ -95,16 +153,24 @@ function detailOf(
   return progress ?? (health && "Its health check has not passed yet");
 }
 
-function conditionOf(unit: UnitInfo, states: readonly UnitStateInfo[]): Condition {
+function worstOf(conditions: readonly Condition[]): Condition | undefined {
+  return conditions.toSorted((a, b) => SEVERITY[a.tone] - SEVERITY[b.tone])[0];
+}
+
+function conditionOf(
+  unit: UnitInfo,
+  states: readonly UnitStateInfo[],
+  verdict: ServiceVerdict | undefined,
+): Condition {
+  const judged = worstOf(judgedContainers(unit, verdict).map(verdictCondition));
+  if (judged) return judged;
   if (isTemplate(unit.name) && unit.desired !== "launched")
     return { tone: "idle", label: "template" };
   if (unit.unplaced !== undefined && !unit.finished)
     return { tone: "bad", label: "unplaced", detail: unit.unplaced };
-  const [worst] = (unit.finished ? [] : states)
-    .map((state) => stateCondition(state, unit))
-    .sort((a, b) => SEVERITY[a.tone] - SEVERITY[b.tone]);
+  const reported = unit.finished ? [] : states.map((state) => stateCondition(state, unit));
   const label = containerStatus(unit, undefined);
-  return worst ?? { tone: TONES[label], label };
+  return worstOf(reported) ?? { tone: TONES[label], label };
 }
 
 /** `awaits` has the reasons why units wait, by name. */
@@ -114,31 +180,55 @@ export function joinUnits(
   awaits: ReadonlyMap<string, string> = new Map(),
 ): Unit[] {
   const statesOf = groupBy(states, ({ name }) => name);
+  const verdictOf = new Map<string, ServiceVerdict>();
+  for (const verdict of judgeServices(units, states)) {
+    for (const { unit } of verdict.containers) verdictOf.set(unit.name, verdict);
+  }
   return units
     .map((unit) => {
       const own = statesOf.get(unit.name) ?? [];
+      const verdict = verdictOf.get(unit.name);
       const reason = awaits.get(unit.name);
       const condition = {
-        ...conditionOf(unit, own),
+        ...conditionOf(unit, own, verdict),
         ...(reason && { detail: reason.replace(/^it /, "It ") }),
       };
-      return { ...unit, states: own, condition, template: templateOf(unit.name) };
+      return { ...unit, states: own, condition, template: templateOf(unit.name), verdict };
     })
     .sort(byCondition);
 }
 
-/** Sums up units as "2/3 running". Completed units do not count, and stopped ones are added. */
-export function summarize(units: readonly Unit[]): Condition {
-  const tones = units.map(({ condition }) => condition.tone).filter((tone) => tone !== "idle");
-  if (tones.length === 0) {
+/**
+ * Sums up units as "2/3 running". Completed units and Compose's schedules do not count, and stopped
+ * units are added. It is red if a service is down, and yellow if one is only degraded.
+ */
+export function summarize(all: readonly Unit[]): Condition {
+  const isSchedule = ({ name, compose }: Unit): boolean => !!compose && name.endsWith(".timer");
+  const units = all.filter((unit) => isListed(unit) && !isSchedule(unit));
+  const active = units.filter(({ condition }) => condition.tone !== "idle");
+  if (active.length === 0) {
+    const isScheduled = all.some((unit) => isSchedule(unit) && unit.desired === "launched");
+    if (isScheduled) return { tone: "good", label: "scheduled" };
     const isDone = units.length > 0 && units.every(({ finished }) => finished);
     return { tone: "idle", label: isDone ? "completed" : "stopped" };
   }
-  const running = tones.filter((tone) => tone === "good").length;
-  const tone = tones.includes("bad") ? "bad" : running < tones.length ? "busy" : "good";
+
+  const running = active.filter(({ condition }) => condition.tone === "good").length;
   const stopped = units.filter(({ condition }) => condition.label === "stopped").length;
-  const rest = stopped > 0 ? `, ${stopped} stopped` : "";
-  return { tone, label: `${running}/${tones.length} running${rest}` };
+  const label = `${running}/${active.length} running${stopped > 0 ? `, ${stopped} stopped` : ""}`;
+  const faulty = active.filter(({ condition }) => condition.tone === "bad");
+  const dead = faulty.filter(({ verdict }) => verdict?.severity !== "warning");
+  const tone = dead.length > 0 ? "bad" : running < active.length ? "busy" : "good";
+  // A container that only waits for another is a consequence.
+  const candidates = dead.length > 0 ? dead : faulty;
+  const cause = candidates.find(({ blockedBy }) => blockedBy === undefined) ?? candidates[0];
+  const fault = cause?.condition.fault;
+  return { tone, label, ...(fault && { fault }) };
+}
+
+/** Like {@link summarize}, for all units of a project, which has none once it is down. */
+export function summarizeProject(members: readonly Unit[]): Condition {
+  return members.length === 0 ? { tone: "idle", label: "down" } : summarize(members);
 }
 
 /** Groups units by project, or else by template. `projects` are listed even if they have no unit. */
@@ -153,9 +243,10 @@ export function groupApplications(
   return [...groups]
     .map(([key, members]): Application => {
       const kind = key.startsWith("/") ? "project" : isTemplate(key) ? "template" : "unit";
-      const instances = members.filter(({ name }) => !isTemplate(name));
-      const condition = kind === "unit" ? members[0]!.condition : summarize(instances);
-      return { name: kind === "project" ? key.slice(1) : key, kind, units: instances, condition };
+      const name = kind === "project" ? key.slice(1) : key;
+      const condition = kind === "unit" ? members[0]!.condition : summarizeProject(members);
+      const isDown = members.length === 0;
+      return { name, kind, units: members.filter(isListed), condition, isDown };
     })
     .sort(byCondition);
 }
@@ -164,15 +255,12 @@ export function groupApplications(
 export function groupServices(members: readonly Unit[]): Service[] {
   return [...groupBy(members, ({ compose }) => compose?.service ?? "")]
     .map(([name, own]): Service => {
-      // A service may also have a timer, a pod and one-off containers.
+      // A service may also have a timer and a pod.
       const stem = `${own[0]!.compose?.project}-${name}`;
       const isMain = (unit: string): boolean => [`${stem}@`, stem].includes(shortName(unit));
-      const replicas = own.filter(
-        (unit) => isMain(unit.template ?? unit.name) && !isTemplate(unit.name),
-      );
       const main = own.find((unit) => isMain(unit.name)) ?? own[0]!;
-      const units = own.filter((unit) => !isTemplate(unit.name));
-      return { name, main, units, condition: summarize(replicas.length > 0 ? replicas : units) };
+      const units = own.filter(isListed);
+      return { name, main, units, condition: summarize(units) };
     })
     .sort(byCondition);
 }

@@ -1,42 +1,54 @@
 import type { UnitInfo } from "@flotilla/client";
-import { shortName, templateOf } from "./model.js";
+import { containerName } from "@flotilla/client/status";
+import { isHelper, isTemplate, shortName, templateOf } from "./model.js";
 
-/** The Compose project and service of each unit that has one, by the unit's name. */
-export type ComposeUnits = ReadonlyMap<string, NonNullable<UnitInfo["compose"]>>;
+/** The units that Compose or a `run` command has created, by name. */
+export type ComposeUnits = ReadonlyMap<string, UnitInfo>;
 
-/** A unit's name as its user knows it: `web-1` in the project `shop`, or `backup.timer`. */
+/** A unit's name as its user knows it: the container `shop-web-1`, the service `web`, or `backup.timer`. */
 export interface DisplayName {
   readonly project?: string;
   readonly text: string;
+  /** A container has one name everywhere, which needs no project before it. */
+  readonly isContainer?: boolean;
 }
 
 /** A unit's name within a sentence of the scheduler or of doctor. */
 const UNIT_NAME = /[\w.@\\-]+\.(?:service|timer)\b/g;
 
 /** Returns the name that Compose would show. Other units keep theirs. */
-export function displayName(unit: string, known: ComposeUnits): DisplayName {
+export function displayName(name: string, known: ComposeUnits): DisplayName {
   // A replica or one-off container that is gone is recognized by its service's template.
-  const template = templateOf(unit) ?? unit.replace(/-run-[0-9a-f]+\.service$/, "@.service");
-  const project = (known.get(unit) ?? known.get(template))?.project;
-  const short = shortName(unit);
-  if (project === undefined) return { text: short };
-  const local = short.startsWith(`${project}-`) ? short.slice(project.length + 1) : short;
-  const text = local
-    .replace(/@$/, "")
-    .replace("@", "-")
-    .replace(/\.timer$/, " schedule");
-  return { project, text };
+  const template = templateOf(name) ?? name.replace(/-run-[0-9a-f]+\.service$/, "@.service");
+  const relative = known.get(name) ?? known.get(template);
+  if (relative === undefined) return { text: shortName(name) };
+
+  const unit = { ...relative, name };
+  const { compose, oneOff } = unit;
+  const project = compose?.project ?? (oneOff?.command === "compose" ? oneOff.project : undefined);
+  if (compose && name.endsWith(".timer")) {
+    return { project: compose.project, text: `${compose.service} schedule` };
+  }
+  if (compose && (isTemplate(name) || unit.global)) {
+    return { project: compose.project, text: compose.service };
+  }
+
+  // The helper that holds a shared network goes by the name of the container that owns it.
+  const ownerName = name.replace(/-pod(@[^@]*)$/, "$1");
+  const container = isHelper(unit) ? (known.get(ownerName) ?? { ...unit, name: ownerName }) : unit;
+  const text = containerName({ unit: container, state: undefined });
+  return { ...(project && { project }), text, isContainer: true };
 }
 
-/** Returns `shop/web-1`, or only `web-1` within that project. */
-export function qualified({ project, text }: DisplayName, within?: string): string {
-  return project === undefined || project === within ? text : `${project}/${text}`;
+/** Returns `shop/web` for a service, or only `web` within that project. */
+export function qualified({ project, text, isContainer }: DisplayName, within?: string): string {
+  return isContainer || project === undefined || project === within ? text : `${project}/${text}`;
 }
 
 /** Replaces the names of Compose units in a message. */
 export function withDisplayNames(message: string, known: ComposeUnits, within?: string): string {
   return message.replaceAll(UNIT_NAME, (unit) => {
     const name = displayName(unit, known);
-    return name.project === undefined ? unit : qualified(name, within);
+    return name.project === undefined && !name.isContainer ? unit : qualified(name, within);
   });
 }

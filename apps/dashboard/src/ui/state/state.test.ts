@@ -1,17 +1,33 @@
 import { describe, expect, it } from "vitest";
 import { describeEvents } from "./event-text.js";
 import { linkOf } from "./links.js";
-import { appendLines, BATCH_LINES, EMPTY_LOG, LINES_MAX, resumeTime } from "./log-buffer.js";
+import {
+  appendLines,
+  BATCH_LINES,
+  EMPTY_LOG,
+  LINES_MAX,
+  linesBeforeFailure,
+  resumeTime,
+} from "./log-buffer.js";
 import { groupApplications, groupServices, joinUnits } from "./model.js";
 import { displayName, qualified, withDisplayNames } from "./names.js";
 import { addSample } from "./usage.js";
 
-const unit = (name, more = {}) => ({ name, desired: "launched", global: false, ...more });
+const unit = (name, more = {}) => ({
+  name,
+  description: "",
+  desired: "launched",
+  current: "launched",
+  target: "a",
+  global: false,
+  ...more,
+});
 const state = (name, more = {}) => ({
   name,
   machine: "a",
   active: "active",
   sub: "running",
+  launched: true,
   ...more,
 });
 
@@ -21,6 +37,8 @@ describe("conditions", () => {
     [{}, { health: "healthy" }, "good", "healthy"],
     [{}, { health: "unhealthy" }, "bad", "unhealthy"],
     [{}, { active: "failed" }, "bad", "failed"],
+    [{}, { recentCrashes: 3 }, "bad", "restarting"],
+    [{ replacing: true }, { active: "failed" }, "busy", "pending"],
     [{}, { active: "activating", sub: "auto-restart" }, "bad", "restarting"],
     [
       { current: "launched" },
@@ -28,7 +46,7 @@ describe("conditions", () => {
       "bad",
       "failed",
     ],
-    [{}, { active: "inactive" }, "busy", "pending"],
+    [{ current: "loaded" }, { active: "inactive" }, "busy", "pending"],
     [{ desired: "loaded" }, {}, "good", "running"],
     [{}, undefined, "busy", "pending"],
     [{ unplaced: "no machine fits" }, undefined, "bad", "unplaced"],
@@ -66,8 +84,9 @@ describe("conditions", () => {
         state("web@2.service", { active: "failed" }),
       ],
     );
+    const fault = { unit: "web@2.service", reason: "has failed" };
     expect(groupApplications(units).map((one) => [one.name, one.kind, one.condition])).toEqual([
-      ["web@.service", "template", { tone: "bad", label: "1/2 running" }],
+      ["web@.service", "template", { tone: "busy", label: "1/2 running", fault }],
       ["shop", "project", { tone: "good", label: "1/1 running, 1 stopped" }],
     ]);
   });
@@ -76,18 +95,22 @@ describe("conditions", () => {
 describe("Compose", () => {
   const web = { project: "my-shop", service: "web" };
   const known = new Map(
-    ["web@.service", "web.timer", "web-pod@.service", "agent.service"].map((name) => [
-      `my-shop-${name}`,
-      web,
-    ]),
+    [
+      unit("my-shop-web@.service", { compose: web }),
+      unit("my-shop-web.timer", { compose: web }),
+      unit("my-shop-web-pod@.service", { compose: web }),
+      unit("my-shop-agent.service", { compose: { ...web, service: "agent" }, global: true }),
+      unit("my-shop-db@1.service", { compose: { ...web, service: "db" }, containerName: "pg" }),
+    ].map((one) => [one.name, one]),
   );
 
   it.each([
     ["my-shop-web@.service", "my-shop/web"],
-    ["my-shop-web@12.service", "my-shop/web-12"],
-    ["my-shop-web-pod@1.service", "my-shop/web-pod-1"],
+    ["my-shop-web@12.service", "my-shop-web-12"],
+    ["my-shop-web-pod@1.service", "my-shop-web-1"],
+    ["my-shop-db@1.service", "pg"],
     ["my-shop-web.timer", "my-shop/web schedule"],
-    ["my-shop-web-run-0a1b.service", "my-shop/web-run-0a1b"],
+    ["my-shop-web-run-0a1b.service", "my-shop-web-run-0a1b"],
     ["my-shop-agent.service", "my-shop/agent"],
     ["my-shop-other@1.service", "my-shop-other@1"],
   ])("shows %s as %s", (name, shown) => {
@@ -97,18 +120,41 @@ describe("Compose", () => {
   it("replaces only the names of Compose units in a message", () => {
     const message = "it waits for my-shop-web@1.service, and for db.service.";
     expect(withDisplayNames(message, known, "my-shop")).toBe(
-      "it waits for web-1, and for db.service.",
+      "it waits for my-shop-web-1, and for db.service.",
     );
   });
 
   it("counts only the replicas of a service", () => {
-    const names = ["web@1", "web-pod@1", "web@", "web-run-0a"].map((n) => `my-shop-${n}.service`);
+    const names = ["web@1", "web-pod@1", "web@"].map((n) => `my-shop-${n}.service`);
     const units = joinUnits(
       names.map((name) => unit(name, { compose: web })),
       names.slice(0, 2).map((name) => state(name)),
     );
     expect(groupServices(units)).toMatchObject([
       { name: "web", main: { name: "my-shop-web@.service" }, condition: { label: "1/1 running" } },
+    ]);
+    expect(groupApplications(units)[0]).toMatchObject({
+      units: [{ name: "my-shop-web@1.service" }],
+      condition: { label: "1/1 running" },
+    });
+  });
+
+  it("makes a project red between the crashes of a service, and names the cause", () => {
+    const of = (service) => ({ compose: { project: "shop", service } });
+    const units = joinUnits(
+      [
+        unit("shop-api@1.service", { ...of("api"), current: "loaded", blockedBy: "db" }),
+        unit("shop-cache@1.service", of("cache")),
+        unit("shop-db@1.service", of("db")),
+      ],
+      [
+        state("shop-cache@1.service"),
+        state("shop-db@1.service", { recentCrashes: 2, container: { exitCode: 3 } }),
+      ],
+    );
+    expect(groupApplications(units, ["old"])).toMatchObject([
+      { isDown: false, condition: { tone: "bad", fault: { unit: "shop-db@1.service" } } },
+      { name: "old", isDown: true, condition: { label: "down" } },
     ]);
   });
 
@@ -174,6 +220,21 @@ describe("log buffer", () => {
     for (let i = 0; i < 20; i++) buffer = appendLines(buffer, "u", lines(i * 10_000, BATCH_LINES));
     expect(buffer.lines).toHaveLength(LINES_MAX);
     expect(buffer.lines.filter((line) => line.afterGap)).toHaveLength(LINES_MAX / BATCH_LINES);
+  });
+
+  it("shows the output before the last crash, and none of the runs around it", () => {
+    const journal = [
+      ["earlier error"],
+      ["exited", "crashed"],
+      ["restart", "restarting"],
+      ["Started", "started"],
+      ["no such file"],
+      ["exited", "crashed"],
+      ["restart", "restarting"],
+      ["booting"],
+    ].map(([message, event]) => ({ message, event }));
+    const shown = linesBeforeFailure(journal);
+    expect(shown.map(({ message }) => message)).toEqual(["no such file", "exited"]);
   });
 
   it("removes colour codes and cuts long lines", () => {

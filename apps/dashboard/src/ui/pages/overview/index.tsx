@@ -6,21 +6,34 @@ import { type Figure, PageHead, Section, Tile } from "../../components/basics.js
 import { EventTable } from "../../components/event-table.js";
 import { machinesOf } from "../../components/unit-table.js";
 import { count } from "../../format.js";
-import { applications, isLimited, shownEvents, units } from "../../state/cluster.js";
+import {
+  applications,
+  isLimited,
+  isSingleServer,
+  listedUnits,
+  shownEvents,
+} from "../../state/cluster.js";
 import { type Machine, useMachines } from "../../state/machines.js";
-import { byCondition, isTemplate, summarize, type Unit } from "../../state/model.js";
+import { byCondition, summarize, type Unit } from "../../state/model.js";
 import { href } from "../../state/route.js";
 import { useQuery } from "../../state/use-query.js";
 import { MachineCard } from "./machine-card.js";
-import { Problems } from "./problems.js";
+import { Problems, useDiagnosis } from "./problems.js";
+import { ServerOverview } from "./server.js";
 
 const MACHINES_MAX = 24;
 const ROWS_MAX = 8;
 
+/** The first page. */
 export function Overview(): VNode {
+  return isSingleServer.value ? <ServerOverview /> : <ClusterOverview />;
+}
+
+function ClusterOverview(): VNode {
+  const diagnosis = useDiagnosis();
   const cluster = useQuery((signal) => call("GET /flotilla/v1/cluster", { signal })).data;
-  const { machines } = useMachines();
-  const instances = (units.value ?? []).filter(({ name }) => !isTemplate(name));
+  const machines = useMachines();
+  const instances = listedUnits.value;
   const projects = applications.value.filter(({ kind }) => kind === "project");
   const others = applications.value.filter(({ kind }) => kind !== "project");
   const unitsOn = new Map<string, Unit[]>(machines.map(({ id }) => [id, []]));
@@ -53,16 +66,16 @@ export function Overview(): VNode {
           value={instances.length === 0 ? "None" : running.label}
           tone={running.tone === "good" ? undefined : running.tone}
           note={
-            count(projects.length, "project") +
+            count(projects.filter(({ isDown }) => !isDown).length, "project") +
             (others.length > 0 ? `, ${count(others.length, "other unit")}` : "")
           }
         />
         {!isLimited() && <Tile label="Store" {...quorumOf(cluster, machines)} />}
       </div>
-      <Problems units={instances} />
+      <Problems query={diagnosis} />
       {(projects.length > 0 || others.length === 0) && (
         <Section title="Projects" aside={<a href={href("projects")}>All projects</a>}>
-          <ProjectTable applications={projects.slice(0, ROWS_MAX)} />
+          <ProjectTable applications={projects} rowsMax={ROWS_MAX} />
         </Section>
       )}
       <Section title="Machines" aside={<a href={href("machines")}>All machines</a>}>

@@ -5,7 +5,7 @@ import { Ago, Badge, MachineLink } from "../../components/basics.js";
 import { MachineMeters } from "../../components/machine-meters.js";
 import { nameOf } from "../../state/cluster.js";
 import type { Machine } from "../../state/machines.js";
-import { stateCondition, type Unit } from "../../state/model.js";
+import { conditionOn, type Unit } from "../../state/model.js";
 import { qualified } from "../../state/names.js";
 import { href } from "../../state/route.js";
 
@@ -13,7 +13,8 @@ const CHIPS_MAX = 18;
 
 export function MachineCard(props: {
   readonly machine: Machine;
-  readonly units: readonly Unit[];
+  /** Absent if the page lists them elsewhere. */
+  readonly units?: readonly Unit[];
 }): VNode {
   const { id, name, ip, condition, info, down, report, member } = props.machine;
   const { units } = props;
@@ -35,21 +36,24 @@ export function MachineCard(props: {
         </p>
       )}
       {report && <MachineMeters report={report} />}
-      <div class="chips">
-        {units.slice(0, CHIPS_MAX).map((unit) => (
-          <Chip key={unit.name} unit={unit} machine={id} />
-        ))}
-        {units.length > CHIPS_MAX && <span class="muted">and {units.length - CHIPS_MAX} more</span>}
-        {units.length === 0 && <span class="muted">No units</span>}
-      </div>
+      {units && (
+        <div class="chips">
+          {units.slice(0, CHIPS_MAX).map((unit) => (
+            <Chip key={unit.name} unit={unit} machine={id} />
+          ))}
+          {units.length > CHIPS_MAX && (
+            <span class="muted">and {units.length - CHIPS_MAX} more</span>
+          )}
+          {units.length === 0 && <span class="muted">No units</span>}
+        </div>
+      )}
       <div class="buttons">{info && <ActionButtons actions={machineActions(info)} />}</div>
     </article>
   );
 }
 
 function Chip({ unit, machine }: { readonly unit: Unit; readonly machine: string }): VNode {
-  const state = unit.global ? unit.states.find((one) => one.machine === machine) : undefined;
-  const { tone, label } = state ? stateCondition(state, unit) : unit.condition;
+  const { tone, label } = unit.global ? conditionOn(unit, machine) : unit.condition;
   return (
     <a class={`chip ${tone}`} href={href("units", unit.name)} title={label}>
       {qualified(nameOf(unit.name))}

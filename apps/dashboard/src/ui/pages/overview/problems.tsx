@@ -1,34 +1,32 @@
-import type { Finding } from "@flotilla/client";
+import type { Diagnosis, Finding } from "@flotilla/client";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../api/http.js";
 import { Loaded, Section, UnitLink } from "../../components/basics.js";
 import { count } from "../../format.js";
 import { caller, explained, nameOf, unitsByName } from "../../state/cluster.js";
-import type { Unit } from "../../state/model.js";
-import { useQuery } from "../../state/use-query.js";
+import { type Query, useQuery } from "../../state/use-query.js";
 
 const FEW = 5;
 const MANY = 200;
 
-/** The findings of `flotilla doctor`, and failing units that it has not reported yet. */
-export function Problems({ units }: { readonly units: readonly Unit[] }): VNode {
-  const [limit, setLimit] = useState(FEW);
-  const query = useQuery((signal) => call("GET /flotilla/v1/doctor", { signal }), {
+/** Loads the findings of `flotilla doctor`. */
+export function useDiagnosis(): Query<Diagnosis> {
+  return useQuery((signal) => call("GET /flotilla/v1/doctor", { signal }), {
     intervalMs: 10_000,
     pauseMs: 2_000,
   });
+}
+
+/** The findings, with errors first. */
+export function Problems({ query }: { readonly query: Query<Diagnosis> }): VNode {
+  const [limit, setLimit] = useState(FEW);
   return (
     <Section title="Problems">
       <Loaded query={query}>
         {({ findings, machinesChecked }) => {
-          const named = new Set(findings.map(({ where }) => where));
-          const failing = units.filter(
-            ({ name, condition }) => condition.tone === "bad" && !named.has(name),
-          );
           const all = [
             ...findings.filter(({ severity }) => severity === "error"),
-            ...failing.map(findingOf),
             ...findings.filter(({ severity }) => severity !== "error"),
           ];
           if (all.length === 0) {
@@ -61,11 +59,6 @@ export function Problems({ units }: { readonly units: readonly Unit[] }): VNode 
       </Loaded>
     </Section>
   );
-}
-
-function findingOf({ name, condition: { label, detail } }: Unit): Finding {
-  const hint = "its page shows the cause and the last log lines";
-  return { severity: "error", code: label, where: name, what: detail ?? label, hint };
 }
 
 export function Problem({

@@ -2,8 +2,10 @@ import type { ProjectRevision, ServiceChange, SettingChange } from "@flotilla/cl
 import type { VNode } from "preact";
 import { call, ifNotFound } from "../../api/http.js";
 import { Badge, Empty, Loaded, Section } from "../../components/basics.js";
+import { hasRole } from "../../state/cluster.js";
 import { route, setQuery } from "../../state/route.js";
 import { useQuery } from "../../state/use-query.js";
+import { FileChanges } from "./files.js";
 
 const TONES = { added: "good", removed: "bad", changed: "busy" } as const;
 
@@ -50,6 +52,13 @@ export function RevisionChanges(props: {
   );
   return (
     <Section title="Difference" aside={choices}>
+      {service === undefined && hasRole("admin") && (
+        <>
+          <h3>Files</h3>
+          <FileChanges {...{ project, from, to }} />
+          <h3>Services</h3>
+        </>
+      )}
       <Loaded query={query}>
         {(changes) => {
           if (changes === null) return <Empty>This machine cannot compare these revisions.</Empty>;

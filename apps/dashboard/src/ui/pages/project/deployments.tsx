@@ -6,7 +6,7 @@ import { ActionButtons } from "../../actions/dialog.js";
 import { call, ifNotFound } from "../../api/http.js";
 import { Ago, Badge, Empty, Loaded } from "../../components/basics.js";
 import { count } from "../../format.js";
-import { explained, nameOf, unitsByName } from "../../state/cluster.js";
+import { explained, isSingleServer, nameOf, unitsByName } from "../../state/cluster.js";
 import { type Condition, TONES } from "../../state/model.js";
 import { href } from "../../state/route.js";
 import { type Query, useQuery } from "../../state/use-query.js";
@@ -153,9 +153,9 @@ function Step({ step, info }: { readonly step: ServiceProgress; readonly info: D
       </div>
       {containers.slice(0, CONTAINERS_MAX).map((one) => (
         <p key={`${one.unit} ${one.machine}`} class="muted">
-          <a href={href("units", one.unit)}>{one.name}</a>{" "}
+          <a href={href("units", one.unit)}>{nameOf(one.unit).text}</a>{" "}
           <span class={`status ${TONES[one.status]}`}>{one.status}</span>
-          {one.machineName && ` on ${one.machineName}`}
+          {one.machineName && !isSingleServer.value && ` on ${one.machineName}`}
           {one.restarts > 0 && `, ${count(one.restarts, "restart")}`}
           {one.detail && `: ${explained(one.detail, project)}`}
         </p>

@@ -5,18 +5,22 @@ import { updateAction } from "../../actions/image-updates.js";
 import { AuditTable } from "../../components/audit-table.js";
 import { PageHead, Section } from "../../components/basics.js";
 import { EventTable } from "../../components/event-table.js";
+import { Fault } from "../../components/fault.js";
 import { ResourceUse } from "../../components/history.js";
 import { Logs } from "../../components/logs.js";
 import { Tabs } from "../../components/tabs.js";
 import { UnitTable } from "../../components/unit-table.js";
 import { nameOf, projects, shownEvents, units } from "../../state/cluster.js";
-import { isTemplate, summarize } from "../../state/model.js";
+import { isListed, isTemplate, summarizeProject } from "../../state/model.js";
 import { NotFound } from "../not-found.js";
 import { AutoscaleNote } from "../workload/autoscale.js";
 import { Endpoints } from "../workload/endpoints.js";
 import { CurrentDeployment, Deployments, useDeployments } from "./deployments.js";
+import { ProjectFiles } from "./files.js";
 import { ProjectRevisions } from "./revisions.js";
 import { ServiceTable } from "./services.js";
+
+const FAULTS_MAX = 3;
 
 /** The page of a Compose project. */
 export function ProjectPage({ name }: { readonly name: string }): VNode {
@@ -25,7 +29,10 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
   const deployments = useDeployments(name);
   if (members.length === 0 && record === undefined)
     return <NotFound what={`The project ${name}`} />;
-  const containers = members.filter((unit) => !isTemplate(unit.name));
+  const containers = members.filter(isListed);
+  const faulty = containers.filter(({ condition }) => condition.fault !== undefined);
+  // Causes come before the containers that wait for them.
+  faulty.sort((a, b) => Number("blockedBy" in a) - Number("blockedBy" in b));
   const events = shownEvents.value.filter(
     (event) => "unit" in event && nameOf(event.unit).project === name,
   );
@@ -33,7 +40,7 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
     <>
       <PageHead
         title={name}
-        condition={summarize(containers)}
+        condition={summarizeProject(members)}
         subtitle={`Compose project${record?.revision ? ` · revision ${record.revision}` : ""}`}
       >
         {containers.length > 0 && <ActionButtons actions={[updateAction(name)]} />}
@@ -44,6 +51,9 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
         tabs={{
           Summary: (
             <>
+              {faulty.slice(0, FAULTS_MAX).map((unit) => (
+                <Fault key={unit.name} unit={unit} />
+              ))}
               <CurrentDeployment query={deployments} />
               <Section title="Services">
                 <ServiceTable project={name} members={members} />
@@ -60,6 +70,7 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
             </>
           ),
           Logs: <Logs name={name} units={containers} />,
+          Files: <ProjectFiles project={name} />,
           Deployments: <Deployments query={deployments} />,
           Revisions: <ProjectRevisions project={name} />,
           Events: <EventTable events={events} filter />,

@@ -1,9 +1,9 @@
 import type { VNode } from "preact";
-import { Badge, ImageName, MachineLinks } from "../../components/basics.js";
-import { Links, useIngress } from "../../components/links.js";
+import { Badge, ImageName } from "../../components/basics.js";
+import { Links, useAddresses } from "../../components/links.js";
 import { Table } from "../../components/table.js";
-import { machinesOf } from "../../components/unit-table.js";
-import { groupServices, type Unit } from "../../state/model.js";
+import { machineColumn, machinesOf } from "../../components/unit-table.js";
+import { groupServices, type Service, type Unit } from "../../state/model.js";
 import { href } from "../../state/route.js";
 
 /** The services of a project. `members` are all its units. */
@@ -11,7 +11,7 @@ export function ServiceTable(props: {
   readonly project: string;
   readonly members: readonly Unit[];
 }): VNode {
-  const ingress = useIngress();
+  const addresses = useAddresses().data;
   return (
     <Table
       label="Services"
@@ -27,8 +27,8 @@ export function ServiceTable(props: {
         Service: ({ name, main }) => <a href={href("units", main.name)}>{name}</a>,
         Status: ({ condition }) => <Badge {...condition} />,
         Image: ({ main }) => <ImageName name={main.image} />,
-        Links: ({ units, main }) => <Links ingress={ingress} units={[main, ...units]} />,
-        Machines: ({ units }) => <MachineLinks ids={units.flatMap(machinesOf)} />,
+        Links: ({ units, main }) => <Links addresses={addresses} units={[main, ...units]} />,
+        ...machineColumn(({ units }: Service) => units.flatMap(machinesOf)),
       }}
     />
   );

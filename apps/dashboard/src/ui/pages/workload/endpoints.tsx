@@ -1,11 +1,17 @@
-import type { IngressInfo, NetworkInfo, ServiceInfo } from "@flotilla/client";
+import type { IngressInfo, ServiceInfo } from "@flotilla/client";
 import type { VNode } from "preact";
-import { call, ifNotFound } from "../../api/http.js";
+import { call } from "../../api/http.js";
 import { Few, Loaded, Section } from "../../components/basics.js";
-import { ExternalLink } from "../../components/links.js";
+import { ExternalLink, useAddresses } from "../../components/links.js";
 import { Table } from "../../components/table.js";
-import { machines } from "../../state/cluster.js";
-import { linkOf, routesOf } from "../../state/links.js";
+import {
+  type Addresses,
+  attachmentsOf,
+  linkOf,
+  portLink,
+  routesOf,
+  siteLinks,
+} from "../../state/links.js";
 import type { Unit } from "../../state/model.js";
 import { useQuery } from "../../state/use-query.js";
 
@@ -37,15 +43,23 @@ function ingressRoutes(ingress: IngressInfo | undefined, units: readonly Unit[])
   });
 }
 
-function networkEndpoints(network: NetworkInfo | undefined, names: Names): Endpoint[] {
-  const attached = (network?.attachments ?? []).filter(({ unit }) => names.has(unit));
+function sites(units: readonly Unit[]): Endpoint[] {
+  return siteLinks(units).map(({ text, href }) => ({
+    type: "Host rule of a proxy",
+    name: text,
+    href,
+    backends: [],
+  }));
+}
+
+function networkEndpoints({ network, hostOf }: Addresses, units: readonly Unit[]): Endpoint[] {
+  const attached = attachmentsOf(network, units);
   const published = attached.flatMap(({ machine, address, ports }) =>
-    ports.map(({ ip, host, container, count, protocol }) => {
-      const at = ip ?? machines.value.find(({ id }) => id === machine)?.ip;
-      const range = (first: number): string =>
-        count > 1 ? `${first}-${first + count - 1}` : `${first}`;
-      const name = `${at}:${range(host)}/${protocol}`;
-      return { type: "Published port", name, backends: [`${address}:${range(container)}`] };
+    ports.map((one) => {
+      const { container: first, count } = one;
+      const { text, href } = portLink(one, hostOf(machine));
+      const range = count > 1 ? `${first}-${first + count - 1}` : `${first}`;
+      return { type: "Published port", name: text, href, backends: [`${address}:${range}`] };
     }),
   );
   const aliases = new Set(
@@ -74,22 +88,18 @@ function discovered(services: readonly ServiceInfo[], names: Names): Endpoint[] 
 
 export function Endpoints({ units }: { readonly units: readonly Unit[] }): VNode {
   const names = new Set(units.map(({ name }) => name));
-  const query = useQuery((signal) =>
-    Promise.all([
-      call("GET /flotilla/v1/ingress", { signal }).catch(ifNotFound),
-      call("GET /flotilla/v1/network", { signal }).catch(ifNotFound),
-      call("GET /flotilla/v1/services", { signal }),
-    ]),
-  );
+  const query = useAddresses();
+  const services = useQuery((signal) => call("GET /flotilla/v1/services", { signal })).data ?? [];
   return (
     <Section title="Endpoints">
       <Loaded query={query}>
-        {([ingress, network, services]) => (
+        {(addresses) => (
           <Table
             label="Endpoints"
             rows={[
-              ...ingressRoutes(ingress, units),
-              ...networkEndpoints(network, names),
+              ...ingressRoutes(addresses.ingress, units),
+              ...sites(units),
+              ...networkEndpoints(addresses, units),
               ...discovered(services, names),
             ]}
             keyOf={({ type, name, backends }) => `${type} ${name} ${backends[0]}`}

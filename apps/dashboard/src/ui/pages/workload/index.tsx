@@ -13,16 +13,18 @@ import {
   UnitLink,
 } from "../../components/basics.js";
 import { EventTable } from "../../components/event-table.js";
+import { Fault } from "../../components/fault.js";
 import { ResourceUse } from "../../components/history.js";
 import { Logs } from "../../components/logs.js";
 import { Tabs } from "../../components/tabs.js";
 import { UnitFile } from "../../components/unit-file.js";
 import { UnitTable } from "../../components/unit-table.js";
 import { ShellTab } from "../../shell/shell-tab.js";
-import { nameOf, shownEvents, units, unitsByName } from "../../state/cluster.js";
+import { isSingleServer, nameOf, shownEvents, units, unitsByName } from "../../state/cluster.js";
 import { isTemplate, summarize, templateOf, type Unit } from "../../state/model.js";
 import { useQuery } from "../../state/use-query.js";
 import { NotFound } from "../not-found.js";
+import { FileCard, ProjectFiles } from "../project/files.js";
 import { ProjectRevisions } from "../project/revisions.js";
 import { AutoscaleNote } from "./autoscale.js";
 import { Endpoints } from "./endpoints.js";
@@ -41,11 +43,13 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
   const example = own ?? instances[0];
   if (example === undefined) return <NotFound what={`The unit ${name}`} />;
   const { compose } = example;
-  const isService = compose?.service === nameOf(name).text;
+  const isService = compose !== undefined && standsForService(name, compose.service);
   const of = isService
     ? { project: compose.project, service: compose.service }
     : { unit: name, ...(compose && { project: compose.project }) };
   const use = <ResourceUse of={of} live={instances} />;
+  const file = <File name={name} instances={instances} />;
+  const faulty = instances.find(({ condition }) => condition.fault !== undefined);
   const actions = [
     ...(isGroup ? [scaleAction(name, instances)] : []),
     ...(rollout.data?.info ? rolloutActions(rollout.data.info, rollout.data.history) : []),
@@ -66,6 +70,7 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
         tabs={{
           Summary: isGroup ? (
             <>
+              {faulty && <Fault unit={faulty} />}
               <Instances instances={instances} project={compose?.project} />
               {use}
             </>
@@ -74,7 +79,7 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
               <Status unit={example} />
               <Endpoints units={instances} />
               {use}
-              <Placement name={name} />
+              {(!isSingleServer.value || example.unplaced) && <Placement name={name} />}
             </>
           ),
           Logs: <Logs name={nameOf(name).text} units={instances} />,
@@ -85,11 +90,26 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
             <Revisions name={name} query={rollout} />
           ),
           Events: <Events about={[name]} />,
-          File: <File name={name} instances={instances} />,
+          File: compose ? (
+            <>
+              <ProjectFiles project={compose.project} />
+              <FileCard title="The unit file that Flotilla has generated" isOpen={false}>
+                {file}
+              </FileCard>
+            </>
+          ) : (
+            file
+          ),
         }}
       />
     </>
   );
+}
+
+/** A `container_name` may be that of its service, so the text alone does not decide. */
+function standsForService(unit: string, service: string): boolean {
+  const { text, isContainer } = nameOf(unit);
+  return text === service && !isContainer;
 }
 
 /** A Compose service starts and stops as a whole, and so does each part of a scheduled job. */
@@ -101,7 +121,7 @@ function startAndStop(name: string, unit: Unit, instances: readonly Unit[]): Act
     ({ compose, name }) =>
       compose?.project === project && compose.service === service && !isTemplate(name),
   );
-  const isWhole = text === service || isScheduled(unit, members);
+  const isWhole = standsForService(name, service) || isScheduled(unit, members);
   return isWhole ? projectActions(project, members, service) : lifecycleActions(text, instances);
 }
 
@@ -121,10 +141,10 @@ function Subtitle({ name, unit }: { readonly name: string; readonly unit: Unit }
     );
   }
   const { project, service } = unit.compose;
-  const isService = nameOf(name).text === service;
+  const isService = standsForService(name, service);
   return (
     <>
-      {isService ? "Service" : "Part of the service "}
+      {isService ? "Service" : `${nameOf(name).isContainer ? "Container" : "Part"} of the service `}
       {!isService && (template ? <UnitLink name={template} within={project} /> : service)}
       {" of the project "}
       <ProjectLink name={project} />

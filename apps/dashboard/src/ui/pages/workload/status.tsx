@@ -10,10 +10,10 @@ import {
   MachineLink,
   Section,
 } from "../../components/basics.js";
+import { Fault } from "../../components/fault.js";
 import { shortDigest } from "../../format.js";
-import { explained } from "../../state/cluster.js";
-import { stateCondition, type Unit } from "../../state/model.js";
-import { href } from "../../state/route.js";
+import { explained, isSingleServer } from "../../state/cluster.js";
+import { conditionOn, type Unit } from "../../state/model.js";
 import { useQuery } from "../../state/use-query.js";
 
 const MACHINES_MAX = 20;
@@ -28,11 +28,12 @@ export function Status({ unit }: { readonly unit: Unit }): VNode {
     ]);
     return { reports, awaits: detail.awaits };
   });
-  const { detail, tone } = unit.condition;
+  const { detail, tone, fault } = unit.condition;
   const project = unit.compose?.project;
   return (
     <Section title="Status">
-      {detail && <p class={`note ${tone}`}>{explained(detail, project)}</p>}
+      {tone === "bad" && <Fault unit={unit} />}
+      {detail && !fault && <p class={`note ${tone}`}>{explained(detail, project)}</p>}
       <Loaded query={query}>
         {({ reports, awaits }) => (
           <>
@@ -61,16 +62,16 @@ function Report({
   const state = unit.states.find(({ machine }) => machine === report.machine);
   const health = state?.health;
   const facts: Readonly<Record<string, ComponentChildren>> = {
-    Machine: <MachineLink id={report.machine} />,
+    Machine: !isSingleServer.value && <MachineLink id={report.machine} />,
     State:
       unit.compose && state
-        ? stateCondition(state, unit).label
+        ? conditionOn(unit, report.machine).label
         : `${report.active} (${report.sub})`,
     Changed: <Ago time={report.changedAt || undefined} />,
     "Health check": health ?? (report.active === "active" ? "none defined" : "not running"),
     Restarts: String(report.restarts + (healthFailure?.restarts ?? 0)),
     "Main process": mainPid > 0 && String(mainPid),
-    Result: report.result !== "success" && report.result,
+    Result: !unit.compose && report.result !== "success" && report.result,
     "Last exit": exitSignal ?? (exitCode !== undefined && `code ${exitCode}`),
     Image: unit.image && <ImageName name={unit.image} />,
     Digest: imageDigest && <code>{shortDigest(imageDigest)}</code>,
@@ -84,14 +85,6 @@ function Report({
         <p class={health === "healthy" ? "note idle" : "note bad"}>
           Last failed health check, <Ago time={healthFailure.at} />: {healthFailure.reason}
         </p>
-      )}
-      {unit.condition.tone === "bad" && report.journal.length > 0 && (
-        <div class="card code">
-          {report.journal.map(({ cursor, message }) => (
-            <div key={cursor}>{message.slice(0, 500)}</div>
-          ))}
-          <a href={href("units", unit.name, "logs")}>All logs</a>
-        </div>
       )}
     </>
   );

@@ -1,0 +1,88 @@
+import { describe, expect, it } from "vitest";
+import { linksOf, portLink } from "./links.js";
+import { secretName, volumeName } from "./resource-names.js";
+import { changedFiles, filesOf } from "./sources.js";
+
+describe("links", () => {
+  const port = { host: 8080, container: 80, count: 1, protocol: "tcp" };
+
+  it.each([
+    [{}, "nas:8080", "http://nas:8080"],
+    [{ container: 443 }, "nas:8080", "https://nas:8080"],
+    [{ ip: "192.168.1.2" }, "192.168.1.2:8080", "http://192.168.1.2:8080"],
+    [{ ip: "fd00::2" }, "[fd00::2]:8080", "http://[fd00::2]:8080"],
+    [{ ip: "127.0.0.1" }, "127.0.0.1:8080", undefined],
+    [{ protocol: "udp" }, "nas:8080/udp", undefined],
+    [{ count: 3 }, "nas:8080-8082", undefined],
+  ])("shows the port %j as %s", (more, text, href) => {
+    expect(portLink({ ...port, ...more }, "nas")).toEqual({ text, href });
+  });
+
+  it("lists a project's sites and its shared network's ports once, and no others", () => {
+    const units = ["vpn", "client"].map((name) => ({
+      name,
+      pod: "pod",
+      sites: ["https://a.test"],
+    }));
+    const attachments = [
+      { unit: "pod", machine: "1", ports: [port] },
+      { unit: "other", machine: "1", ports: [{ ...port, host: 9 }] },
+    ];
+    const links = linksOf(units, { network: { attachments }, hostOf: (id) => `m${id}` });
+    expect(links.map(({ href }) => href)).toEqual(["https://a.test", "http://m1:8080"]);
+  });
+});
+
+it.each([
+  [{ name: "photos_db" }, "photos_db", "Named"],
+  [{ name: "photos.bind.library", path: "/srv/library" }, "/srv/library", "Bind mount"],
+  [{ name: "photos.bind.conf.v0123456789abcdef" }, "conf of photos", "Copy of a local path"],
+  [{ name: "photos.bind.data.at0123456789ab" }, "data of photos", "Copy of a local path"],
+  [{ name: "0a1b", anonymous: true, destination: "/cache" }, "/cache", "Anonymous"],
+])("names the volume %j", (volume, text, type) => {
+  expect(volumeName(volume)).toEqual({ text, type });
+});
+
+it.each([
+  ["db-password", { text: "db-password" }],
+  ["compose.photos.tls.key.0123456789abcdef", { text: "tls.key", project: "photos" }],
+  ["compose.photos.key.0123456789abcdef", { text: "key", project: "photos" }],
+  ["compose.photos.key", undefined],
+  ["compose.photos.env.web.0123456789abcdef", undefined],
+  ["compose.photos.file.nginx.conf.0123456789abcdef", undefined],
+  ["compose.photos.archive0.site.0123456789abcdef", undefined],
+])("names the secret %s", (stored, name) => {
+  expect(secretName(stored)).toEqual(name);
+});
+
+describe("sources", () => {
+  const source = (directory, files) =>
+    filesOf({
+      directory,
+      composeFiles: [`${directory}/compose.yaml`],
+      files: Object.entries(files).map(([path, text]) => ({
+        path: path.startsWith("/") ? path : `${directory}/${path}`,
+        content: text && Buffer.from(text).toString("base64"),
+      })),
+    });
+
+  it("puts the Compose file first, and decodes only text", () => {
+    const files = { "/srv/app2/key": "\0\x01", big: undefined, "compose.yaml": "# Grüße" };
+    expect(source("/srv/app", files)).toMatchObject([
+      { name: "compose.yaml", isCompose: true, text: "# Grüße" },
+      { name: "/srv/app2/key", isCompose: false, text: undefined },
+      { name: "big", text: undefined, content: undefined },
+    ]);
+  });
+
+  it("compares files by their place in the project, even if it has moved", () => {
+    const before = source("/old", { "compose.yaml": "a", ".env": "A=1", gone: "x" });
+    const after = source("/new", { "compose.yaml": "b", ".env": "A=1", added: "y" });
+    const changes = changedFiles(before, after);
+    expect(changes.map((one) => [one.name, one.before?.text, one.after?.text])).toEqual([
+      ["compose.yaml", "a", "b"],
+      ["added", undefined, "y"],
+      ["gone", "x", undefined],
+    ]);
+  });
+});

@@ -1,0 +1,82 @@
+import type { JournalLine } from "@flotilla/client";
+import { withoutColours } from "@flotilla/internal";
+import { ApiError, callForLines, ifNotFound } from "../api/http.js";
+import { count } from "../format.js";
+import { nameOf } from "./cluster.js";
+import { type LogLine, shownLine } from "./log-buffer.js";
+
+/** The number of matches that a search shows. */
+export const MATCHES_MAX = 500;
+/** Browsers allow six connections to one host, and the page needs the others. */
+const CONCURRENT_MAX = 3;
+const TIMEOUT_MS = 300_000;
+/** The lines that the browser searches itself if the cluster cannot. */
+const FALLBACK_LINES = 10_000;
+
+/** The result of a search. */
+export interface Matches {
+  /** The newest matches, oldest first. */
+  readonly lines: readonly LogLine[];
+  /** One sentence for each log that was not searched in full. */
+  readonly omissions: readonly string[];
+}
+
+/** Searches the whole logs of some units. A log that cannot be searched does not hide the others. */
+export async function searchLogs(
+  units: readonly string[],
+  text: string,
+  signal: AbortSignal,
+): Promise<Matches> {
+  const waiting = [...units];
+  const omissions: string[] = [];
+  let found: JournalLine[] = [];
+
+  async function searchInTurn(): Promise<void> {
+    for (let unit = waiting.shift(); unit && !signal.aborted; unit = waiting.shift()) {
+      const { lines, notes } = await searchUnit(unit, text, signal);
+      omissions.push(...notes.map((note) => `${nameOf(unit).text}: ${note}`));
+      const merged = found.concat(lines).sort((a, b) => a.timestamp - b.timestamp);
+      found = merged.slice(-MATCHES_MAX);
+    }
+  }
+  await Promise.all(Array.from({ length: CONCURRENT_MAX }, searchInTurn));
+  return { lines: found.map((line, id) => shownLine(line, id)), omissions };
+}
+
+interface UnitMatches {
+  readonly lines: readonly JournalLine[];
+  readonly notes: readonly string[];
+}
+
+async function searchUnit(name: string, text: string, signal: AbortSignal): Promise<UnitMatches> {
+  const query = { text, matches: MATCHES_MAX };
+  const input = { parameters: { name }, query, signal, timeoutMs: TIMEOUT_MS };
+  try {
+    const route = "GET /flotilla/v1/units/:name/journal/search";
+    const all = await callForLines(route, input).catch(ifNotFound);
+    if (all === undefined) return await searchLastLines(name, text, signal);
+    const isNotice = ({ event, cursor }: JournalLine): boolean => event === "gap" && cursor === 0;
+    const notes = all.filter(isNotice).map(({ message }) => message);
+    return { lines: all.filter((line) => !isNotice(line)), notes };
+  } catch (error) {
+    const reason = error instanceof ApiError ? error.message : "the connection ended early";
+    return { lines: [], notes: [`The log was not searched: ${reason}`] };
+  }
+}
+
+/** A machine of release 0.5.0 has no route for searches. */
+async function searchLastLines(
+  name: string,
+  text: string,
+  signal: AbortSignal,
+): Promise<UnitMatches> {
+  const input = { parameters: { name }, query: { lines: FALLBACK_LINES }, signal };
+  const route = "GET /flotilla/v1/units/:name/journal";
+  const last = (await callForLines(route, input).catch(ifNotFound)) ?? [];
+  const wanted = text.toLowerCase();
+  const lines = last.filter(({ message }) =>
+    withoutColours(message).toLowerCase().includes(wanted),
+  );
+  const note = `Only the last ${count(FALLBACK_LINES, "line")} were searched, because the machine that answers runs an earlier release.`;
+  return { lines, notes: last.length < FALLBACK_LINES ? [] : [note] };
+}
