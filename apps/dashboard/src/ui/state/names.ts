@@ -1,5 +1,5 @@
 import type { UnitInfo } from "@flotilla/client";
-import { containerName } from "@flotilla/client/status";
+import { composeNameOf, containerName } from "@flotilla/client/status";
 import { isHelper, isTemplate, shortName, templateOf } from "./model.js";
 
 /** The units that Compose or a `run` command has created, by name. */
@@ -33,10 +33,9 @@ export function displayName(name: string, known: ComposeUnits): DisplayName {
     return { project: compose.project, text: compose.service };
   }
 
-  // The helper that holds a shared network goes by the name of the container that owns it.
-  const ownerName = name.replace(/-pod(@[^@]*)$/, "$1");
-  const container = isHelper(unit) ? (known.get(ownerName) ?? { ...unit, name: ownerName }) : unit;
-  const text = containerName({ unit: container, state: undefined });
+  const text = isHelper(unit)
+    ? composeNameOf(unit, (other) => known.get(other))
+    : containerName({ unit, state: undefined });
   return { ...(project && { project }), text, isContainer: true };
 }
 

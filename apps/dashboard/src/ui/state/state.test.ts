@@ -97,6 +97,7 @@ describe("Compose", () => {
   const known = new Map(
     [
       unit("my-shop-web@.service", { compose: web }),
+      unit("my-shop-web@1.service", { compose: web }),
       unit("my-shop-web.timer", { compose: web }),
       unit("my-shop-web-pod@.service", { compose: web }),
       unit("my-shop-agent.service", { compose: { ...web, service: "agent" }, global: true }),
