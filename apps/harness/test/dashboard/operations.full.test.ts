@@ -224,7 +224,10 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
     await visit(page, "units/shop-web@.service");
     await legend(page, "Memory").getByText("shop-web-2").waitFor();
     await page.getByRole("link", { name: /^Revision 2 by .*: db, web$/ }).click();
-    await page.getByRole("region", { name: "Difference" }).getByText("+ 8").waitFor();
+    await page
+      .getByRole("region", { name: "Difference" })
+      .getByText("+ 8", { exact: true })
+      .waitFor();
   });
 
   it("counts each restart once", async () => {
@@ -260,13 +263,13 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
   });
 
   it("shows the difference between revisions without secret values", async () => {
-    await inspect("projects/shop/revisions", (page) => page.getByText("Environment WORKERS"));
+    await inspect("projects/shop/revisions", (page) => page.getByText("environment.WORKERS"));
     const page = await open("reader", "projects/shop/revisions");
     const responses = [];
     page.on("response", (one) => one.url().includes("/changes") && responses.push(one.text()));
     const difference = page.getByRole("region", { name: "Difference" });
     await difference.getByText("+ postgres://app:[hidden]@db/shop").waitFor();
-    expect(await difference.innerText()).toMatch(/Environment WORKERS\s+− 4\s+\+ 8/);
+    expect(await difference.innerText()).toMatch(/environment.WORKERS\s+− 4\s+\+ 8/);
     await page.getByLabel("From").selectOption("0");
     await difference.getByText("added").first().waitFor();
     expect((await Promise.all(responses)).join()).toContain("DB_PASSWORD");

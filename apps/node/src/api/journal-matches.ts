@@ -1,3 +1,4 @@
+import { type JournalLine, PlainLog } from "@flotilla/client";
 import { withoutColours } from "@flotilla/internal";
 import { NodeError } from "../errors.js";
 import { numberOption } from "./query.js";
@@ -34,13 +35,13 @@ export function searchOf(query: URLSearchParams): Search {
  * Yields the last lines that contain a text, as one batch unless there is none. It ignores case and
  * colour codes, and holds no more than the matches and one batch.
  */
-export async function* lastMatches<Line extends { readonly message: string }>(
+export async function* lastMatches<Line extends Omit<JournalLine, "machine">>(
   batches: AsyncIterable<readonly Line[]>,
   { text, matches }: Search,
 ): AsyncGenerator<readonly Line[]> {
   const wanted = text.toLowerCase();
-  const isMatch = ({ message }: Line): boolean =>
-    withoutColours(message).toLowerCase().includes(wanted);
+  const hasText = (message = ""): boolean => withoutColours(message).toLowerCase().includes(wanted);
+  const isMatch = (line: Line): boolean => hasText(line.message) || hasText(plainWordsOf(line));
 
   let kept: readonly Line[] = [];
   for await (const batch of batches) {
@@ -48,4 +49,10 @@ export async function* lastMatches<Line extends { readonly message: string }>(
     if (found.length > 0) kept = kept.concat(found).slice(-matches);
   }
   if (kept.length > 0) yield kept;
+}
+
+/** Users search for what they have seen, and Compose's logs show the supervisor's lines in other words. */
+function plainWordsOf(line: Omit<JournalLine, "machine">): string | undefined {
+  if (line.source !== "supervisor") return undefined;
+  return new PlainLog().next({ ...line, machine: "" })?.message;
 }

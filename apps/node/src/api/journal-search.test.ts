@@ -81,6 +81,12 @@ it("takes the text literally, and ignores colour codes", async () => {
   expect(await search({ text: "31m" })).toEqual([]);
 });
 
+it("finds a crash by the words in which Compose's logs show it", async () => {
+  const message = "Main process exited, code=exited, status=3/NOTIMPLEMENTED";
+  journals.here = ["supervisor", "stdout"].map((source) => ({ timestamp: 1, source, message }));
+  expect(await search({ text: "exited with code 3" })).toEqual([`here: ${message}`]);
+});
+
 it("returns the newest matches of all machines, and names one that is not searched", async () => {
   [current, earlier] = [["here"], ["old", "there", "dead"]];
   journals = { here: noise(1_001), old: noise(1_002), there: noise(1_003) };

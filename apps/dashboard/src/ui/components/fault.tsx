@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { callForLines, ifNotFound } from "../api/http.js";
-import { explained, nameOf } from "../state/cluster.js";
+import { explained, nameOf, plainWords } from "../state/cluster.js";
 import { linesBeforeFailure } from "../state/log-buffer.js";
 import type { Condition, Unit } from "../state/model.js";
 import { href } from "../state/route.js";
@@ -18,7 +18,8 @@ export function Fault({ unit }: { readonly unit: Unit }): VNode {
       if (states.length === 0) return [];
       const input = { parameters: { name }, query: { lines: FETCHED_LINES }, signal };
       const route = "GET /flotilla/v1/units/:name/journal";
-      return linesBeforeFailure((await callForLines(route, input).catch(ifNotFound)) ?? []);
+      const journal = (await callForLines(route, input).catch(ifNotFound)) ?? [];
+      return linesBeforeFailure(journal, plainWords());
     },
     { key: name, pauseMs: 1_000 },
   );

@@ -3,14 +3,16 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { callForLines, ifNotFound } from "../api/http.js";
 import { count } from "../format.js";
+import { plainWords } from "../state/cluster.js";
 import {
   appendLines,
   BATCH_LINES,
   EMPTY_LOG,
   type LogBuffer,
+  type Reword,
   resumeTime,
 } from "../state/log-buffer.js";
-import { MATCHES_MAX, type Matches, searchLogs } from "../state/log-search.js";
+import { type Matches, searchLogs } from "../state/log-search.js";
 import type { Unit } from "../state/model.js";
 import { route } from "../state/route.js";
 import { useQuery } from "../state/use-query.js";
@@ -63,9 +65,10 @@ function NewestLines(props: {
 }): VNode {
   const { names, isPaused } = props;
   const followed = names.slice(0, FOLLOWED_UNITS_MAX);
+  const [reword] = useState(plainWords);
   const query = useQuery<LogBuffer>(
     async (signal, buffer = EMPTY_LOG) =>
-      isPaused ? buffer : fetchLines(followed, buffer, signal),
+      isPaused ? buffer : fetchLines(followed, buffer, reword, signal),
     { intervalMs: 1_000, onChange: false },
   );
   return (
@@ -96,6 +99,7 @@ function NewestLines(props: {
 async function fetchLines(
   names: readonly string[],
   before: LogBuffer,
+  reword: Reword,
   signal: AbortSignal,
 ): Promise<LogBuffer> {
   let buffer = before;
@@ -106,7 +110,7 @@ async function fetchLines(
       const batch = await callForLines("GET /flotilla/v1/units/:name/journal", input).catch(
         ifNotFound,
       );
-      buffer = appendLines(buffer, name, batch ?? []);
+      buffer = appendLines(buffer, name, batch ?? [], reword);
     }),
   );
   const [first] = results;
@@ -128,10 +132,10 @@ function Search(props: { readonly names: readonly string[]; readonly text: strin
   );
   return (
     <Loaded query={query}>
-      {({ lines, omissions }) => (
+      {({ lines, omissions, isCut }) => (
         <>
           <p class="muted" role="status">
-            {summaryOf(lines.length, omissions.length === 0)}
+            {summaryOf({ lines, omissions, isCut })}
           </p>
           {omissions.slice(0, OMISSIONS_MAX).map((omission) => (
             <p key={omission} class="note busy">
@@ -148,9 +152,9 @@ function Search(props: { readonly names: readonly string[]; readonly text: strin
   );
 }
 
-function summaryOf(matches: number, isComplete: boolean): string {
-  const scope = isComplete ? "in the whole log" : "in the logs that were searched";
-  if (matches === 0) return `No line matches ${scope}.`;
-  if (matches === MATCHES_MAX) return `The newest ${matches} matching lines ${scope}.`;
-  return `${count(matches, "matching line")} ${scope}.`;
+function summaryOf({ lines, omissions, isCut }: Matches): string {
+  const scope = omissions.length === 0 ? "in the whole log" : "in the logs that were searched";
+  const found = count(lines.length, "matching line");
+  if (isCut) return `The newest ${found} ${scope}. A longer text finds earlier ones.`;
+  return lines.length === 0 ? `No line matches ${scope}.` : `${found} ${scope}.`;
 }

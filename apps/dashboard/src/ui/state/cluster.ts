@@ -7,11 +7,13 @@ import type {
   Role,
   UnitInfo,
 } from "@flotilla/client";
+import { PlainLog } from "@flotilla/client/status";
 import { sleep } from "@flotilla/internal";
 import { batch, computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import { readEvents } from "../api/events.js";
 import { ApiError, call, ifNotFound } from "../api/http.js";
 import { type Described, describeEvents } from "./event-text.js";
+import type { Reword } from "./log-buffer.js";
 import {
   type Application,
   groupApplications,
@@ -96,6 +98,12 @@ export const shownEvents: ReadonlySignal<readonly ShownEvent[]> = computed(() =>
 /** The name under which a unit is shown. */
 export function nameOf(unit: string): DisplayName {
   return displayName(unit, composeUnits.value);
+}
+
+/** Returns a function that puts the logs of Compose's containers in Docker's words. It needs each log in order. */
+export function plainWords(): Reword {
+  const plain = new PlainLog();
+  return (line) => (nameOf(line.unit).project === undefined ? line : plain.next(line));
 }
 
 /** A message of the cluster, with Compose's names for units, and names for short machine IDs. */

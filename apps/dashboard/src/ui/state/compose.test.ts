@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { linksOf, portLink } from "./links.js";
-import { secretName, volumeName } from "./resource-names.js";
+import { secretName, settingName, volumeName } from "./resource-names.js";
 import { changedFiles, filesOf } from "./sources.js";
 
 describe("links", () => {
@@ -53,6 +53,16 @@ it.each([
   ["compose.photos.archive0.site.0123456789abcdef", undefined],
 ])("names the secret %s", (stored, name) => {
   expect(secretName(stored)).toEqual(name);
+});
+
+it.each([
+  ["PublishPort", "ports"],
+  ["Service.MemoryMax", "mem_limit"],
+  ["Label a.b", "labels.a.b"],
+  ["Version of secret a.Image", "Version of secret a.Image"],
+  ["Service.Nice", "Service.Nice"],
+])("names the setting %s", (key, name) => {
+  expect(settingName(key)).toBe(name);
 });
 
 describe("sources", () => {

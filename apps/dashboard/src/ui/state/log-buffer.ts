@@ -34,11 +34,15 @@ export function resumeTime(buffer: LogBuffer, unit: string): number | undefined 
     : Math.max(0, Math.floor(Math.max(...times)) - CLOCK_SKEW_MS);
 }
 
+/** Returns a line in the words that its reader knows, or undefined to leave it out. */
+export type Reword = (line: JournalLine) => JournalLine | undefined;
+
 /** Adds the lines that are new, and drops the oldest beyond {@link LINES_MAX}. */
 export function appendLines(
   buffer: LogBuffer,
   unit: string,
   batch: readonly JournalLine[],
+  reword: Reword = (line) => line,
 ): LogBuffer {
   const known = buffer.newest.get(unit);
   const fresh = batch.filter(({ machine, cursor, timestamp }) => {
@@ -48,11 +52,12 @@ export function appendLines(
   });
   if (fresh.length === 0) return buffer;
   const hasGap = known !== undefined && fresh.length >= BATCH_LINES;
-  const added = fresh.map((line, i) => ({
+  const reworded = fresh.flatMap((line) => reword(line) ?? []);
+  const added = reworded.map((line, i) => ({
     ...shownLine(line, buffer.nextId + i),
     afterGap: hasGap && i === 0,
   }));
-  const newest = new Map([...(known ?? []), ...added.map((line) => [line.machine, line] as const)]);
+  const newest = new Map([...(known ?? []), ...fresh.map((line) => [line.machine, line] as const)]);
   return {
     lines: [...buffer.lines, ...added].sort((a, b) => a.timestamp - b.timestamp).slice(-LINES_MAX),
     newest: new Map(buffer.newest).set(unit, newest),
@@ -66,16 +71,14 @@ export function shownLine(line: JournalLine, id: number): LogLine {
 }
 
 /** Returns the last output before a unit's latest failure, without what a new run has written since. */
-export function linesBeforeFailure(journal: readonly JournalLine[]): LogLine[] {
+export function linesBeforeFailure(journal: readonly JournalLine[], reword: Reword): LogLine[] {
   const failure = journal.findLastIndex(({ event }) =>
     isOneOf(event, ["crashed", "start-failed", "unhealthy"]),
   );
   const before = failure < 0 ? journal : journal.slice(0, failure + 1);
   // Each earlier run of a crash loop would repeat the same error.
   const start = before.findLastIndex(({ event }) => event === "restarting");
-  const telling = before
-    .slice(start + 1)
-    .filter(({ event }) => !isOneOf(event, ["starting", "started", "progress"]));
+  const telling = before.slice(start + 1).flatMap((line) => reword(line) ?? []);
   return telling.slice(-FAILURE_LINES).map(shownLine);
 }
 

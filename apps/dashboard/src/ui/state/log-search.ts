@@ -2,11 +2,11 @@ import type { JournalLine } from "@flotilla/client";
 import { withoutColours } from "@flotilla/internal";
 import { ApiError, callForLines, ifNotFound } from "../api/http.js";
 import { count } from "../format.js";
-import { nameOf } from "./cluster.js";
+import { nameOf, plainWords } from "./cluster.js";
 import { type LogLine, shownLine } from "./log-buffer.js";
 
 /** The number of matches that a search shows. */
-export const MATCHES_MAX = 500;
+const MATCHES_MAX = 500;
 /** Browsers allow six connections to one host, and the page needs the others. */
 const CONCURRENT_MAX = 3;
 const TIMEOUT_MS = 300_000;
@@ -17,6 +17,8 @@ const FALLBACK_LINES = 10_000;
 export interface Matches {
   /** The newest matches, oldest first. */
   readonly lines: readonly LogLine[];
+  /** There may be earlier matches. */
+  readonly isCut: boolean;
   /** One sentence for each log that was not searched in full. */
   readonly omissions: readonly string[];
 }
@@ -40,7 +42,10 @@ export async function searchLogs(
     }
   }
   await Promise.all(Array.from({ length: CONCURRENT_MAX }, searchInTurn));
-  return { lines: found.map((line, id) => shownLine(line, id)), omissions };
+
+  // Matches do not follow each other in their log, so each is reworded alone.
+  const reworded = found.flatMap((line) => plainWords()(line) ?? []);
+  return { lines: reworded.map(shownLine), isCut: found.length === MATCHES_MAX, omissions };
 }
 
 interface UnitMatches {

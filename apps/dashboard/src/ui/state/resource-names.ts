@@ -1,6 +1,7 @@
 import type { VolumeInfo } from "@flotilla/client";
 import {
   bindVolumePrefix,
+  composeKeyOf,
   isSharedUploadVolume,
   projectOfBindVolume,
   projectOfStoredFile,
@@ -52,4 +53,14 @@ export function secretName(stored: string): SecretName | undefined {
   const label = parts.slice(0, -1).join(".");
   const isGenerated = label === "" || GENERATED_LABEL.test(label) || SHORTENED_LABEL.test(label);
   return isGenerated ? undefined : { text: label, project };
+}
+
+/** Names a setting that has changed as a Compose file does: `Environment WORKERS` is `environment.WORKERS`. */
+export function settingName(key: string): string {
+  const [, map, entry] = /^(Environment|Label|Annotation) (.*)/s.exec(key) ?? [];
+  if (map !== undefined) return `${composeKeyOf(map)}.${entry}`;
+  // A key outside [Container] has its section before it.
+  const unitKey = key.replace(/^[\w-]+\.(?=\w+$)/, "");
+  const composeKey = composeKeyOf(unitKey);
+  return composeKey === unitKey ? key : composeKey;
 }

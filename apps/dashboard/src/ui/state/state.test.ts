@@ -234,7 +234,9 @@ describe("log buffer", () => {
       ["restart", "restarting"],
       ["booting"],
     ].map(([message, event]) => ({ message, event }));
-    const shown = linesBeforeFailure(journal);
+    const shown = linesBeforeFailure(journal, (line) =>
+      line.event === "started" ? undefined : line,
+    );
     expect(shown.map(({ message }) => message)).toEqual(["no such file", "exited"]);
   });
 

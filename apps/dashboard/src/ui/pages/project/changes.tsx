@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import { call, ifNotFound } from "../../api/http.js";
 import { Badge, Empty, Loaded, Section } from "../../components/basics.js";
 import { hasRole } from "../../state/cluster.js";
+import { settingName } from "../../state/resource-names.js";
 import { route, setQuery } from "../../state/route.js";
 import { useQuery } from "../../state/use-query.js";
 import { FileChanges } from "./files.js";
@@ -89,7 +90,7 @@ function Service({ service, change, settings }: ServiceChange): VNode {
 function Setting({ setting: { key, before, after } }: { readonly setting: SettingChange }): VNode {
   return (
     <div>
-      <dt>{key}</dt>
+      <dt title={key}>{settingName(key)}</dt>
       <dd class="code">
         {before.map((value, i) => (
           <del key={i} class="removed">
