@@ -189,7 +189,7 @@ describe.runIf(canRun)("the dashboard of a home server", { timeout: 300_000 }, (
       expect.soft(texts[path], path).not.toMatch(CLUSTER_WORDS);
       expect.soft(texts[path], path).not.toMatch(UNIT_WORDS);
     }
-    expect(texts.units).toMatch(/jellyfin.*media-client-1/s);
+    expect(texts.units).toMatch(/media-client-1.*jellyfin/s);
     expect(texts.volumes).toMatch(/\/library\s+ready\s+Bind mount/);
     expect(texts.secrets).toMatch(/api_token\s+photos/);
   });

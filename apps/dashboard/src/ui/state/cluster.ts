@@ -22,7 +22,13 @@ import {
   joinUnits,
   type Unit,
 } from "./model.js";
-import { type ComposeUnits, type DisplayName, displayName, withDisplayNames } from "./names.js";
+import {
+  type ComposeUnits,
+  type DisplayName,
+  displayName,
+  guessComposeUnit,
+  withDisplayNames,
+} from "./names.js";
 import { refresher } from "./refresher.js";
 
 const EVENTS_MAX = 500;
@@ -211,10 +217,14 @@ async function loadReasons(
 
 function rememberComposeUnits(all: readonly UnitInfo[]): void {
   const before = composeUnits.peek();
+  const projectNames = projects.peek().map(({ name }) => name);
   const listed = new Set(all.map(({ name }) => name));
-  const gone = events.peek().flatMap((e) => ("unit" in e && !listed.has(e.unit) ? e.unit : []));
+  const mentioned = new Set(events.peek().flatMap((event) => ("unit" in event ? event.unit : [])));
+  const gone = [...mentioned].filter((name) => !listed.has(name));
   const entries = [
-    ...gone.map((name) => [name, before.get(name)] as const),
+    ...gone.map(
+      (name) => [name, before.get(name) ?? guessComposeUnit(name, projectNames)] as const,
+    ),
     ...all.map((unit) => [unit.name, unit.compose || unit.oneOff ? unit : undefined] as const),
   ];
   composeUnits.value = new Map(entries.flatMap(([name, unit]) => (unit ? [[name, unit]] : [])));
@@ -252,6 +262,8 @@ function addEvents(received: readonly ClusterEvent[]): void {
   batch(() => {
     rememberNames(received.flatMap((e) => ("name" in e ? [{ id: e.machine, name: e.name }] : [])));
     events.value = [...added.reverse(), ...events.peek()].slice(0, EVENTS_MAX);
+    const listed = units.peek();
+    if (listed !== undefined) rememberComposeUnits(listed);
     isStreaming.value = true;
     changes.value++;
   });

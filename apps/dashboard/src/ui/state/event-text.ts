@@ -26,6 +26,8 @@ const HEALTH = {
   unhealthy: "became unhealthy",
 };
 const STOPPED = "stopped";
+const STARTING = "is starting";
+const RESTARTING = "exited and will restart";
 
 /**
  * Puts events into words. Both lists are newest first. Events that tell a user nothing, such as the loading
@@ -51,6 +53,8 @@ export function describeEvents<E extends ClusterEvent>(
     if (event.type === "unit-gone" && before === STOPPED) return undefined;
     if (event.type !== "unit-state") return phraseOf(event, machineName);
     const verb = verbOf(event);
+    // A crash is one event, although the unit passes through two more states before it runs again.
+    if (before === RESTARTING && (verb === STOPPED || verb === STARTING)) return undefined;
     last.set(place, verb);
     return verb === before ? undefined : `${verb} on ${machineName(event.machine)}`;
   };
@@ -74,8 +78,8 @@ export function failoverText({ from, to, snapshotAt, lossMs }: Failover): string
 
 function verbOf({ active, sub, health }: UnitStateEvent): string {
   if (active === "failed") return "failed";
-  if (sub.startsWith("auto-restart")) return "exited and will restart";
-  if (active === "activating") return "is starting";
+  if (sub.startsWith("auto-restart")) return RESTARTING;
+  if (active === "activating") return STARTING;
   if (active === "deactivating") return "is stopping";
   if (active === "inactive") return STOPPED;
   return sub === "exited" ? "completed" : HEALTH[health ?? "starting"];

@@ -1,5 +1,6 @@
 import type { UnitInfo } from "@flotilla/client";
 import { composeNameOf, containerName } from "@flotilla/client/status";
+import { serviceOfUnitName, unitPrefix } from "@flotilla/internal/compose";
 import { isHelper, isTemplate, shortName, templateOf } from "./model.js";
 
 /** The units that Compose or a `run` command has created, by name. */
@@ -37,6 +38,19 @@ export function displayName(name: string, known: ComposeUnits): DisplayName {
     ? composeNameOf(unit, (other) => known.get(other))
     : containerName({ unit, state: undefined });
   return { ...(project && { project }), text, isContainer: true };
+}
+
+/**
+ * Guesses the service of a unit that was removed before the page has seen it, so that its events have
+ * Compose's names too. Returns undefined if it is named like no project's unit.
+ */
+export function guessComposeUnit(name: string, projects: readonly string[]): UnitInfo | undefined {
+  const owners = projects.filter((project) => name.startsWith(unitPrefix(project)));
+  const [project] = owners.toSorted((a, b) => b.length - a.length);
+  if (project === undefined || !/@\d*\.service$/.test(name)) return undefined;
+
+  const compose = { project, service: serviceOfUnitName(project, name).replace(/-pod$/, "") };
+  return { name, compose, hash: "", description: "", desired: "inactive", global: false };
 }
 
 /** Returns `shop/web` for a service, or only `web` within that project. */

@@ -179,6 +179,8 @@ it("describes a replica's life, without the states that say nothing", () => {
     is("active", "running", "starting"),
     is("active", "running", "healthy"),
     is("activating", "auto-restart"),
+    is("inactive", "dead"),
+    is("activating", "start"),
     is("failed", "failed"),
     is("inactive", "dead"),
     { type: "unit-gone", ...at },
