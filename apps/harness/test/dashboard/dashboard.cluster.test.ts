@@ -325,14 +325,14 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     await visit(page, "projects/wiki");
     await act(page, "Stop", "wiki", { step: "Suspend the schedule of cleanup" });
     expect(await desired()).toEqual([false, false, false]);
-    await act(page, "Start", "wiki", { step: "Start app-1" });
+    await act(page, "Start", "wiki", { step: "Start wiki-app-1" });
     expect(await desired()).toEqual([true, true, false]);
     await visit(page, "units/wiki-cleanup@1.service");
     await act(page, "Stop", "cleanup", { step: "Suspend the schedule of cleanup" });
     await act(page, "Start", "cleanup", { step: "Resume the schedule of cleanup" });
     expect(await desired()).toEqual([true, true, false]);
     await visit(page, "projects/wiki/revisions");
-    await act(page, "Restore", "revision 1 of wiki", { step: "Replace app-1" });
+    await act(page, "Restore", "revision 1 of wiki", { step: "Replace wiki-app-1" });
     expect((await api.unit("wiki-app@1.service")).content).toContain("version-1");
   });
 

@@ -341,7 +341,7 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
     const step = (page, name) =>
       page.getByRole("list", { name: "Steps" }).getByRole("listitem").filter({ hasText: name });
     await inspect("projects/shop/summary", (page) =>
-      step(page, "db").getByText(/db-1 starting on n1/),
+      step(page, "db").getByText(/shop-db-1 starting on n1/),
     );
     const [page, reader] = [
       await open("admin", "projects/shop"),

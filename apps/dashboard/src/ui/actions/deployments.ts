@@ -6,6 +6,7 @@ import type {
 } from "@flotilla/client";
 import { ApiError, call, callForLines } from "../api/http.js";
 import { count } from "../format.js";
+import { nameOf } from "../state/cluster.js";
 import type { Unit } from "../state/model.js";
 import type { Action } from "./action.js";
 
@@ -130,7 +131,7 @@ function stepsOf({ containers, services }: DeploymentPlan, request: DeploymentRe
     request.action === "stop" ? "Suspend" : request.action === "start" ? "Resume" : "Set";
   return [
     ...containers.map(
-      ({ action, name }) => `${action[0]?.toUpperCase()}${action.slice(1)} ${name}`,
+      ({ action, unit }) => `${action[0]?.toUpperCase()}${action.slice(1)} ${nameOf(unit).text}`,
     ),
     ...services.flatMap(({ service, timer }) =>
       timer ? `${verb} the schedule of ${service}` : [],

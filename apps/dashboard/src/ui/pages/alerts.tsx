@@ -6,16 +6,16 @@ import { call } from "../api/http.js";
 import { Ago, Badge, Empty, Loaded, PageHead, Section } from "../components/basics.js";
 import { Table } from "../components/table.js";
 import { count, duration } from "../format.js";
-import { hasRole, isLimited, units } from "../state/cluster.js";
-import { isTemplate } from "../state/model.js";
+import { hasRole, isLimited } from "../state/cluster.js";
 import { useQuery } from "../state/use-query.js";
-import { Problems } from "./overview/problems.js";
+import { Problems, useDiagnosis } from "./overview/problems.js";
 
 export function AlertsPage(): VNode {
+  const diagnosis = useDiagnosis();
   return (
     <>
       <PageHead title="Alerts" subtitle="The present problems, and the receivers that get them" />
-      <Problems units={(units.value ?? []).filter(({ name }) => !isTemplate(name))} />
+      <Problems query={diagnosis} />
       <Section title="Receivers">
         {isLimited() ? (
           <Empty>
