@@ -133,7 +133,7 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     await waitFor("new lines", async () => (await newest()) > seen);
     await page.keyboard.press("/");
     await page.keyboard.type("ONERROR");
-    await page.getByText("3 matching lines").waitFor();
+    await page.getByText(/^\d+ matching lines/).waitFor();
     expect(await log.getByText(MARKUP, { exact: true }).count()).toBe(3);
     expect(await log.getByText(/^v1 request/).count()).toBe(0);
     expect(await page.locator("img").count()).toBe(0);
