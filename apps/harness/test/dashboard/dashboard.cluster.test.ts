@@ -272,10 +272,6 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     await page.getByRole("row", { name: /^1 latest .* the unix socket compose up/ }).waitFor();
     await visit(page, "projects/shop/files");
     await page.getByText("Only an admin can see the Compose file").waitFor();
-    const search = (unit) => `${apiUrl}/flotilla/v1/units/${unit}/journal/search?text=a`;
-    const bearer = { authorization: `Bearer ${token}` };
-    expect(await statusOf(search("shop-front@1.service"), bearer)).toBe(200);
-    expect(await statusOf(search("blog-db@1.service"), bearer)).toBe(404);
     const { target } = await api.unit("shop-front@1.service");
     const paths = ["", "projects", "units", "machines", "images", "volumes", "secrets", "events"];
     for (const path of [...paths, "units/shop-front@1.service", `machines/${target}`, "audit"]) {
@@ -289,6 +285,11 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
       .waitFor();
     expect(await page.locator("img").count()).toBe(0);
     expect((await api.audit({ caller: "ci" })).map(({ target }) => target)).toEqual([MARKUP]);
+
+    const search = (unit) => `${apiUrl}/flotilla/v1/units/${unit}/journal/search?text=a`;
+    const bearer = { authorization: `Bearer ${token}` };
+    expect(await statusOf(search("shop-front@1.service"), bearer)).toBe(200);
+    expect(await statusOf(search("blog-db@1.service"), bearer)).toBe(403);
   });
 
   it("stops, starts and restores a project as the CLI does, and runs no scheduled job", async () => {
