@@ -85,9 +85,12 @@ export function isHelper(unit: UnitInfo): boolean {
   return !isServiceContainer(unit);
 }
 
-/** Tells whether a unit is listed and counted: it is neither a template nor a helper. */
+/** These units only carry routes of Flotilla's own, and never run. */
+const ROUTE_HOLDERS = ["flotilla-ingress-dashboard.service", "flotilla-ingress-guard.service"];
+
+/** Tells whether a unit is listed and counted: it is no template, and Flotilla has not added it for itself. */
 export function isListed(unit: UnitInfo): boolean {
-  return !isTemplate(unit.name) && !isHelper(unit);
+  return !isTemplate(unit.name) && !isHelper(unit) && !ROUTE_HOLDERS.includes(unit.name);
 }
 
 export function templateOf(name: string): string | undefined {
@@ -236,7 +239,8 @@ export function groupApplications(
   units: readonly Unit[],
   projects: readonly string[] = [],
 ): Application[] {
-  const groups = groupBy(units, ({ compose, template, name }) =>
+  const own = units.filter(({ name }) => !ROUTE_HOLDERS.includes(name));
+  const groups = groupBy(own, ({ compose, template, name }) =>
     compose ? `/${compose.project}` : (template ?? name),
   );
   for (const name of projects) if (!groups.has(`/${name}`)) groups.set(`/${name}`, []);

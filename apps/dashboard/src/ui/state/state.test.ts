@@ -75,6 +75,7 @@ describe("conditions", () => {
         unit("shop-migrate@1.service", { compose, finished: true }),
         unit("shop-web@1.service", { compose, desired: "loaded" }),
         unit("web@.service", { desired: "inactive" }),
+        unit("flotilla-ingress-dashboard.service", { desired: "inactive" }),
         unit("web@1.service"),
         unit("web@2.service"),
       ],
