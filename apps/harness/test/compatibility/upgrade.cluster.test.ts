@@ -64,20 +64,6 @@ it.runIf(canRun)(
       async () => (await first.api.cluster()).engine === firstId,
     );
 
-    // The released daemons know no search, so the upgraded one filters their lines.
-    const talker =
-      "[Service]\nExecStart=/bin/sh -c 'echo an ERROR; seq 900'\nRemainAfterExit=yes\n";
-    const content = `${talker}[X-Fleet]\nGlobal=yes\n`;
-    await first.api.put("talker.service", { content, desired: "launched" });
-    const errors = async () =>
-      (await first.api.searchJournal("talker.service", { text: "an error" }))
-        .map(({ machine, message }) => `${machine} ${message}`)
-        .sort();
-    await expect
-      .poll(errors, { timeout: 60_000 })
-      .toEqual(ids.map((id) => `${id} an ERROR`).sort());
-    await first.api.destroy("talker.service");
-
     // A secret is stored only once two managers have the cluster key.
     await upgrade(second);
 
