@@ -12,6 +12,7 @@ export default defineConfig(
     "docker-relay": "src/features/docker-api/sockets/main.ts",
     "volume-digest": "src/features/volumes/digest/main.ts",
     "live-copy": "src/features/volumes/live-copy/main.ts",
+    precopy: "src/features/volumes/precopy/main.ts",
     "etcd/main": "src/etcd/main.ts",
   }),
 );

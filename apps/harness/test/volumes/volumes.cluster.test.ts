@@ -179,16 +179,30 @@ exec /usr/bin/env PATH=/usr/bin:/bin ${program} "$@"
     const refused = cluster.api.volumes.move("pg", { machine: "n1" });
     await expect(refused).rejects.toThrow(/side.service cannot run on n1/);
 
-    writeFileSync(scriptOf(to, "sync"), 'chown 5 "$2"');
+    const damage = scriptOf(to, "sync");
+    writeFileSync(damage, `chown 5 "$2"; cp ${damage}.ran ${damage}`);
     const damaged = cluster.api.volumes.move("pg", { machine: to.name });
     await expect(damaged).rejects.toThrow(/the copy differs from the original/);
     await doctorNames(cluster.api, "volume-move-failed");
+    await waitFor("the copies to be deleted", () => copiesOn(to).length === 0);
+    rmSync(damage, { force: true });
     await started("db", 3);
     expect((await volume("pg")).machine).toBe(from.id);
 
-    expect(await cluster.ok("volume", "move", "pg", to.name)).toContain(
-      `volume bare to ${to.name}`,
-    );
+    // The first copy is made while the unit runs, so the unit can still write to the original.
+    const gate = `${to.data}.gate`;
+    const hold = `[ -e "$2/payload" ] || { cp ${damage}.ran ${damage}; exit; }
+stat -c %.9W "$2/payload" > ${gate}
+while [ -e ${gate} ]; do sleep 0.05; done`;
+    writeFileSync(damage, hold);
+    const moved = cluster.ok("volume", "move", "pg", to.name);
+    const createdAt = await waitFor("the first copy", () => Number(readFileSync(gate, "utf8")));
+    await cluster.ok("exec", "db", "--", "sh", "-c", "echo late > /data/late; rm /data/seed");
+    rmSync(gate);
+    expect(await moved).toContain(`volume bare to ${to.name}`);
+    const path = await pathOf("pg");
+    expect(readdirSync(path).sort()).toEqual(["db", "late", "payload", "side"]);
+    expect(statSync(join(path, "payload")).birthtimeMs / 1_000).toBeCloseTo(createdAt, 3);
     await started("db", 4);
     expect((await cluster.machineOf("side.service")).name).toBe(to.name);
     expect(await linesIn("db.service/cache", "starts")).toBe(4);

@@ -2,7 +2,16 @@
 export { catchUp } from "./catch-up.js";
 export type { Demand } from "./demand.js";
 export { endPrograms, hasVanished, run } from "./programs.js";
-export { bytesOf, parseListing, rawPath, scan } from "./scan.js";
+export {
+  bytesOf,
+  isDirectory,
+  isSettled,
+  type Listing,
+  parseListing,
+  rawPath,
+  scan,
+  type Version,
+} from "./scan.js";
 export { TAR_METADATA } from "./tar-metadata.js";
 export { canCopyLive, tracksWrites } from "./tracks-writes.js";
 export { TreeCopier } from "./tree-copier.js";

@@ -71,6 +71,17 @@ export function factsOf(version: Version): {
   return { type, inode, changedAt: Number(seconds) * 1_000, size: Number(size) };
 }
 
+/** File times come from a coarse clock, some have whole seconds, and a write sets them when it begins. */
+export const SLACK_MS = 2_000;
+
+/**
+ * Tells whether a version stands for only one content. A write to a mapped page that is dirty already
+ * changes no time. After a sync, a file can have such pages only if its ctime is later than the sync's start.
+ */
+export function isSettled(version: Version, syncedAt: number): boolean {
+  return factsOf(version).changedAt < syncedAt - SLACK_MS;
+}
+
 /** Tells whether a version is that of a directory. */
 export function isDirectory(version: Version | undefined): boolean {
   return version?.startsWith("d") === true;

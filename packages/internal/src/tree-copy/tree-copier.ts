@@ -9,17 +9,17 @@ import {
   bytesOf,
   factsOf,
   isDirectory,
+  isSettled,
   type Listing,
   presentVersion,
   rawPath,
+  SLACK_MS,
   scan,
   splitPath,
   type Version,
 } from "./scan.js";
 import { Skeleton, type Survey } from "./skeleton.js";
 
-/** File times come from a coarse clock, some have whole seconds, and a write sets them when it begins. */
-const SLACK_MS = 2_000;
 /** Each entry of a batch may need an open directory. */
 const BATCH_ENTRIES = 900;
 /** How often the last pass looks again for a directory, and for a file, that a program of the machine has moved. */
@@ -77,7 +77,7 @@ export class TreeCopier {
     const start = performance.now();
     this.#deleteOutdated();
     for (const version of await this.#copyMissing(this.#survey.changes, true)) {
-      if (!this.#isSettled(version)) this.#unsettled.add(version);
+      if (!isSettled(version, this.#syncedAt)) this.#unsettled.add(version);
     }
     return performance.now() - start;
   }
@@ -138,21 +138,13 @@ export class TreeCopier {
     await this.#skeleton?.keep(
       this.#survey,
       this.#target,
-      (version) => isSaved && this.#isSettled(version),
+      (version) => isSaved && isSettled(version, this.#syncedAt),
     );
   }
 
   async #sync(): Promise<void> {
     this.#syncedAt = Date.now();
     await run(["sync", "--file-system", "--", this.#source]);
-  }
-
-  /**
-   * Tells whether a version stands for only one content. A write to a mapped page that is dirty already
-   * changes no time. After a sync, a file can have such pages only if its ctime is later than the sync's start.
-   */
-  #isSettled(version: Version): boolean {
-    return factsOf(version).changedAt < this.#syncedAt - SLACK_MS;
   }
 
   async #scan(isLive: boolean): Promise<void> {

@@ -93,6 +93,22 @@ async function liveCopy({ args: [, source, target, , ...excluded], stdin, stdout
   }
 }
 
+function digestOf({ process }, directory: string): string {
+  const json = JSON.stringify(pack(process.host.disk.get(directory)));
+  return createHash("sha256").update(json).digest("hex");
+}
+
+/** Keeps no file of the first pass, so the second archive is the whole volume. */
+async function precopy(call) {
+  const [, step, directory, work] = call.args;
+  const { disk } = call.process.host;
+  await buffer(call.stdin);
+  if (step === "digest" || step === "check") call.stdout.write(digestOf(call, directory));
+  if (step !== "prune") return;
+  for (const name of disk.list(directory)) disk.remove(`${directory}/${name}`);
+  disk.write(`${work}/kept`, Buffer.alloc(0));
+}
+
 /** Recognizes the daemon's scripts by their purpose. */
 const sh: Program = (call) => {
   const [, script, , ...words] = call.args;
@@ -133,9 +149,9 @@ export const UNIX_PROGRAMS: Record<string, Program> = {
   node(call) {
     const [script, directory] = call.args;
     if (script.endsWith("live-copy.js")) return liveCopy(call);
+    if (script.endsWith("precopy.js")) return precopy(call);
     if (!script.endsWith("volume-digest.js")) throw unsupported(call, "node");
-    const json = JSON.stringify(pack(call.process.host.disk.get(directory)));
-    call.stdout.write(createHash("sha256").update(json).digest("hex"));
+    call.stdout.write(digestOf(call, directory));
   },
   // No machine has WireGuard, or users in a directory service.
   wg: () => 1,

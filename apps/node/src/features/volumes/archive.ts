@@ -1,9 +1,7 @@
-import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { TAR_METADATA } from "@flotilla/internal/tree-copy";
 import { NodeError } from "../../errors.js";
-import { runProgram, startProgram } from "./run-program.js";
+import { ownProgram, runProgram, startProgram } from "./run-program.js";
 
 /** A tar archive ends with two blocks of zeros. */
 const END_BYTES = 1_024;
@@ -13,6 +11,13 @@ export function packCommand(directory: string, dereference = false): string[] {
   const format = ["--format=posix", "--sort=name", "--blocking-factor=128", ...TAR_METADATA];
   if (dereference) format.push("--dereference");
   return ["tar", "--create", "--file=-", ...format, `--directory=${directory}`, "."];
+}
+
+/** Like {@link packCommand}, but without the files that its input names, one `./PATH` on each line. */
+export function packRestCommand(directory: string): string[] {
+  const exclusions = ["--anchored", "--no-wildcards", "--exclude-from=-"];
+  // These options apply only to the operands after them.
+  return packCommand(directory).toSpliced(-1, 0, ...exclusions);
 }
 
 /**
@@ -32,7 +37,7 @@ export async function* pack(
   await tar.done;
 }
 
-/** Extracts a tar archive into an empty directory and syncs it. Rejects if the archive is truncated. */
+/** Extracts a tar archive into a directory without symbolic links, and syncs it. Rejects if the archive is truncated. */
 export async function unpack(
   archive: AsyncIterable<Uint8Array>,
   directory: string,
@@ -76,7 +81,5 @@ export function digestOf(
   signal: AbortSignal,
   dereference = false,
 ): Promise<string> {
-  const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
-  const program = join(root, "dist/volume-digest.js");
-  return runProgram([process.execPath, program, directory, String(dereference)], signal);
+  return runProgram([...ownProgram("volume-digest"), directory, String(dereference)], signal);
 }

@@ -2,6 +2,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
 import type { FeatureDefinition } from "../feature.js";
 import { isWarmingConversion, PRECOPY_CAPABILITY } from "./conversion.js";
+import { MOVE_PRECOPY_CAPABILITY } from "./precopy/warming.js";
 import { LINK_CAPABILITY } from "./routes/link-routes.js";
 import { SNAPSHOT_CAPABILITY } from "./snapshots/pool.js";
 
@@ -11,6 +12,7 @@ export const VOLUME_CAPABILITY_USERS: NonNullable<FeatureDefinition["capabilityU
   [LINK_CAPABILITY]: (view) => volumesWith(view, (copy) => copy.path !== undefined),
   [SNAPSHOT_CAPABILITY]: (view) => volumesWith(view, (copy) => copy.snapshots === true),
   [PRECOPY_CAPABILITY]: warmingConversions,
+  [MOVE_PRECOPY_CAPABILITY]: warmingPrecopies,
 };
 
 /** Names the volumes with a copy that passes `test` and is not being deleted. */
@@ -24,4 +26,11 @@ function warmingConversions(view: ClusterView): string[] {
   const moves = [...view.records.volumeMove.values()].map(({ value }) => value);
   const volumes = moves.filter(isWarmingConversion).flatMap((move) => move.volumes);
   return volumes.map(({ name }) => `the conversion of volume ${name}`);
+}
+
+function warmingPrecopies(view: ClusterView): string[] {
+  const moves = [...view.records.volumeMove.values()].map(({ value }) => value);
+  const warming = moves.filter((move) => move.warming && move.failure === undefined);
+  const volumes = warming.flatMap((move) => move.volumes).filter(({ precopy }) => precopy);
+  return volumes.map(({ name }) => `the move of volume ${name}`);
 }

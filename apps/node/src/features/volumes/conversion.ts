@@ -11,8 +11,8 @@
  */
 
 import type { ClusterView } from "../../state/cluster-view.js";
-import { copyKey } from "./copies.js";
 import type { VolumeMove } from "./placement.js";
+import { isReportedPrecopied } from "./precopy/warming.js";
 
 /** The machine can take every part in a conversion that warms. */
 export const PRECOPY_CAPABILITY = "live-conversion";
@@ -24,15 +24,13 @@ export function convertedBy({ to, volumes }: VolumeMove): VolumeMove["volumes"] 
   );
 }
 
-/** Tells whether a move is a conversion whose units still run. The feature `standby` warms other moves. */
+/** Tells whether a move is a conversion whose units still run. Other moves warm for a standby or a precopy. */
 export function isWarmingConversion({ warming, failure, volumes }: VolumeMove): boolean {
-  return warming === true && failure === undefined && !volumes.some(({ snapshot }) => snapshot);
+  if (!warming || failure !== undefined) return false;
+  return !volumes.some(({ snapshot, precopy }) => snapshot || precopy);
 }
 
 /** Tells whether the units of a conversion gain nothing by running longer. */
 export function isPrecopied(view: ClusterView, move: VolumeMove): boolean {
-  return convertedBy(move).every(({ name, id, previous }) => {
-    const key = copyKey({ name, id: previous!.id }, move.to);
-    return view.records.volumeCopy.get(key)?.value.precopied === id;
-  });
+  return convertedBy(move).every((volume) => isReportedPrecopied(view, volume));
 }

@@ -1,21 +1,24 @@
 import { messageOf, sleep } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
+import { Serial } from "../../serial.js";
 import { type VolumeContext, waitUntil } from "./context.js";
-import { convertedBy, isWarmingConversion } from "./conversion.js";
+import { convertedBy } from "./conversion.js";
 import { convertLive } from "./convert-live.js";
-import type { CopyName } from "./copies.js";
+import type { CopySource, PrecopySource, SourceRequest } from "./copy-source.js";
 import type { LocalVolumes } from "./local-volumes.js";
 import type { VolumeMove } from "./placement.js";
-
-/** Reads the original of a volume that is being moved, from the machine that has it. */
-export interface CopySource {
-  archive(machine: string, copy: CopyName, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>>;
-  /** Resolves once the source's units have stopped using it. */
-  released(machine: string, copy: CopyName, signal: AbortSignal): Promise<void>;
-  digest(machine: string, copy: CopyName, signal: AbortSignal): Promise<string>;
-}
+import { precopy } from "./precopy/precopy.js";
 
 type MovedVolume = VolumeMove["volumes"][number];
+
+/** The state that the copies of one move share. */
+interface MoveProgress {
+  /** Tells whether the move keeps units from starting, until it is over. */
+  readonly isHeld: () => boolean;
+  /** Lets one volume at a time use the network and the disks. */
+  readonly turns: Serial;
+  readonly signal: AbortSignal;
+}
 
 /** Pauses between attempts, in milliseconds. The source's daemon may be restarting. */
 const RETRY_MS = [500, 1_000, 2_000, 4_000, 8_000, 15_000, 15_000];
@@ -24,10 +27,10 @@ const RETRY_MS = [500, 1_000, 2_000, 4_000, 8_000, 15_000, 15_000];
 export class Fetcher {
   readonly #context: VolumeContext;
   readonly #local: LocalVolumes;
-  readonly #source: CopySource;
+  readonly #source: CopySource & PrecopySource;
   readonly #running = new Map<string, AbortController>();
 
-  constructor(context: VolumeContext, local: LocalVolumes, source: CopySource) {
+  constructor(context: VolumeContext, local: LocalVolumes, source: CopySource & PrecopySource) {
     this.#context = context;
     this.#local = local;
     this.#source = source;
@@ -53,34 +56,34 @@ export class Fetcher {
     }
     for (const [id, { value: move }] of moves) {
       if (move.to !== machineId || move.failure !== undefined || this.#running.has(id)) continue;
-      if (move.warming && !isWarmingConversion(move)) continue;
       const abort = new AbortController();
       this.#running.set(id, abort);
       const isHeld = (): boolean => {
         const current = view.records.volumeMove.get(id)?.value;
         return current !== undefined && !current.warming && current.failure === undefined;
       };
-      void this.#copyAll(move, isHeld, abort.signal);
+      this.#copyAll(move, isHeld, abort.signal);
     }
   }
 
-  async #copyAll(move: VolumeMove, isHeld: () => boolean, signal: AbortSignal): Promise<void> {
+  #copyAll(move: VolumeMove, isHeld: () => boolean, signal: AbortSignal): void {
     const converted = convertedBy(move);
-    // The units stop only when all of these are precopied, so they cannot take turns.
-    for (const volume of converted) {
-      void this.#report(volume, this.#convert(volume, isHeld, signal), signal);
-    }
+    const progress = { isHeld, turns: new Serial(), signal };
+    // The units stop only when all volumes are precopied, so none can wait for the end of another.
     for (const volume of move.volumes) {
-      if (!volume.fetch || volume.snapshot || converted.includes(volume)) continue;
-      if (!(await this.#report(volume, this.#fetch(volume, signal), signal))) return;
+      if (!volume.fetch || volume.snapshot) continue;
+      const made = converted.includes(volume)
+        ? this.#convert(volume, progress)
+        : this.#transfer(volume, progress);
+      void this.#report(volume, made, signal);
     }
   }
 
-  /** Records a new copy once it is made, or why it was not. Returns whether it was. */
-  async #report(volume: MovedVolume, made: Promise<void>, signal: AbortSignal): Promise<boolean> {
+  /** Records a new copy once it is made, or why it was not. */
+  async #report(volume: MovedVolume, made: Promise<void>, signal: AbortSignal): Promise<void> {
     const { log } = this.#context;
     const error = await made.then(() => undefined, messageOf);
-    if (error !== undefined && signal.aborted) return false;
+    if (error !== undefined && signal.aborted) return;
     // The move waits for this record, so only its end stops the attempts.
     do {
       try {
@@ -91,10 +94,9 @@ export class Fetcher {
         await sleep(1_000, signal);
       }
     } while (!signal.aborted);
-    return error === undefined;
   }
 
-  async #convert(volume: MovedVolume, isHeld: () => boolean, signal: AbortSignal): Promise<void> {
+  async #convert(volume: MovedVolume, { isHeld, signal }: MoveProgress): Promise<void> {
     // An earlier daemon may have completed it.
     if (await this.#local.disk.has(volume)) return;
     const plain = { name: volume.name, id: volume.previous!.id };
@@ -104,16 +106,56 @@ export class Fetcher {
     await this.#fetch(volume, signal);
   }
 
-  async #fetch(volume: MovedVolume, signal: AbortSignal): Promise<void> {
-    const { name, previous = { machine: "", id: "" } } = volume;
-    const args = [previous.machine, { name, id: previous.id }, signal] as const;
-    // A copy gets its name only after it was verified.
-    for (let attempt = 0; !(await this.#local.disk.has(volume)); attempt++) {
+  async #transfer(volume: MovedVolume, progress: MoveProgress): Promise<void> {
+    const { isHeld, turns, signal } = progress;
+    if (volume.precopy && !isHeld() && (await this.#tryPrecopy(volume, progress))) return;
+    await waitUntil(this.#context.view, signal, isHeld);
+    await turns.run(() => this.#fetch(volume, signal));
+  }
+
+  /** Returns false if the whole volume has to be copied while its units are stopped. */
+  async #tryPrecopy(volume: MovedVolume, progress: MoveProgress): Promise<boolean> {
+    const { view, log } = this.#context;
+    const { isHeld, turns, signal } = progress;
+    const request = requestFor(volume, signal);
+    const untilHeld = async (): Promise<void> => {
+      await this.#retry(volume, signal, () => this.#source.precopied(...request));
+      await waitUntil(view, signal, isHeld);
+    };
+
+    try {
+      const options = { source: this.#source, request, turns, untilHeld };
+      await precopy(this.#local, volume, options);
+      return true;
+    } catch (error) {
+      const lacksRoom = NodeError.is(error) && error.code === "volume-conflict";
+      if (lacksRoom || signal.aborted) throw error;
+      log.warn({ volume: volume.name, reason: messageOf(error) }, "cannot copy a volume in use");
+    }
+    await untilHeld();
+    return false;
+  }
+
+  #fetch(volume: MovedVolume, signal: AbortSignal): Promise<void> {
+    const request = requestFor(volume, signal);
+    return this.#retry(volume, signal, async () => {
+      // A copy gets its name only after it was verified.
+      if (await this.#local.disk.has(volume)) return;
+      await this.#source.released(...request);
+      const archive = await this.#source.archive(...request);
+      const digest = (): Promise<string> => this.#source.digest(...request);
+      await this.#local.receive(volume, archive, signal, digest, volume.relocation?.destination);
+    });
+  }
+
+  async #retry(
+    { name }: MovedVolume,
+    signal: AbortSignal,
+    work: () => Promise<void>,
+  ): Promise<void> {
+    for (let attempt = 0; ; attempt++) {
       try {
-        await this.#source.released(...args);
-        const archive = await this.#source.archive(...args);
-        const digest = (): Promise<string> => this.#source.digest(...args);
-        await this.#local.receive(volume, archive, signal, digest, volume.relocation?.destination);
+        return await work();
       } catch (error) {
         const isPermanent = NodeError.is(error) && error.code !== "machine-unreachable";
         const pauseMs = RETRY_MS[attempt];
@@ -123,4 +165,9 @@ export class Fetcher {
       }
     }
   }
+}
+
+function requestFor(volume: MovedVolume, signal: AbortSignal): SourceRequest {
+  const { name, previous = { machine: "", id: "" } } = volume;
+  return [previous.machine, { name, id: previous.id }, signal];
 }

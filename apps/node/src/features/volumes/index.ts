@@ -19,6 +19,8 @@ import type { VolumeWait } from "./hook.js";
 import type { LocalVolumes } from "./local-volumes.js";
 import { MachineVolumes } from "./machine-volumes.js";
 import { type DataGroup, dataConstraint } from "./placement.js";
+import { precopyRoutes } from "./precopy/routes.js";
+import { MOVE_PRECOPY_CAPABILITY } from "./precopy/warming.js";
 import { VOLUME_KINDS } from "./records.js";
 import { dataHint, recoveryHint } from "./recovery-hint.js";
 import { volumeResolver } from "./resolver.js";
@@ -67,6 +69,7 @@ export {
 } from "./placement.js";
 export { homeFromContainers, homeToContainers } from "./pod-homes.js";
 export { policiesOf } from "./policy.js";
+export { awaitsPrecopy } from "./precopy/warming.js";
 export { copyOf } from "./routes/peer-routes.js";
 export { TREATMENTS_CAPABILITY } from "./routes/relocate-routes.js";
 export {
@@ -138,7 +141,13 @@ async function openVolumes(
   const binder = new Binder(context);
   const converter = new Converter(context);
 
-  const capabilities = ["volumes", LINK_CAPABILITY, PRECOPY_CAPABILITY, VOLUME_IMPORT_CAPABILITY];
+  const capabilities = [
+    "volumes",
+    LINK_CAPABILITY,
+    PRECOPY_CAPABILITY,
+    MOVE_PRECOPY_CAPABILITY,
+    VOLUME_IMPORT_CAPABILITY,
+  ];
   if (pool.isAvailable) capabilities.push(SNAPSHOT_CAPABILITY);
 
   return {
@@ -175,6 +184,7 @@ async function openVolumes(
       Object.assign(advice, running.advice);
 
       volumePeerRoutes(router, context);
+      precopyRoutes(router, context);
       volumeRoutes(router, context, contributed.to(VOLUME_ANNOTATIONS));
       linkRoutes(router, context);
       importRoutes(router, context);

@@ -93,7 +93,7 @@ export class LocalVolumes implements AsyncDisposable {
     await view.reaches(revision);
   }
 
-  /** Reports that the conversion of a copy to the one with this ID lacks only the last changes. */
+  /** Reports that the successor of a copy, which has this ID, lacks only the last changes. */
   async reportPrecopied(copy: CopyName, id: string, signal: AbortSignal): Promise<void> {
     const { store, keys, view, machineId, log } = this.#context;
     const name = copyKey(copy, machineId);
@@ -180,7 +180,7 @@ export class LocalVolumes implements AsyncDisposable {
     destination?: Destination,
   ): Promise<void> {
     const fill = async (directory: string): Promise<void> => {
-      await unpack(whileRoomLasts(archive, directory, this.disk.pool), directory, signal);
+      await this.extract(archive, directory, signal);
       if (expected === undefined) return;
       const [own, original] = await Promise.all([digestOf(directory, signal), expected()]);
       if (own === original) return;
@@ -192,6 +192,15 @@ export class LocalVolumes implements AsyncDisposable {
     if (destination === undefined) return this.disk.create(copy, fill);
     await placeAtPath(destination, copy.id, fill, signal);
     await this.disk.link(copy, destination.path);
+  }
+
+  /** Extracts a tar archive into the directory of a new copy. Throws before it fills the disk. */
+  extract(
+    archive: AsyncIterable<Uint8Array>,
+    directory: string,
+    signal: AbortSignal,
+  ): Promise<void> {
+    return unpack(whileRoomLasts(archive, directory, this.disk.pool), directory, signal);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

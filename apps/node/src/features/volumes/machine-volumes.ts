@@ -12,6 +12,7 @@ import { VolumeHook, type VolumeWait } from "./hook.js";
 import { LocalVolumes } from "./local-volumes.js";
 import { MemoryVolumes } from "./memory-volumes.js";
 import { policyOf } from "./policy.js";
+import { precopySource } from "./precopy/routes.js";
 import { copySource, type PeerContext } from "./routes/peer-routes.js";
 import { snapshotRoutes } from "./routes/snapshot-routes.js";
 import { VolumeSizes } from "./sizes.js";
@@ -93,7 +94,10 @@ export class MachineVolumes {
 
     this.local.start();
     this.#tasks.push(watchEmptyCopies(context, this.local));
-    const fetcher = new Fetcher(context, this.local, copySource(peerContext));
+    const fetcher = new Fetcher(context, this.local, {
+      ...copySource(peerContext),
+      ...precopySource(peerContext),
+    });
     fetcher.start(this.#closing.signal);
   }
 

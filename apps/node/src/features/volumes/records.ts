@@ -49,7 +49,7 @@ const volumeCopy = fields({
   empty: v.exactOptional(v.boolean()),
   /** The standby snapshot that the copy was made from. */
   base: v.exactOptional(copyId),
-  /** A conversion has copied all but the last changes, for the new copy with this ID. */
+  /** A move has copied all but the last changes, for the new copy with this ID. */
   precopied: v.exactOptional(copyId),
   /** When another copy took its place, in milliseconds since the epoch. Those of one move share it. */
   replacedAt: v.exactOptional(v.number()),
@@ -74,6 +74,8 @@ const volumeMove = fields({
       fetch: v.boolean(),
       /** It makes the copy from a standby snapshot, and not from an archive. */
       snapshot: v.exactOptional(v.boolean()),
+      /** It fetches most of the copy while the move is `warming`. */
+      precopy: v.exactOptional(v.boolean()),
       /** The copy stays on its machine. It goes to a path of that, or from one to the daemon's directory. */
       relocation: v.exactOptional(
         fields({ destination: v.exactOptional(fields({ path: v.string(), isFile: v.boolean() })) }),
@@ -82,7 +84,7 @@ const volumeMove = fields({
       owner: v.exactOptional(fields({ unit: v.string(), destination: v.string() })),
     }),
   ),
-  /** The units still run, while the target receives snapshots or makes the first copy of a conversion. */
+  /** The units still run, while the target receives snapshots or makes its first copies. */
   warming: v.exactOptional(v.boolean()),
   /** Only these workers stop so far. The other units keep serving until they have. */
   stopsFirst: v.exactOptional(v.array(v.string())),

@@ -1,6 +1,9 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
 import type { Readable, Writable } from "node:stream";
+import { pipeline } from "node:stream/promises";
 import { NodeError } from "../../errors.js";
 
 /** A program that was started. */
@@ -15,6 +18,12 @@ const STDERR_LIMIT = 1_000;
 
 /** The search path for programs. btrfs-progs may be in sbin. */
 export const PROGRAM_PATH: string = `${process.env["PATH"] ?? "/usr/bin:/bin"}:/usr/sbin:/sbin`;
+
+/** Returns the command that runs one of the programs which are built with the daemon. */
+export function ownProgram(name: "volume-digest" | "live-copy" | "precopy"): string[] {
+  const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
+  return [process.execPath, join(root, `dist/${name}.js`)];
+}
 
 /** Starts a program in its own process group. It is killed when the signal aborts. */
 export function startProgram(
@@ -48,4 +57,18 @@ export async function runProgram(argv: readonly string[], signal: AbortSignal): 
   stdin.end();
   const [chunks] = await Promise.all([stdout.toArray(), done]);
   return Buffer.concat(chunks).toString("utf8").trim();
+}
+
+/** Feeds a program, and streams its output. Throws at the end if either of them is incomplete. */
+export async function* streamProgram(
+  argv: readonly string[],
+  input: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const { stdin, stdout, done } = startProgram(argv, signal);
+  const fed = pipeline(input, stdin, { signal });
+  fed.catch(() => undefined);
+  yield* stdout;
+  await done;
+  await fed;
 }

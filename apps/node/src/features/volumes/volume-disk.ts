@@ -177,6 +177,13 @@ export class VolumeDisk {
     return { directory, dereference: true, [Symbol.asyncDispose]: () => this.#erase(directory) };
   }
 
+  /** Creates a directory for temporary files. The next daemon deletes it if this one does not. */
+  async workDirectory(): Promise<AsyncDisposable & { readonly path: string }> {
+    const path = await this.#newScratchPath();
+    await mkdir(path);
+    return { path, [Symbol.asyncDispose]: () => this.#erase(path) };
+  }
+
   async delete(copy: CopyName): Promise<void> {
     const path = this.pathOf(copy);
     if ((await lstat(path).catch(ifMissing(undefined))) === undefined) return;

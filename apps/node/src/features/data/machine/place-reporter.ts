@@ -1,13 +1,13 @@
 import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { LocalSupervisor } from "@flotilla/supervisor";
+import { Serial } from "../../../serial.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { mayHaveContainers, parseUnit } from "../../../state/unit-models.js";
 import type { FeatureContext } from "../../feature.js";
 import { keptCopies, type MountTable, readMountTable } from "../../volumes/index.js";
 import { DataMap, type DeclaredMount, isHostPath } from "../map.js";
 import { below, hasFiles } from "../places.js";
-import { Serial } from "../serial.js";
 import type { Flusher } from "./capture/flusher.js";
 import { resolvePath } from "./files.js";
 import { findDatabaseFiles, type MountFinder } from "./find-database-files.js";

@@ -41,6 +41,8 @@ interface MoveFacts {
   readonly phase: "warming" | "stopping" | "other";
   readonly rounds: number;
   readonly failures: number;
+  /** Its volumes without a standby have yet to be copied while their units run. */
+  readonly awaitsPrecopy?: boolean;
 }
 
 /** The next step for a group. */
@@ -72,7 +74,7 @@ function moveStep(move: MoveFacts, { standby, awaitsJob }: GroupFacts): StandbyS
   if (move.phase === "other") return { type: "none" };
   if (standby?.machine !== move.to) return { type: "assign", machine: move.to };
   if (move.failures >= FAILURES_MAX) return { type: "abandon-move" };
-  if (awaitsJob) return { type: "none" };
+  if (awaitsJob || move.awaitsPrecopy) return { type: "none" };
   return { type: move.phase === "warming" && move.rounds >= WARM_ROUNDS ? "stop-units" : "none" };
 }
 

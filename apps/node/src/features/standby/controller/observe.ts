@@ -3,7 +3,7 @@ import type { ClusterView } from "../../../state/cluster-view.js";
 import { nameOfMachine, wasRemoved } from "../../../state/roster.js";
 import { delaysDrain } from "../../../state/running-jobs.js";
 import { isRestoredBetween } from "../../../store/restore-store.js";
-import { checkTarget, SNAPSHOT_CAPABILITY, timeOfId } from "../../volumes/index.js";
+import { awaitsPrecopy, checkTarget, SNAPSHOT_CAPABILITY, timeOfId } from "../../volumes/index.js";
 import type { StandbyContext } from "../context.js";
 import type { StandbyGroup } from "../groups.js";
 import { type Replica, replicaOf, type VolumeState } from "../rules.js";
@@ -130,7 +130,7 @@ function moveOf(
   const isShipped = !move.failover && move.volumes.some(({ snapshot }) => snapshot);
   const { rounds = 0, failures = 0 } = progress?.move === move.id ? progress : {};
   const phase = !isShipped ? "other" : move.warming ? "warming" : "stopping";
-  return { to: move.to, phase, rounds, failures };
+  return { to: move.to, phase, rounds, failures, awaitsPrecopy: awaitsPrecopy(view, move) };
 }
 
 function backoffOf(view: ClusterView, group: StandbyGroup, now: number): GroupFacts["backoff"] {

@@ -10,6 +10,7 @@ import { isPrecopied, isWarmingConversion } from "../conversion.js";
 import { copyKey } from "../copies.js";
 import type { VolumeMove } from "../placement.js";
 import { policyOf, wantsSnapshots } from "../policy.js";
+import { awaitsPrecopy, warmsOnlyForPrecopies } from "../precopy/warming.js";
 import type { VolumeControllerOptions } from "./binder.js";
 import { type MoveFacts, nextStep } from "./next-step.js";
 import { markWrites, switchWrites } from "./switch-writes.js";
@@ -69,6 +70,7 @@ export class MoveController implements Controller {
       unitsHaveStopped: this.#haveStopped(move),
       workersHaveStopped: this.#haveStopped({ units: move.stopsFirst ?? [], volumes: [] }),
       conversion: this.#conversionOf(move),
+      isPrecopied: warmsOnlyForPrecopies(move) && !awaitsPrecopy(view, move),
     });
     if (step.type === "wait") return [];
     log.info({ ...step, to, volumes: volumes.map(({ name }) => name) }, "move step");

@@ -16,6 +16,8 @@ export interface MoveFacts {
    * and `unwanted` if the rollout that asked for them has ended before that.
    */
   readonly conversion?: "early" | "due" | "unwanted" | undefined;
+  /** The move warms only for precopies, and all of them are made. */
+  readonly isPrecopied?: boolean;
 }
 
 /** The next step of a move. */
@@ -45,7 +47,7 @@ export function nextStep(move: VolumeMove, facts: MoveFacts): MoveStep {
     isComplete = false;
   }
   if (isComplete) return { type: "switch" };
-  if (facts.conversion === "due") return { type: "stop-units" };
+  if (facts.conversion === "due" || facts.isPrecopied) return { type: "stop-units" };
   if (facts.conversion === "unwanted") return { type: "withdraw" };
   return { type: !warming && stopsFirst && facts.workersHaveStopped ? "stop-rest" : "wait" };
 }

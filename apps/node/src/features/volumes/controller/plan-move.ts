@@ -13,6 +13,7 @@ import { keptCopies, newCopyId, type VolumeCopy } from "../copies.js";
 import { moveGroups } from "../move-group.js";
 import type { DataGroup, VolumeMove } from "../placement.js";
 import { needsConversion } from "../policy.js";
+import { withPrecopies } from "../precopy/warming.js";
 import { SNAPSHOT_CAPABILITY } from "../snapshots/pool.js";
 import type { VolumeControllerOptions } from "./binder.js";
 
@@ -91,12 +92,13 @@ function planGroupMove(
     return home?.machine === to && home.directoryId === view.machines.get(to)?.value.directoryId;
   };
   const isDone = volumes.length === 0 && sticky.every(isHome);
-  const move = { to, volumes, units: isDone ? [] : [...group.units] };
+  const units = isDone ? [] : [...group.units];
+  const move = withPrecopies(view, { to, volumes, units });
   const converted = convertedBy(move);
   const isConversion =
     converted.length > 0 && volumes.every((one) => !one.fetch || converted.includes(one));
   if (isConversion) requireUpdated(view, "convert a volume for snapshots");
-  const warming = volumes.some(({ snapshot }) => snapshot) || isConversion;
+  const warming = move.volumes.some(({ snapshot, precopy }) => snapshot || precopy) || isConversion;
   const stopsFirst = workersAmong(all)
     .map(({ name }) => name.name)
     .filter((unit) => move.units.includes(unit));

@@ -1,8 +1,6 @@
-import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { catchUp, type Demand } from "@flotilla/internal/tree-copy";
-import { type Program, startProgram } from "../run-program.js";
+import { ownProgram, type Program, startProgram } from "../run-program.js";
 
 /**
  * Copies a directory that is in use, so that its writers need to pause only for the last changes. The
@@ -31,8 +29,7 @@ export class LiveCopy implements AsyncDisposable {
     skeleton = "",
   ) {
     signal.throwIfAborted();
-    const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
-    const command = [process.execPath, join(root, "dist/live-copy.js"), source, target, skeleton];
+    const command = [...ownProgram("live-copy"), source, target, skeleton];
     // Killing it would leave its own children running.
     this.#program = startProgram([...command, ...excluded], new AbortController().signal);
     this.#answers = createInterface({ input: this.#program.stdout })[Symbol.asyncIterator]();

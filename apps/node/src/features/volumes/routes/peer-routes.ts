@@ -1,3 +1,4 @@
+import type { IncomingMessage } from "node:http";
 import { pipeline } from "node:stream/promises";
 import { readOutcome } from "@flotilla/client";
 import { bodyOf, streamJob } from "../../../api/job-stream.js";
@@ -7,7 +8,7 @@ import type { Call, Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import { type VolumeContext, waitUntil } from "../context.js";
 import { type CopyName, isCopyName } from "../copies.js";
-import type { CopySource } from "../fetcher.js";
+import type { CopySource, SourceRequest } from "../copy-source.js";
 import type { LocalVolumes } from "../local-volumes.js";
 import { activeMove } from "../placement.js";
 
@@ -17,7 +18,8 @@ export interface PeerContext extends VolumeContext {
   readonly local: LocalVolumes;
 }
 
-const BASE = "/flotilla/v1/local/volumes";
+/** The path of the routes that machines call about a volume. */
+export const BASE = "/flotilla/v1/local/volumes";
 /** A machine that is busy with its disk may be slow to respond. */
 const RESPONSE_MS = 20_000;
 
@@ -25,19 +27,6 @@ const RESPONSE_MS = 20_000;
 export function volumePeerRoutes(router: Router, context: PeerContext): void {
   const { view, local, machineId } = context;
   const workers = { workers: true };
-
-  async function beingMoved(call: Call): Promise<CopyName> {
-    const copy = copyOf(call);
-    await view.reaches(numberOption(call.query, "revision") ?? 0);
-    const move = activeMove(view, { units: [], volumes: [copy.name] });
-    const isSource = move?.volumes.some(
-      ({ name, previous, fetch }) =>
-        fetch && name === copy.name && previous?.id === copy.id && previous.machine === machineId,
-    );
-    const { machineId: caller = move?.to } = call.caller;
-    if (isSource && caller === move?.to) return copy;
-    throw new NodeError("not-allowed", `volume ${copy.name} is not being moved to the caller`);
-  }
 
   router
     .on(`GET ${BASE}/:name/:id/backup`, (call) =>
@@ -51,7 +40,7 @@ export function volumePeerRoutes(router: Router, context: PeerContext): void {
     .on(
       `GET ${BASE}/:name/:id/released`,
       async (call) => {
-        const copy = await beingMoved(call);
+        const copy = await beingMoved(call, context);
         const isFree = (): boolean => local.usersOf(copy).length === 0;
         await streamJob(call.response, () => waitUntil(view, call.signal, isFree));
       },
@@ -59,13 +48,13 @@ export function volumePeerRoutes(router: Router, context: PeerContext): void {
     )
     .on(
       `GET ${BASE}/:name/:id/archive`,
-      async (call) => sendArchive(call, context, machineId, await beingMoved(call), false),
+      async (call) => sendArchive(call, context, machineId, await beingMoved(call, context), false),
       workers,
     )
     .on(
       `GET ${BASE}/:name/:id/digest`,
       async (call) => {
-        const copy = await beingMoved(call);
+        const copy = await beingMoved(call, context);
         await local.expect(copy);
         await streamJob(call.response, () => local.digest(copy, call.signal));
       },
@@ -73,16 +62,38 @@ export function volumePeerRoutes(router: Router, context: PeerContext): void {
     );
 }
 
+/** Returns the copy that a call names, and throws unless it is being moved to the caller. */
+export async function beingMoved(call: Call, { view, machineId }: PeerContext): Promise<CopyName> {
+  const copy = copyOf(call);
+  await view.reaches(numberOption(call.query, "revision") ?? 0);
+  const move = activeMove(view, { units: [], volumes: [copy.name] });
+  const isSource = move?.volumes.some(
+    ({ name, previous, fetch }) =>
+      fetch && name === copy.name && previous?.id === copy.id && previous.machine === machineId,
+  );
+  const { machineId: caller = move?.to } = call.caller;
+  if (isSource && caller === move?.to) return copy;
+  throw new NodeError("not-allowed", `volume ${copy.name} is not being moved to the caller`);
+}
+
+/** Calls a route about a volume that is being moved from another machine. */
+export function askSource(
+  { peers, view }: PeerContext,
+  what: `${"GET" | "POST"} ${string}`,
+  [machine, { name, id }, signal]: SourceRequest,
+  upload?: AsyncIterable<Uint8Array>,
+): Promise<IncomingMessage> {
+  const [method, resource] = what.split(" ") as ["GET" | "POST", string];
+  const route = `${method} ${BASE}/${name}/${id}/${resource}?revision=${view.lastChange}` as const;
+  return peers.open(machine, { route, upload, signal, timeoutMs: RESPONSE_MS });
+}
+
 /** Returns the means to read a volume that is being moved from another machine. */
-export function copySource({ peers, view }: PeerContext): CopySource {
-  const open = (what: string, machine: string, { name, id }: CopyName, signal: AbortSignal) => {
-    const route = `GET ${BASE}/${name}/${id}/${what}?revision=${view.lastChange}` as const;
-    return peers.open(machine, { route, signal, timeoutMs: RESPONSE_MS });
-  };
+export function copySource(context: PeerContext): CopySource {
   return {
-    archive: (...request) => open("archive", ...request),
-    released: async (...request) => readOutcome(await open("released", ...request)),
-    digest: async (...request) => readOutcome(await open("digest", ...request)),
+    archive: (...request) => askSource(context, "GET archive", request),
+    released: async (...request) => readOutcome(await askSource(context, "GET released", request)),
+    digest: async (...request) => readOutcome(await askSource(context, "GET digest", request)),
   };
 }
 

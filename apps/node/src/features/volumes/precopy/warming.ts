@@ -1,0 +1,46 @@
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { holdsNothing, runOf } from "../../../state/run.js";
+import { copyKey } from "../copies.js";
+import type { VolumeMove } from "../placement.js";
+
+type MovedVolume = VolumeMove["volumes"][number];
+
+/** The machine can send, receive and lead a precopy. */
+export const MOVE_PRECOPY_CAPABILITY = "move-precopy";
+
+/** Marks the volumes of a move that go to another machine as archives, if that shortens a stop. */
+export function withPrecopies(view: ClusterView, move: VolumeMove): VolumeMove {
+  const isInUse = move.units.some((unit) => !holdsNothing(runOf(view, unit)));
+  // An earlier release would take the move for a conversion, and any manager may become the leader.
+  const isSupported = [...view.machines.values()].every(({ value }) =>
+    value.capabilities?.includes(MOVE_PRECOPY_CAPABILITY),
+  );
+  if (!isInUse || !isSupported) return move;
+
+  const volumes = move.volumes.map((volume) => {
+    const isArchived = volume.fetch && !volume.snapshot && volume.previous?.machine !== move.to;
+    return isArchived ? { ...volume, precopy: true } : volume;
+  });
+  return { ...move, volumes };
+}
+
+/** Tells whether the units of a move run only because of precopies. The feature `standby` ends the other warmings. */
+export function warmsOnlyForPrecopies({ warming, volumes }: VolumeMove): boolean {
+  if (!warming || volumes.some(({ snapshot }) => snapshot)) return false;
+  return volumes.some(({ precopy }) => precopy);
+}
+
+/** Tells whether the target of a move is still copying a volume that is in use. */
+export function awaitsPrecopy(view: ClusterView, { volumes }: VolumeMove): boolean {
+  return volumes.some((volume) => volume.precopy && !isReportedPrecopied(view, volume));
+}
+
+/** Tells whether a volume's new copy gains nothing if its units run longer. */
+export function isReportedPrecopied(
+  view: ClusterView,
+  { name, id, previous }: MovedVolume,
+): boolean {
+  if (previous === undefined) return false;
+  const original = copyKey({ name, id: previous.id }, previous.machine);
+  return view.records.volumeCopy.get(original)?.value.precopied === id;
+}
