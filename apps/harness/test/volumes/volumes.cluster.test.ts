@@ -195,13 +195,14 @@ exec /usr/bin/env PATH=/usr/bin:/bin ${program} "$@"
 stat -c %.9W "$2/payload" > ${gate}
 while [ -e ${gate} ]; do sleep 0.05; done`;
     writeFileSync(damage, hold);
+    writeFileSync(join(await pathOf("pg"), "early"), "");
     const moved = cluster.ok("volume", "move", "pg", to.name);
     const createdAt = await waitFor("the first copy", () => Number(readFileSync(gate, "utf8")));
-    await cluster.ok("exec", "db", "--", "sh", "-c", "echo late > /data/late; rm /data/seed");
+    await cluster.ok("exec", "db", "--", "sh", "-c", "echo late > /data/late; rm /data/early");
     rmSync(gate);
     expect(await moved).toContain(`volume bare to ${to.name}`);
     const path = await pathOf("pg");
-    expect(readdirSync(path).sort()).toEqual(["db", "late", "payload", "side"]);
+    expect(readdirSync(path).sort()).toEqual(["db", "late", "payload", "seed", "side"]);
     expect(statSync(join(path, "payload")).birthtimeMs / 1_000).toBeCloseTo(createdAt, 3);
     await started("db", 4);
     expect((await cluster.machineOf("side.service")).name).toBe(to.name);

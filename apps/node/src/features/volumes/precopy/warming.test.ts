@@ -1,0 +1,54 @@
+import { pino } from "pino";
+import { expect, it } from "vitest";
+import { startBackupState } from "../../../../test/support/backup-state.js";
+import { modelOf, tieOf } from "../../../state/ties.js";
+import { MoveController } from "../controller/move-controller.js";
+import { planMove } from "../controller/plan-move.js";
+
+/** web runs on m2 with two plain volumes. `older` is a machine without precopies. */
+async function start({ older = "" } = {}) {
+  const cluster = { ...(await startBackupState()), log: pino({ level: "silent" }) };
+  const { view, models, store, keys, put } = cluster;
+  for (const [id, { value }] of [...view.machines]) {
+    if (id === older) continue;
+    await put("machine", id, { ...value, capabilities: [...value.capabilities, "move-precopy"] });
+  }
+  await cluster.unit("web", "Volume=uploads:/uploads\nVolume=cache:/cache");
+  const { revision: leadership } = await store.put(keys.engine, '"m1"');
+  const plan = () => planMove(cluster, { units: [], volumes: ["uploads"] }, "m3", { force: true });
+
+  async function runsAfterStep(): Promise<boolean> {
+    await new MoveController(cluster).run(leadership);
+    return tieOf(modelOf("web.service", view, models), view).machine === "m2";
+  }
+  return { ...cluster, plan, runsAfterStep };
+}
+
+it("stops a unit only when all its volumes are precopied for this move", async () => {
+  const { plan, put, runsAfterStep } = await start();
+  const move = plan();
+  const report = ({ name, previous }, precopied) =>
+    put("volumeCopy", `${name}@${previous.id}/m2`, { precopied });
+  const [first, second] = move.volumes;
+  await put("volumeMove", "1", move);
+  expect(await runsAfterStep()).toBe(true);
+
+  await report(first, first.id);
+  await report(second, "0000000000000000");
+  expect(await runsAfterStep()).toBe(true);
+
+  await report(second, second.id);
+  expect(await runsAfterStep()).toBe(false);
+});
+
+it("copies in one pass while any machine is older", async () => {
+  const { plan } = await start({ older: "m1" });
+  expect(plan().warming).toBeUndefined();
+});
+
+it("copies in one pass if no unit runs", async () => {
+  const { plan, put, remove } = await start();
+  await put("desired", "web.service", { state: "inactive" });
+  await remove("schedule", "web.service");
+  expect(plan().warming).toBeUndefined();
+});
