@@ -105,6 +105,8 @@ export class MachineProxy {
   #loops: PassLoop[] = [];
   /** Caddy's process ID while its unit is active, otherwise 0. */
   #pid = 0;
+  /** The ID of the last Caddy process whose backends were written. */
+  #suppliedPid = 0;
   #session: Session | undefined;
   #problem: Problem | undefined;
   #retryAt = 0;
@@ -192,7 +194,17 @@ export class MachineProxy {
   }
 
   async #updateBackends(): Promise<void> {
-    if (this.#pid === 0) return;
+    const pid = this.#pid;
+    if (pid === 0) return;
+    try {
+      await this.#writeBackends();
+    } finally {
+      if (this.#suppliedPid !== pid) this.#loops[1]?.wake();
+      this.#suppliedPid = pid;
+    }
+  }
+
+  async #writeBackends(): Promise<void> {
     const { view, routes, network } = this.#options;
     const { folders, awaited } = planBackends({
       view,
@@ -217,6 +229,9 @@ export class MachineProxy {
 
   async #configure(lease: () => bigint | undefined): Promise<void> {
     const pid = this.#pid;
+    // A new Caddy that listened before it has backends would answer 503, and keep clients from other machines.
+    if (pid !== 0 && pid !== this.#suppliedPid) return;
+
     if (this.#session?.pid !== pid) this.#session = undefined;
     if (pid !== 0 && pid !== this.#drainedPid && performance.now() >= this.#retryAt) {
       const problem = await this.#load(pid).catch((error: unknown) => ({
