@@ -4,7 +4,7 @@ import { pipeline } from "node:stream/promises";
 import { readOutcome } from "@flotilla/client";
 import { canCopyLive } from "@flotilla/internal/tree-copy";
 import { bodyOf, streamJob } from "../../../api/job-stream.js";
-import type { Call, Router } from "../../../api/router.js";
+import type { Call, CallOf, PeerRoute, Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import { pack, packRestCommand } from "../archive.js";
 import type { PrecopySource } from "../copy-source.js";
@@ -35,7 +35,7 @@ export function precopyRoutes(router: Router, context: PeerContext): void {
     };
   }
 
-  async function reportPrecopied(call: Call): Promise<void> {
+  async function reportPrecopied(call: CallOf<PeerRoute>): Promise<void> {
     const copy = await beingMoved(call, context);
     const { volumes = [] } = activeMove(view, { units: [], volumes: [copy.name] }) ?? {};
     const successor = volumes.find(({ name }) => name === copy.name);
@@ -44,7 +44,7 @@ export function precopyRoutes(router: Router, context: PeerContext): void {
     });
   }
 
-  async function digestRest(call: Call): Promise<void> {
+  async function digestRest(call: CallOf<PeerRoute>): Promise<void> {
     const directory = await directoryOf(call);
     const output = streamProgram(step("digest", directory), bodyOf(call.request), call.signal);
     await streamJob(call.response, () => text(output));

@@ -1,4 +1,5 @@
 import type { ClusterView } from "../../../state/cluster-view.js";
+import { launchOf } from "../../../state/launch.js";
 import { holdsNothing, runOf } from "../../../state/run.js";
 import { copyKey } from "../copies.js";
 import type { VolumeMove } from "../placement.js";
@@ -10,7 +11,9 @@ export const MOVE_PRECOPY_CAPABILITY = "move-precopy";
 
 /** Marks the volumes of a move that go to another machine as archives, if that shortens a stop. */
 export function withPrecopies(view: ClusterView, move: VolumeMove): VolumeMove {
-  const isInUse = move.units.some((unit) => !holdsNothing(runOf(view, unit)));
+  const isInUse = move.units.some(
+    (unit) => launchOf(view, unit) !== undefined && !holdsNothing(runOf(view, unit)),
+  );
   // An earlier release would take the move for a conversion, and any manager may become the leader.
   const isSupported = [...view.machines.values()].every(({ value }) =>
     value.capabilities?.includes(MOVE_PRECOPY_CAPABILITY),
