@@ -109,7 +109,7 @@ export function addVolumes(program: Command, context: ContextOf): void {
   const ofVolume = volume
     .command("move <name> <machine>")
     .description(
-      "copy and verify a volume and the others of its units, and restart those units there; NAME@ID switches to that orphaned copy",
+      "copy and verify a volume and its units' other volumes, and restart the units there; NAME@ID switches to that orphaned copy",
     )
     .option("--unit", "NAME is a unit that has Sticky=yes or named volumes");
   addMove(ofVolume, context);

@@ -20,6 +20,7 @@ import type { LocalVolumes, Use } from "./local-volumes.js";
 import type { MemoryVolumes } from "./memory-volumes.js";
 import { activeMove } from "./placement.js";
 import { needsConversion, snapshotVolumes } from "./policy.js";
+import { wouldStayBehind } from "./precopy/warming.js";
 import { createSubpath } from "./subpath.js";
 import { FILE_ENTRY } from "./volume-disk.js";
 
@@ -128,6 +129,8 @@ export class VolumeHook implements PreparationHook {
     if (isUnbound) return "the cluster has not recorded a machine for its data yet";
     const move = activeMove(view, { units: [], volumes: names });
     if (move !== undefined && !move.warming) return "its data is being moved";
+    const own = { units: [model.name.name], volumes: names };
+    if (wouldStayBehind(view, own, machineId)) return "it is being moved, and has a new volume";
     const frozen = names.find((name) => this.#local.isFrozen(name));
     if (frozen !== undefined) return `volume ${frozen} is being backed up`;
     return this.#waits.map((whyWaits) => whyWaits(model)).find(Boolean);

@@ -23,6 +23,8 @@ it("configures a new Caddy only after its backends are written", async () => {
     order.push("backends");
   });
 
+  // No periodic pass may make up for a lost wake.
+  vi.useFakeTimers({ toFake: ["setTimeout"] });
   const proxy = new MachineProxy({
     ...cluster,
     routes: new ClusterRoutes(cluster.view, cluster.models),
@@ -33,9 +35,11 @@ it("configures a new Caddy only after its backends are written", async () => {
     log: pino({ level: "silent" }),
   });
   onTestFinished(() => proxy.close());
+  const loaded = new Promise((resolve) => vi.mocked(loadConfig).mockImplementation(resolve));
   const caddy = { name: INGRESS_UNIT, active: "active", mainPid: 7 };
   proxy.start({ list: () => [caddy], onChange: () => () => undefined }, () => undefined);
+  vi.useRealTimers();
 
-  await vi.waitFor(() => expect(loadConfig).toHaveBeenCalled(), 20_000);
+  await loaded;
   expect(order[0]).toBe("backends");
 });

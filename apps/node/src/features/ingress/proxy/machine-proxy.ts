@@ -199,8 +199,9 @@ export class MachineProxy {
     try {
       await this.#writeBackends();
     } finally {
-      if (this.#suppliedPid !== pid) this.#loops[1]?.wake();
+      const isFirst = this.#suppliedPid !== pid;
       this.#suppliedPid = pid;
+      if (isFirst) this.#loops[1]?.wake();
     }
   }
 

@@ -70,11 +70,13 @@ export function nextStep(facts: GroupFacts): StandbyStep {
   return isInTime && !facts.obstacleOn(machine) ? { type: "move", machine } : { type: "none" };
 }
 
-function moveStep(move: MoveFacts, { standby, awaitsJob }: GroupFacts): StandbyStep {
+function moveStep(move: MoveFacts, { primary, standby, awaitsJob }: GroupFacts): StandbyStep {
   if (move.phase === "other") return { type: "none" };
   if (standby?.machine !== move.to) return { type: "assign", machine: move.to };
   if (move.failures >= FAILURES_MAX) return { type: "abandon-move" };
-  if (awaitsJob || move.awaitsPrecopy) return { type: "none" };
+  // A machine that shuts down must ship its last snapshot in time.
+  const awaitsPrecopy = move.awaitsPrecopy && primary !== "leaving";
+  if (awaitsJob || awaitsPrecopy) return { type: "none" };
   return { type: move.phase === "warming" && move.rounds >= WARM_ROUNDS ? "stop-units" : "none" };
 }
 

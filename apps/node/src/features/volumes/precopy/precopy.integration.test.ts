@@ -115,9 +115,10 @@ it("sends a file again if its first copy differs", async () => {
 it.each([
   ["a kept file is missing", "touch -r . ../time; rm same; touch -r ../time .; rm ../time"],
   ["a change differs", "chmod 700 empty"],
+  ["a kept file changes after the stop", `echo late >> ${root}/incomplete/same`],
 ])("leaves nothing if %s", async (_, damage) => {
   const run = start("incomplete", { afterSecond: (copy) => sh(copy, damage) });
-  await expect(run.done).rejects.toThrow(/than the original|differ from the original/);
+  await expect(run.done).rejects.toThrow(/the original/);
   expect(await run.disk.list()).toEqual([]);
   expect(readdirSync(join(root, "incomplete-target", ".scratch"))).toEqual([]);
 });

@@ -59,7 +59,7 @@ export async function precopy(
       await run("prune", await source.listing(...request));
       await local.extract(await source.restArchive(kept(), ...request), directory, signal);
       const [own, original] = await Promise.all([
-        run("check"),
+        source.listing(...request).then((listing) => run("check", listing)),
         source.restDigest(kept(), ...request),
       ]);
       if (own !== original) throw new Error("the last changes differ from the original");

@@ -3,6 +3,7 @@ import { createReadStream, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
+import { isDeepStrictEqual } from "node:util";
 import {
   bytesOf,
   isDirectory,
@@ -112,9 +113,17 @@ function digest({ directory, input }: StepCall): Promise<string> {
   return digestArchive(archive as AsyncIterable<Buffer>);
 }
 
-/** Throws unless the target has exactly the original's paths. Returns its {@link digest}. */
-async function check({ directory, work }: StepCall): Promise<string> {
-  const present = parseListing(readFileSync(join(work, PRESENT_FILE)));
+/**
+ * Reads a second list of the original. Throws unless that is unchanged, and the target has exactly its
+ * paths. Returns the target's {@link digest}.
+ */
+async function check({ directory, work, input }: StepCall): Promise<string> {
+  const present = parseListing(await buffer(input));
+  const pruned = parseListing(readFileSync(join(work, PRESENT_FILE)));
+  // A program of the machine may write to a path in place, and no digest covers the kept files.
+  if (!isDeepStrictEqual(present, pruned))
+    throw new Error("the original has changed since the stop");
+
   const own = await scan(directory, [], false);
   const isComplete =
     own.size === present.size && [...own.keys()].every((path) => present.has(path));

@@ -4,6 +4,7 @@ import { startBackupState } from "../../../../test/support/backup-state.js";
 import { modelOf, tieOf } from "../../../state/ties.js";
 import { MoveController } from "../controller/move-controller.js";
 import { planMove } from "../controller/plan-move.js";
+import { wouldStayBehind } from "./warming.js";
 
 /** web runs on m2 with two plain volumes. `older` is a machine without precopies. */
 async function start({ older = "" } = {}) {
@@ -51,4 +52,23 @@ it("copies in one pass if no unit runs", async () => {
   await put("desired", "web.service", { state: "inactive" });
   await remove("schedule", "web.service");
   expect(plan().warming).toBeUndefined();
+});
+
+it("copies in one pass while an older machine is down", async () => {
+  const { plan, put } = await start();
+  await put("roster", "m4", { name: "m4", ip: "10.0.0.4" });
+  expect(plan().warming).toBeUndefined();
+});
+
+it("lets no unit create a volume that the warming move lacks", async () => {
+  const { plan, put, view } = await start();
+  const mayStart = (...volumes) =>
+    !wouldStayBehind(view, { units: ["web.service"], volumes }, "m2");
+  expect(mayStart("anonymous")).toBe(true);
+
+  const move = plan();
+  const unused = { name: "unused", id: "0000000000000000", fetch: false };
+  await put("volumeMove", "1", { ...move, volumes: [...move.volumes, unused] });
+  expect(mayStart("uploads", "cache")).toBe(true);
+  expect([mayStart("anonymous"), mayStart("uploads", "unused")]).toEqual([false, false]);
 });

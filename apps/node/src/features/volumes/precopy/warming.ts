@@ -1,8 +1,9 @@
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { launchOf } from "../../../state/launch.js";
+import { downMachines } from "../../../state/roster.js";
 import { holdsNothing, runOf } from "../../../state/run.js";
 import { copyKey } from "../copies.js";
-import type { VolumeMove } from "../placement.js";
+import { activeMove, type DataGroup, type VolumeMove } from "../placement.js";
 
 type MovedVolume = VolumeMove["volumes"][number];
 
@@ -14,17 +15,36 @@ export function withPrecopies(view: ClusterView, move: VolumeMove): VolumeMove {
   const isInUse = move.units.some(
     (unit) => launchOf(view, unit) !== undefined && !holdsNothing(runOf(view, unit)),
   );
-  // An earlier release would take the move for a conversion, and any manager may become the leader.
-  const isSupported = [...view.machines.values()].every(({ value }) =>
-    value.capabilities?.includes(MOVE_PRECOPY_CAPABILITY),
-  );
-  if (!isInUse || !isSupported) return move;
+  if (!isInUse || !isSupported(view)) return move;
 
   const volumes = move.volumes.map((volume) => {
     const isArchived = volume.fetch && !volume.snapshot && volume.previous?.machine !== move.to;
     return isArchived ? { ...volume, precopy: true } : volume;
   });
   return { ...move, volumes };
+}
+
+/** An earlier release would take the move for a conversion, and any manager may return and lead. */
+function isSupported(view: ClusterView): boolean {
+  const areUpCurrent = [...view.machines.values()].every(({ value }) =>
+    value.capabilities?.includes(MOVE_PRECOPY_CAPABILITY),
+  );
+  // The roster has no capabilities, but the same release has introduced `inPlace`.
+  const areDownCurrent = downMachines(view).every(
+    ({ id }) => view.records.roster.get(id)?.value.inPlace,
+  );
+  return areUpCurrent && areDownCurrent;
+}
+
+/**
+ * Tells whether a unit that starts on a machine would create a volume which its move does not copy. The
+ * move has listed its volumes before it began to warm.
+ */
+export function wouldStayBehind(view: ClusterView, unit: DataGroup, machine: string): boolean {
+  const move = activeMove(view, unit);
+  if (move === undefined || move.to === machine) return false;
+  const copied = move.volumes.filter(({ fetch }) => fetch).map(({ name }) => name);
+  return unit.volumes.some((name) => !copied.includes(name));
 }
 
 /** Tells whether the units of a move run only because of precopies. The feature `standby` ends the other warmings. */

@@ -1,0 +1,15 @@
+import { expect, it } from "vitest";
+import { nextStep } from "./next-step.js";
+
+it.each([
+  ["up", true, "none"],
+  ["draining", true, "none"],
+  ["draining", false, "stop-units"],
+  ["leaving", true, "stop-units"],
+])(
+  "a warm move from a primary that is %s, awaiting a precopy (%s): %s",
+  (primary, awaitsPrecopy, type) => {
+    const move = { to: "m2", phase: "warming", rounds: 2, failures: 0, awaitsPrecopy };
+    expect(nextStep({ primary, move, standby: { machine: "m2", unfitMs: 0 } })).toEqual({ type });
+  },
+);
