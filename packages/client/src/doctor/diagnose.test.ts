@@ -110,7 +110,7 @@ it("tells of a dead member once, and of units that fail or wait", () => {
     "d.service: could not be started on n1",
     "f.service: is unhealthy on n1",
   ]);
-  expect(findings[0]?.hint).toContain("flotilla machine remove");
+  expect(findings[1]?.hint).toContain("flotilla machine remove");
 });
 
 it("knows why a machine refuses to report", () => {
