@@ -206,7 +206,8 @@ describe.runIf(canRun)("access to the dashboard", { timeout: 600_000 }, () => {
 
     const moved = JSON.parse(await manager.ok("dashboard", "expose", "New.test", "-o", "json"));
     expect(moved).toMatchObject({ host: "new.test", link: { url: expect.stringContaining("#") } });
-    expect(await manager.ok("dashboard", "unexpose")).toContain("Removed new.test.");
+    expect(await manager.ok("dashboard", "unexpose")).toContain("Removed new.test, and revoked");
+    expect((await manager.api.tokens()).filter(({ login }) => login)).toEqual([]);
     expect(await manager.ok("dashboard", "unexpose")).toContain("no host name");
     expect((await manager.api.ingress.info()).routes).toMatchObject([{ host: "app.test" }]);
   });

@@ -49,6 +49,11 @@ export class Peers {
     this.#options = options;
   }
 
+  /** The CAs of other machines' certificates, as PEM. If undefined, those of the system apply. */
+  get trustedCa(): string | undefined {
+    return this.#options.tls()?.ca;
+  }
+
   /** Signs and verifies requests with this key from now on. */
   usePeerKey(key: string): void {
     this.#options.authenticator.peerKey = new PeerKey(key);

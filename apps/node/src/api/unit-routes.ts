@@ -20,6 +20,7 @@ import type { ClusterView } from "../state/cluster-view.js";
 import { departuresOf } from "../state/departures.js";
 import { dataLossWarning, standbyWarnings, stickyHint } from "../state/local-data.js";
 import { type Registry, unknownUnit } from "../state/registry.js";
+import { refuseDashboardUnit } from "../state/reserved-units.js";
 import { staysPut, whyItStays } from "../state/ties.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
 import { fenceFor, resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
@@ -138,8 +139,12 @@ function templateContent(name: UnitName, view: ClusterView): string | undefined 
   return view.units.get(name.template)?.value.content;
 }
 
-/** Throws NodeError `bad-unit` with every diagnostic when the cluster could not run the unit. */
+/**
+ * Checks a file that a client submits. Throws NodeError `bad-unit` with every diagnostic when the
+ * cluster could not run the unit, and `not-allowed` if its name is reserved.
+ */
 export function checkUnit(name: UnitName, content: string): string[] {
+  refuseDashboardUnit("write", name.name);
   const { model, warnings } = checkFile(name, content);
   const pod = model.container?.pod?.unit;
   if (pod !== undefined) {
@@ -157,6 +162,7 @@ export function checkUnit(name: UnitName, content: string): string[] {
     });
   }
   const containers = model.pod?.containers ?? [];
+  for (const one of containers) refuseDashboardUnit("write", one.model.name.name);
   // Loading the pod has reported the containers' other warnings.
   for (const one of containers) checkFile(one.model.name, one.content);
   for (const one of [{ model, content }, ...containers]) {
@@ -181,7 +187,8 @@ function fileOf({ name }: UnitName, content: string): string {
   return (sections.includes("Container") && containerNameOf(name)) || name;
 }
 
-function checkFile(
+/** Returns the model and the warnings of one file. Throws NodeError `bad-unit` if it is invalid. */
+export function checkFile(
   name: UnitName,
   content: string,
 ): { readonly model: UnitModel; readonly warnings: string[] } {

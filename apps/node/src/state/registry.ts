@@ -14,6 +14,7 @@ import {
   type RolloutRecord,
   type TokenRecord,
 } from "./records.js";
+import { refuseDashboardUnit } from "./reserved-units.js";
 import { runOf, startsAgain } from "./run.js";
 import { unitHash } from "./unit-hash.js";
 import { refuseUnreadable, unreadableOfMachine, unreadableOfUnit } from "./unreadable.js";
@@ -269,6 +270,7 @@ export class Registry {
   async destroy(name: string): Promise<void> {
     const exists = this.#view.units.has(name) || this.#view.unreadable.has(`units/${name}`);
     if (!exists) throw unknownUnit(name);
+    refuseDashboardUnit("destroy", name);
     refusePodContainer(name, this.#view);
     const result = await this.#store.txn({ compare: [], success: destroyOps(this.#keys, name) });
     await this.#view.reaches(result.revision);

@@ -70,7 +70,14 @@ export async function startCaddy(program: string) {
    */
   async function serve(
     lines,
-    { settings = {}, backends = [usual], auth = [], projects = [], waitMs = 600_000 } = {},
+    {
+      settings = {},
+      backends = [usual],
+      auth = [],
+      projects = [],
+      waitMs = 600_000,
+      dashboard,
+    } = {},
   ) {
     const rules = lines.map((line) => {
       const [address, ...options] = typeof line === "string" ? line.split(" ") : line;
@@ -88,6 +95,7 @@ export async function startCaddy(program: string) {
       traits,
       settings,
       waitMs,
+      dashboard,
       logFile: join(home, "access.log"),
       certificates: new Map(),
       http: `127.0.0.1:${port}`,

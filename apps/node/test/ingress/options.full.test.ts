@@ -1,4 +1,5 @@
 import { execFileSync, spawn } from "node:child_process";
+import { createPublicKey } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -15,6 +16,7 @@ import { readLog } from "../../src/features/ingress/logs/log-files.js";
 import { readRequest } from "../../src/features/ingress/logs/requests.js";
 import { readConfig } from "../../src/features/ingress/proxy/caddy-admin.js";
 import { LoginCache } from "../../src/features/ingress/proxy/logins.js";
+import { createAuthority, generateKey, issueCertificate } from "../../src/pki/authority.js";
 import { basic, HTPASSWD, startCaddy } from "./caddy.js";
 import { protectionTests } from "./protection.js";
 
@@ -168,6 +170,28 @@ describe.each(installedBuilds("caddy"))("route options in Caddy $version", ({ pa
     );
     await caddy.serve(["a.test protocol=https"], { backends: [await caddy.backend(server)] });
     expect(`${(await caddy.get("a.test")).bytes}`).toBe("a.test a.test");
+  });
+
+  it("verifies the CA and the address of the dashboard's backends only", async () => {
+    const now = Date.now();
+    const [older, newer, foreign] = await Promise.all(
+      [1, 2, 3].map((generation) => createAuthority("cluster", now, generation)),
+    );
+    const dashboard = { route: "ui.test", ca: older.certificate + newer.certificate };
+    const lines = ["ui.test protocol=https affinity=yes", "a.test protocol=https"];
+    async function statuses(authority, address) {
+      const key = generateKey();
+      const subject = { name: "m1", role: "manager", publicKey: createPublicKey(key) };
+      const hosts = [address, "ui.test"];
+      const cert = await issueCertificate(authority, { ...subject, hosts, now, lifetimeMs: 1e7 });
+      const server = https.createServer({ key, cert }, (_, response) => response.end());
+      await caddy.serve(lines, { backends: [await caddy.backend(server)], dashboard });
+      return [await caddy.status("ui.test"), await caddy.status("a.test")];
+    }
+    expect(await statuses(older, "127.0.0.1")).toEqual([200, 200]);
+    expect(await statuses(newer, "127.0.0.1")).toEqual([200, 200]);
+    expect(await statuses(foreign, "127.0.0.1")).toEqual([502, 200]);
+    expect(await statuses(older, "127.0.0.2")).toEqual([502, 200]);
   });
 
   it.runIf(existsSync(OAUTH2_PROXY))("signs in with oauth2-proxy", async () => {

@@ -41,9 +41,9 @@ export interface LoginLink {
 export interface DashboardRoutes {
   /** Returns the address at which other devices reach the dashboard. */
   "GET /flotilla/v1/dashboard": { role: "read"; gives: DashboardInfo };
-  /** Serves the dashboard and this API through ingress, in place of any earlier host name. */
+  /** Serves the dashboard and this API through ingress, in place of any earlier host name. A change of name revokes all links and logins. */
   "PUT /flotilla/v1/dashboard": { role: "admin"; takes: PutDashboard; gives: PutDashboardResult };
-  /** Removes the dashboard's host name, if it has one. Logins stay valid. */
+  /** Removes the dashboard's host name, if it has one, and then also revokes all links and logins. */
   "DELETE /flotilla/v1/dashboard": { role: "admin"; gives: null };
   /** Creates a link that works once within ten minutes, and gives the caller's role and project. */
   "POST /flotilla/v1/login-links": { role: "read"; gives: LoginLink };

@@ -86,6 +86,7 @@ async function unexpose({ api, output }: Context): Promise<void> {
   const text =
     host === undefined
       ? "The dashboard has no host name.\n"
-      : `Removed ${host}. Logins stay valid on the API port; flotilla token list shows them.\n`;
+      : `Removed ${host}, and revoked all login links and logins.\n` +
+        "Also revoke each token that was entered on its login page; see flotilla token list.\n";
   await output.show({ host }, () => text);
 }

@@ -1,13 +1,13 @@
 import type { DashboardInfo } from "@flotilla/client";
 import type { ClusterView } from "../../state/cluster-view.js";
-import { claimsIn, DASHBOARD_UNIT } from "../ingress/index.js";
+import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
+import { claimsIn, isDashboardUnit } from "../ingress/index.js";
 
 const LOOPBACK = /^(localhost|127\.[\d.]+|\[::1\])$/;
 
 /** Returns the dashboard's host name, and the address of its page for other devices. */
 export function dashboardInfo(view: ClusterView, machineId: string): DashboardInfo {
-  const content = view.units.get(DASHBOARD_UNIT)?.value.content ?? "";
-  const host = claimsIn(DASHBOARD_UNIT, content)[0]?.rule.host;
+  const host = dashboardHost(view);
   if (host !== undefined) return { host, url: pageAt(`https://${host}:${httpsPort(view)}`) };
 
   const api = view.machines.get(machineId)?.value.api;
@@ -15,6 +15,13 @@ export function dashboardInfo(view: ClusterView, machineId: string): DashboardIn
   // Without TLS, a login would cross the network as plain text.
   const { protocol, hostname } = new URL(api);
   return protocol === "https:" && !LOOPBACK.test(hostname) ? { url: pageAt(api) } : {};
+}
+
+/** Returns the host name under which ingress serves the dashboard. */
+export function dashboardHost(view: ClusterView): string | undefined {
+  if (!isDashboardUnit(view, DASHBOARD_UNIT)) return undefined;
+  const content = view.units.get(DASHBOARD_UNIT)?.value.content ?? "";
+  return claimsIn(DASHBOARD_UNIT, content)[0]?.rule.host;
 }
 
 function pageAt(origin: string): string {

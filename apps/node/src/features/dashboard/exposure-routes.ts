@@ -4,21 +4,19 @@ import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Router, readJson } from "../../api/router.js";
-import { checkUnit } from "../../api/unit-routes.js";
+import { checkFile } from "../../api/unit-routes.js";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
 import { fenceFor, resolveUnit, type UnitResolver } from "../../state/unit-resolver.js";
 import type { FeatureContext } from "../feature.js";
-import {
-  DASHBOARD_CAPABILITY,
-  DASHBOARD_UNIT,
-  dashboardUnit,
-  INGRESS_CAPABILITY,
-} from "../ingress/index.js";
+import { DASHBOARD_CAPABILITY, dashboardUnit, INGRESS_CAPABILITY } from "../ingress/index.js";
 import { dashboardInfo } from "./address.js";
+import { putExposure, removeExposure } from "./exposure-writes.js";
 
 /** The parts of the daemon that {@link exposureRoutes} uses. */
-export interface ExposureOptions extends Pick<FeatureContext, "view" | "registry" | "machineId"> {
+export interface ExposureOptions
+  extends Pick<FeatureContext, "store" | "keys" | "view" | "machineId"> {
   readonly resolvers: readonly UnitResolver[];
   /** The protocol of this machine's API. */
   readonly scheme: "http" | "https";
@@ -39,7 +37,7 @@ const ExposureSchema = v.strictObject({
 
 /** Registers the routes that show, set and remove the dashboard's host name. */
 export function exposureRoutes(router: Router, options: ExposureOptions): void {
-  const { view, registry, machineId } = options;
+  const { view, machineId } = options;
   router
     .on(
       "GET /flotilla/v1/dashboard",
@@ -51,26 +49,32 @@ export function exposureRoutes(router: Router, options: ExposureOptions): void {
       sendJson(response, 200, await expose(exposure, options));
     })
     .on("DELETE /flotilla/v1/dashboard", async ({ response }) => {
-      await view.refresh();
-      if (view.units.has(DASHBOARD_UNIT)) await registry.destroy(DASHBOARD_UNIT);
+      await removeExposure(options);
       response.writeHead(204).end();
     });
 }
 
-/** Writes the unit as any other is written, so that the same checks and fences guard its route. */
+/** The same checks and fences guard the route as any other unit's. */
 async function expose(
   { host, tls = "auto" }: PutDashboard,
-  { view, registry, resolvers, scheme }: ExposureOptions,
+  options: ExposureOptions,
 ): Promise<PutDashboardResult> {
+  const { view, resolvers, scheme } = options;
   const content = dashboardUnit({ host, tls, scheme });
-  const warnings = checkUnit(parseUnitName(DASHBOARD_UNIT), content);
+  const { warnings } = checkFile(parseUnitName(DASHBOARD_UNIT), content);
   warnings.push(...checkProxies(view));
 
   const pinned = await resolveUnit(resolvers, DASHBOARD_UNIT, content, (line) => {
     warnings.push(line);
   });
   const fencing = fenceFor(resolvers, [{ name: DASHBOARD_UNIT, content: pinned }]);
-  await registry.putUnit(DASHBOARD_UNIT, pinned, "inactive", { replace: true, fencing });
+  const replaced = await putExposure({ host, content: pinned, fencing }, options);
+  if (replaced !== undefined) {
+    warnings.push(
+      `Removed ${replaced}, and revoked all login links and logins. ` +
+        "Also revoke each token that was entered on its login page; see flotilla token list.",
+    );
+  }
   return { host, warnings };
 }
 

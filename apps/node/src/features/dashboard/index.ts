@@ -1,5 +1,6 @@
+import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
-import { DASHBOARD_CAPABILITY, DASHBOARD_UNIT, ingressFeature } from "../ingress/index.js";
+import { DASHBOARD_CAPABILITY, ingressFeature } from "../ingress/index.js";
 import { exposureRoutes } from "./exposure-routes.js";
 import { loginRoutes } from "./login-routes.js";
 

@@ -11,17 +11,15 @@ import { fileOn, givenIn } from "../../state/file-on.js";
 import { instancesOf } from "../../state/instances.js";
 import type { StateRecord } from "../../state/records.js";
 import { replacementsOf } from "../../state/replacements.js";
+import { GUARD_UNIT } from "../../state/reserved-units.js";
 import { modelOf } from "../../state/ties.js";
 import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { type Claim, claimsIn } from "./claims.js";
-import { DASHBOARD_UNIT, dashboardBackends } from "./dashboard-route.js";
+import { dashboardBackends, isDashboardUnit } from "./dashboard-route.js";
 import { isTemplate, withoutSuperseded } from "./idle-templates.js";
 import { isProtected, stricter } from "./protection.js";
 import { buildRoutes, type Hold, type Route, type RouteTable, routeName } from "./route-table.js";
-
-/** This unit's routes are only for the proxies of older releases. */
-export const GUARD_UNIT = "flotilla-ingress-guard.service";
 
 /** The claims in one record, and the revision that created it. */
 interface FileClaims {
@@ -97,13 +95,17 @@ export class ClusterRoutes {
 
   /** The instances of a route that are loaded on a live machine. */
   backends(route: Route): IngressBackend[] {
+    if (this.isDashboard(route)) return dashboardBackends(this.#view, route.rule);
     const name = routeName(route.rule);
-    const units = this.unitsOf(route);
-    if (units.includes(DASHBOARD_UNIT)) return dashboardBackends(this.#view, route.rule);
-    return this.#backends(units, (model) => {
+    return this.#backends(this.unitsOf(route), (model) => {
       const rule = model?.flotilla.ingress?.find((each) => routeName(each) === name);
       return rule?.redirect === undefined ? rule?.port : undefined;
     });
+  }
+
+  /** Tells whether a route leads to the managers' APIs. */
+  isDashboard(route: Route): boolean {
+    return this.unitsOf(route).some((unit) => isDashboardUnit(this.#view, unit));
   }
 
   /** The instances of an authentication service that are loaded on a live machine. */

@@ -3,9 +3,8 @@
 import type { IngressBackend } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
-
-/** The unit that declares the dashboard's host name. */
-export const DASHBOARD_UNIT = "flotilla-ingress-dashboard.service";
+import { isConfined } from "../../state/confined.js";
+import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
 
 /** Machines that know login links, shells and the backends of {@link DASHBOARD_UNIT} advertise this. */
 export const DASHBOARD_CAPABILITY = "dashboard-access";
@@ -30,6 +29,11 @@ ExecStart=/bin/true
 [X-Flotilla]
 Ingress=${route.host} 1 ${options.join(" ")}
 `;
+}
+
+/** Tells whether a unit is the dashboard's. A manager up to 0.5.0 lets a limited caller take its name. */
+export function isDashboardUnit(view: ClusterView, unit: string): boolean {
+  return unit === DASHBOARD_UNIT && !isConfined(view.units.get(unit)?.value.content ?? "");
 }
 
 /** Returns the APIs of the live managers that can serve the dashboard's route. */

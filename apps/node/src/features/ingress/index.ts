@@ -45,7 +45,7 @@ import { unitFence } from "./route-fence.js";
 import { ingressRoutes } from "./routes.js";
 
 export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
-export { DASHBOARD_CAPABILITY, DASHBOARD_UNIT, dashboardUnit } from "./dashboard-route.js";
+export { DASHBOARD_CAPABILITY, dashboardUnit, isDashboardUnit } from "./dashboard-route.js";
 export { withoutSuperseded } from "./idle-templates.js";
 export { hostsOverlap, isProtected, protectionOf } from "./protection.js";
 export { INGRESS_CAPABILITY, proxyPaths } from "./proxy/caddy-unit.js";
@@ -140,6 +140,7 @@ async function openIngress(
           http: config["ingress-http"],
           https: config["ingress-https"],
           waitMs: config["replacement-wait"] * 1_000,
+          trustedCa: () => peers.trustedCa,
           fetchKey: (id, signal) => delivery.fetch(id, signal),
         });
   if (proxy !== undefined) view.include("ingress", [PROXY_TOPIC]);

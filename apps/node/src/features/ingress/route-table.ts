@@ -1,7 +1,7 @@
 import type { IngressRule } from "@flotilla/units";
+import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
 import { byMatchingOrder, type Place, routeFor } from "../../state/route-matching.js";
 import { type Claim, ownerText } from "./claims.js";
-import { DASHBOARD_UNIT } from "./dashboard-route.js";
 import { hostsOverlap, lostProtection, optionsOf, stricter } from "./protection.js";
 
 export { byMatchingOrder, type Place, routeFor };

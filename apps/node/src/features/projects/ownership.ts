@@ -11,7 +11,7 @@ import { listVolumes } from "../volumes/index.js";
 import { hasLapsed } from "./grant-identity.js";
 import { coversHost } from "./grants.js";
 import type { CopyRecord, ProjectRecord } from "./records.js";
-import { inNamespace, ownedName, resourceId, resourcesOf } from "./resources.js";
+import { inNamespace, isReserved, ownedName, resourceId, resourcesOf } from "./resources.js";
 
 /** The parts of the daemon that {@link Ownership} uses. */
 export interface OwnershipOptions {
@@ -42,6 +42,8 @@ export class Ownership {
 
   /** Returns the project that owns a resource. A unit may have any instance, and an image any tag. */
   ownerOf(kind: ProjectResourceKind, name: string): string | undefined {
+    // Releases up to 0.5.0 may have given such a name an owner.
+    if (isReserved(kind, name)) return undefined;
     return this.#options.view.records.owner.get(resourceId({ kind, name }))?.value.project;
   }
 
@@ -104,15 +106,16 @@ export class Ownership {
       if (!this.mayUse(project, kind, name)) return `it is not granted to project ${project}`;
       return isFree ? undefined : "it is in use outside the project";
     }
+    if (isReserved(kind, name)) return "its name is reserved for Flotilla";
     if (!inNamespace(project, kind, name)) return `its name is outside project ${project}`;
     const isDamaged = this.#options.view.unreadable.has(`owners/${resourceId({ kind, name })}`);
     if (owner !== undefined || isDamaged) return "it belongs to another project";
     if (this.exists(kind, name)) return "it exists outside the project";
     // Otherwise shop could take shop_a_data before shop_a needs it.
-    const isReserved = [...this.#options.view.records.project.keys()].some(
+    const isForOther = [...this.#options.view.records.project.keys()].some(
       (other) => other.length > project.length && inNamespace(other, kind, name),
     );
-    return isReserved ? "its name is reserved for another project" : undefined;
+    return isForOther ? "its name is reserved for another project" : undefined;
   }
 
   /** Makes a project the owner of a new resource. Throws NodeError `not-allowed` if it cannot be. */

@@ -98,6 +98,25 @@ it("does not adopt again what is external or was revoked", async () => {
   expect(writer.owned("shop")).toEqual(["unit/shop-web"]);
 });
 
+it.each(["ingress", "ingress-guard", "ingress-dashboard"])(
+  "gives no project the name flotilla-%s",
+  async (service) => {
+    const { writer, ownership, minutes, submit, put } = await setUp();
+    const name = `flotilla-${service}`;
+    await writer.create(["flotilla"]);
+    for (const unit of [`${name}.service`, `${name}.timer`, `${name}@.service`]) {
+      await expect(ownership.claim("flotilla", "unit", unit)).rejects.toThrow("reserved");
+    }
+    await ownership.claim("flotilla", "unit", `${name}-2.service`);
+    await submit("flotilla", service);
+    await minutes(1);
+    expect(writer.owned("flotilla")).toEqual([`unit/${name}-2`]);
+
+    await put("owner", `unit/${name}`, { project: "flotilla" });
+    expect(ownership.mayUse("flotilla", "unit", `${name}.service`)).toBe(false);
+  },
+);
+
 it("reserves a name for the project that has the longer name, and frees unused ones", async () => {
   const { writer, ownership, minutes, submit } = await setUp();
   await writer.create(["shop", "shop_a"]);

@@ -2,6 +2,7 @@ import type { ProjectResourceKind, ProjectResources } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { storedFilePrefix, unitPrefix } from "@flotilla/internal/compose";
 import { attachmentOf, readSecretReference, type SecretUse, type UnitModel } from "@flotilla/units";
+import { RESERVED_UNITS } from "../../state/reserved-units.js";
 
 /** Something that a project can own. */
 export interface Resource {
@@ -37,12 +38,19 @@ export function resourceId({ kind, name }: Resource): string {
   return `${kind}/${ownedName(kind, name)}`;
 }
 
+/** Tells whether the owner of this name would also own a unit that Flotilla makes itself. */
+export function isReserved(kind: ProjectResourceKind, name: string): boolean {
+  if (kind !== "unit") return false;
+  const owned = ownedName(kind, name);
+  return RESERVED_UNITS.some((unit) => ownedName(kind, unit) === owned);
+}
+
 /**
  * Tells whether a name has the form that Compose gives to a project's resources. Name spaces
- * overlap: `shop_a_b` is in those of `shop` and `shop_a`. Host names are in none.
+ * overlap: `shop_a_b` is in those of `shop` and `shop_a`. Host names and reserved names are in none.
  */
 export function inNamespace(project: string, kind: ProjectResourceKind, name: string): boolean {
-  if (kind === "host") return false;
+  if (kind === "host" || isReserved(kind, name)) return false;
   if (kind === "image") {
     const repository = ownedName(kind, name);
     // Compose shortens runs of separators, which an image's name cannot have.

@@ -18,6 +18,11 @@ it.each([
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const program = join(directory, "caddy");
     writeFileSync(program, `#!/bin/sh\necho '${version}'\n`, { mode: 0o755 });
-    expect(await traitsOf(program)).toEqual({ keepsStreams, knowsProxies, dropsUnderscores });
+    expect(await traitsOf(program)).toEqual({
+      keepsStreams,
+      knowsProxies,
+      hasCaPools: knowsProxies,
+      dropsUnderscores,
+    });
   },
 );

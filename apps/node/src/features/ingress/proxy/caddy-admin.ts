@@ -28,6 +28,8 @@ export interface CaddyTraits {
   readonly keepsStreams: boolean;
   /** It has strict `trusted_proxies` and the PROXY protocol, and lacks `remote_ip forwarded`. */
   readonly knowsProxies: boolean;
+  /** It has `ca` in a transport, which replaces the deprecated `root_ca_pool`. */
+  readonly hasCaPools: boolean;
   /** It drops request headers with an underscore in their name. No setting turns that off. */
   readonly dropsUnderscores: boolean;
 }
@@ -41,6 +43,7 @@ export async function traitsOf(program: string): Promise<CaddyTraits> {
   return {
     keepsStreams: isAtLeast("2.7"),
     knowsProxies: isAtLeast("2.8"),
+    hasCaPools: isAtLeast("2.8"),
     dropsUnderscores: isAtLeast("2.11.4"),
   };
 }

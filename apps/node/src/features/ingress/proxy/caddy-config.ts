@@ -9,6 +9,7 @@ import { clientAddress } from "./client-address.js";
 import { forward, redirectTo, respond } from "./forwarding.js";
 import type { Login } from "./logins.js";
 import { type RouteContext, routeHandlers } from "./route-handlers.js";
+import { verifiedTls } from "./verified-tls.js";
 
 /** Everything that Caddy's configuration depends on. Backends are not part of it. */
 export interface CaddyInput {
@@ -34,6 +35,8 @@ export interface CaddyInput {
   /** The names of the access log's loggers, by host. */
   readonly loggers: ReadonlyMap<string, string>;
   readonly traits: CaddyTraits;
+  /** The name of the dashboard's route, and the CAs of its backends. See {@link verifiedTls}. */
+  readonly dashboard: { readonly route: string; readonly ca: string | undefined } | undefined;
 }
 
 /** The parts of a configuration that flotillad reads back from a running Caddy. */
@@ -70,12 +73,13 @@ export function bootstrapConfig({ adminSocket }: ProxyPaths): object {
  * Hosts and paths cannot contain placeholders or wildcards: `readIngressRule` refuses them.
  */
 export function caddyConfig(input: CaddyInput): CaddyConfig {
-  const { paths, rules, certificates, thumbprint, settings, traits, waitMs } = input;
+  const { paths, rules, certificates, thumbprint, settings, traits, waitMs, dashboard } = input;
   const context: RouteContext = {
     backends: paths.backends,
     gates: waitMs === undefined ? undefined : { directory: paths.gates, waitMs },
     client: clientAddress(settings, traits.knowsProxies),
     keepsStreams: traits.keepsStreams,
+    verified: dashboard && { route: dashboard.route, tls: verifiedTls(dashboard.ca, traits) },
     guarded: rules.filter(isProtected),
     wholeHosts: new Set(hostsOf(rules.filter(({ path }) => path === "/"))),
     logins: input.logins,

@@ -12,6 +12,8 @@ export interface Forwarding {
   readonly client: ClientAddress;
   /** Caddy is 2.7 or newer, and can keep WebSockets open across a reload. */
   readonly keepsStreams: boolean;
+  /** The name of the route whose backends' certificates are verified, and the settings that do so. */
+  readonly verified: { readonly route: string; readonly tls: object } | undefined;
 }
 
 /** Additions to a `reverse_proxy` handler. */
@@ -53,7 +55,7 @@ export function forward(shared: Forwarding, rule?: IngressRule): object[] {
     : lookUp(shared, folder, "backends");
   const send = {
     match: [found("backends")],
-    handle: [proxy(shared, "backends", protocolOf(rule))],
+    handle: [proxy(shared, "backends", protocolOf(shared, rule))],
   };
   const refuse = respond(503, "No healthy backend serves this route.\n");
   return [
@@ -150,11 +152,12 @@ export function proxy(
   };
 }
 
-function protocolOf(rule: IngressRule | undefined): ProxyOptions {
+function protocolOf({ verified }: Forwarding, rule: IngressRule | undefined): ProxyOptions {
   if (rule?.protocol === undefined) return {};
   if (rule.protocol === "h2c") return { transport: { versions: ["h2c", "2"] } };
   // Backends are reached by address, and mostly have self-signed certificates.
-  const tls = { insecure_skip_verify: true, server_name: rule.host.replace("*.", "") };
+  const unverified = { insecure_skip_verify: true, server_name: rule.host.replace("*.", "") };
+  const tls = verified?.route === routeName(rule) ? verified.tls : unverified;
   // Caddy 2.11 would send the backend's address instead.
   return { transport: { tls }, set: { Host: ["{http.request.hostport}"] } };
 }

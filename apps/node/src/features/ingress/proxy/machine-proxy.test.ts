@@ -2,6 +2,7 @@ import { INGRESS_UNIT } from "@flotilla/client";
 import { pino } from "pino";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startBackupState } from "../../../../test/support/backup-state.js";
+import { DASHBOARD_UNIT } from "../../../state/reserved-units.js";
 import { ClusterRoutes } from "../cluster-routes.js";
 import { BackendFiles } from "./backend-files.js";
 import { loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
@@ -42,4 +43,38 @@ it("configures a new Caddy only after its backends are written", async () => {
 
   await loaded;
   expect(order[0]).toBe("backends");
+});
+
+it("trusts the cluster's current CAs for the dashboard's route, and for no other", async () => {
+  const cluster = await startBackupState();
+  const file = (host) =>
+    `[Service]\nExecStart=/bin/true\n[X-Flotilla]\nIngress=${host} 1 tls=off protocol=https\n`;
+  await cluster.put("unit", DASHBOARD_UNIT, { content: file("ui.test"), hash: "ui" });
+  await cluster.put("unit", "web.service", { content: file("shop.test"), hash: "web" });
+  vi.mocked(traitsOf).mockResolvedValue({});
+  vi.mocked(readConfig).mockResolvedValue({});
+  vi.spyOn(BackendFiles.prototype, "update").mockResolvedValue();
+  let loaded = "";
+  vi.mocked(loadConfig).mockImplementation(async (_, json) => {
+    loaded = json;
+  });
+  let root = "AAAA";
+  const proxy = new MachineProxy({
+    ...cluster,
+    routes: new ClusterRoutes(cluster.view, cluster.models),
+    http: "127.0.0.1:0",
+    https: "127.0.0.1:0",
+    trustedCa: () => `-----BEGIN CERTIFICATE-----\n${root}\n-----END CERTIFICATE-----\n`,
+    log: pino({ level: "silent" }),
+  });
+  onTestFinished(() => proxy.close());
+  const caddy = { name: INGRESS_UNIT, active: "active", mainPid: 7 };
+  proxy.start({ list: () => [caddy], onChange: () => () => undefined }, () => undefined);
+
+  const settings = () => new Set(loaded.match(/\{"(root_ca|insecure).*?\}/g));
+  const unverified = '{"insecure_skip_verify":true,"server_name":"shop.test"}';
+  await expect.poll(settings).toEqual(new Set([unverified, '{"root_ca_pool":["AAAA"]}']));
+  root = "BBBB";
+  await cluster.put("desired", "web.service", { state: "inactive" });
+  await expect.poll(settings).toEqual(new Set([unverified, '{"root_ca_pool":["BBBB"]}']));
 });

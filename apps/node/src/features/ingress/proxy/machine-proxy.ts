@@ -49,6 +49,8 @@ export interface MachineProxyOptions {
   readonly waitMs: number;
   /** Decrypts a private key or a secret, or gets it from a manager. */
   readonly fetchKey: (id: string, signal: AbortSignal) => Promise<Uint8Array>;
+  /** Returns the CAs of the managers' certificates, as PEM. They change in a rotation. */
+  readonly trustedCa: () => string | undefined;
   /** Notices a dead machine before its lease expires. Absent if container networks are off. */
   readonly network: ProxyNetwork | undefined;
   readonly log: Logger;
@@ -254,7 +256,7 @@ export class MachineProxy {
   }
 
   async #load(pid: number): Promise<Problem | undefined> {
-    const { view, routes, http, https } = this.#options;
+    const { view, routes, http, https, trustedCa } = this.#options;
     const served = this.#session?.served;
     const all = routes.table().routes.map((route) => withCheckedUsers(view, route, served));
     // Caddy's unit is about to be removed.
@@ -276,6 +278,7 @@ export class MachineProxy {
       ([host]) => view.records.ingressCertificate.get(host)?.value.failure === undefined,
     );
     session.withoutGates &&= digest === (session.routes ?? digest);
+    const dashboard = all.find((route) => routes.isDashboard(route));
     const config = caddyConfig({
       paths: this.#paths,
       http,
@@ -296,6 +299,7 @@ export class MachineProxy {
       logFile: join(this.logDirectory, ACCESS_LOG),
       loggers: loggerNames(all),
       traits: session,
+      dashboard: dashboard && { route: routeName(dashboard.rule), ca: trustedCa() },
     });
     const json = JSON.stringify(config);
     if (json !== session.loaded) {

@@ -1,0 +1,150 @@
+import { createClient, withPins } from "@flotilla/client";
+import { describe, expect, it, vi } from "vitest";
+import { startImageState } from "../../../test/support/image-state.js";
+import { serve } from "../../../test/support/serve.js";
+import { FLEET_PREFIXES, fleetApi } from "../../api/fleet/fleet-api.js";
+import { rolloutRoutes } from "../../api/rollout-routes.js";
+import { Router } from "../../api/router.js";
+import { tokenRoutes } from "../../api/token-routes.js";
+import { unitRoutes } from "../../api/unit-routes.js";
+import { CONFINED_PIN } from "../../state/confined.js";
+import { putOp, Registry } from "../../state/registry.js";
+import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
+import { ClusterRoutes, dashboardUnit } from "../ingress/index.js";
+import { ingressResolver } from "../ingress/resolver.js";
+import { exposureRoutes } from "./exposure-routes.js";
+import { loginRoutes } from "./login-routes.js";
+
+const LOGIN = {
+  name: "login",
+  role: "admin",
+  hash: "",
+  createdAt: 0,
+  login: { stage: "session", maker: { name: "root" } },
+};
+const CONTENT = dashboardUnit({ host: "other.test", tls: "auto", scheme: "https" });
+
+/** Starts an API whose dashboard is at a.test, with a login, an unused link and a token. */
+async function startExposed() {
+  const state = await startImageState("m1");
+  const { view, models, put } = state;
+  const capabilities = ["ingress", "dashboard-access"];
+  const api = "https://127.0.0.1:1";
+  await put("machine", "m1", { ...view.machines.get("m1").value, api, capabilities });
+  const routes = new ClusterRoutes(view, models);
+  const resolvers = [ingressResolver(view, routes)];
+  const reader = { info: () => ({}) };
+  const parts = { ...state, registry: new Registry(state), resolvers, reader, scheme: "https" };
+  const router = new Router();
+  for (const add of [exposureRoutes, loginRoutes, tokenRoutes, unitRoutes, rolloutRoutes]) {
+    add(router, parts);
+  }
+  const fleet = fleetApi({ ...parts, unavailable: () => undefined });
+  for (const prefix of FLEET_PREFIXES) router.mount(prefix, fleet);
+  const { url } = await serve(router);
+  const admin = createClient({ endpoints: [url] });
+
+  await put("token", "phone", LOGIN);
+  await admin.dashboard.createLink();
+  await admin.createToken({ name: "ci", role: "deploy" });
+  await admin.dashboard.expose({ host: "a.test" });
+  const kinds = () => [...view.tokens.values()].map(({ value }) => value.login?.stage ?? "token");
+  return { ...state, routes, url, admin, kinds };
+}
+
+describe.each([
+  ["removing", ({ dashboard }) => dashboard.unexpose()],
+  ["changing", ({ dashboard }) => dashboard.expose({ host: "b.test" })],
+])("%s the dashboard's host name", (_, leave) => {
+  it("revokes links and logins in the same transaction", async () => {
+    const { admin, view, kinds } = await startExposed();
+    const before = view.revision;
+    await leave(admin);
+    expect(kinds()).toEqual(["token"]);
+    expect(view.revision).toBe(before + 1);
+  });
+
+  it("revokes more logins than one transaction holds before the name goes", async () => {
+    const { admin, store, keys, view, kinds } = await startExposed();
+    for (const batch of ["a", "b", "c"]) {
+      const ids = Array.from({ length: 100 }, (_, index) => batch + index);
+      const success = ids.map((id) => putOp(keys.token(id), JSON.stringify(LOGIN)));
+      await view.reaches((await store.txn({ compare: [], success })).revision);
+    }
+    const unit = view.units.get(DASHBOARD_UNIT);
+    const withoutName = new Set();
+    view.onChange(() => {
+      if (view.units.get(DASHBOARD_UNIT) !== unit) withoutName.add(kinds().join());
+    });
+    await leave(admin);
+    expect([...withoutName]).toEqual(["token"]);
+  });
+
+  it("revokes a login that was made during the request", async () => {
+    const { admin, store, put, kinds } = await startExposed();
+    const txn = store.txn.bind(store);
+    const spy = vi.spyOn(store, "txn").mockImplementation(async (request) => {
+      if (request.success.length > 2) {
+        spy.mockRestore();
+        await put("token", "late", LOGIN);
+      }
+      return txn(request);
+    });
+    await leave(admin);
+    expect(kinds()).toEqual(["token"]);
+  });
+});
+
+it("keeps logins unless a host name is given up, and reports it otherwise", async () => {
+  const { admin, put, kinds } = await startExposed();
+  const { dashboard } = admin;
+  const same = await dashboard.expose({ host: "A.test", tls: "internal" });
+  expect(same.warnings.join()).not.toContain("revoked");
+  await admin.put("app.service", { content: CONTENT, desired: "inactive" });
+  await expect(dashboard.expose({ host: "other.test" })).rejects.toThrow("already served");
+  expect(kinds()).toEqual(["session", "link", "token"]);
+
+  const { warnings } = await dashboard.expose({ host: "b.test" });
+  expect(warnings.join()).toContain("Removed a.test, and revoked all login links and logins.");
+  await dashboard.unexpose();
+  await put("token", "phone", LOGIN);
+  await dashboard.unexpose();
+  expect(kinds()).toEqual(["token", "session"]);
+});
+
+it("removes a damaged unit", async () => {
+  const { admin, view, put, kinds } = await startExposed();
+  await put("unit", DASHBOARD_UNIT, { content: 1 });
+  await admin.dashboard.unexpose();
+  expect([...view.unreadable]).toEqual([]);
+  expect(kinds()).toEqual(["token"]);
+});
+
+it("refuses the unit on the other routes that write or destroy units", async () => {
+  const { url, admin } = await startExposed();
+  const options = [{ section: "Service", name: "ExecStart", value: "/bin/true" }];
+  const file = { content: CONTENT, desired: "inactive", replace: true };
+  for (const [method, path, body] of [
+    ["PUT", `flotilla/v1/units/${DASHBOARD_UNIT}`, file],
+    ["PUT", "flotilla/v1/units/flotilla-ingress-dashboard.container", file],
+    ["PUT", `flotilla/v1/rollouts/${DASHBOARD_UNIT}`, { content: CONTENT }],
+    ["PUT", `fleet/v1/units/${DASHBOARD_UNIT}`, { options }],
+    ["DELETE", `flotilla/v1/units/${DASHBOARD_UNIT}`],
+    ["DELETE", `fleet/v1/units/${DASHBOARD_UNIT}`],
+  ]) {
+    const headers = { "content-type": "application/json" };
+    const response = await fetch(`${url}/${path}`, { method, headers, body: JSON.stringify(body) });
+    expect(await response.text(), path).toContain("its name is reserved");
+    expect(response.status, path).toBe(403);
+  }
+  expect((await admin.dashboard.info()).host).toBe("a.test");
+});
+
+it("ignores a limited caller's unit that an older manager has stored under the name", async () => {
+  const { admin, routes, put } = await startExposed();
+  expect(routes.backends(routes.table().routes[0])).toHaveLength(1);
+  const content = withPins(CONTENT, { [CONFINED_PIN]: "required" });
+  await put("unit", DASHBOARD_UNIT, { content, hash: "theirs" });
+  expect(await admin.dashboard.info()).toEqual({});
+  expect(routes.backends(routes.table().routes[0])).toEqual([]);
+});

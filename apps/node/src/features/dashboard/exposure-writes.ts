@@ -1,0 +1,115 @@
+// Browsers keep a login for its origin, and a link leads there. Once the dashboard leaves a host name,
+// another route's page could read both. So they end together with the name.
+import type { RequestOp } from "@flotilla/kv";
+import { NodeError } from "../../errors.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { encodeRecord } from "../../state/records.js";
+import {
+  deleteOp,
+  desireOp,
+  destroyOps,
+  FENCED_ATTEMPTS,
+  type Fence,
+  type Fencing,
+  putOp,
+  unchanged,
+  unitHash,
+} from "../../state/registry.js";
+import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
+import { refuseUnreadable, unreadableOfUnit } from "../../state/unreadable.js";
+import { txnOpsMax } from "../../store/txn-limit.js";
+import type { FeatureContext } from "../feature.js";
+import { dashboardHost } from "./address.js";
+
+type WriteOptions = Pick<FeatureContext, "store" | "keys" | "view">;
+
+/** One attempt to change the dashboard's unit. */
+interface Change {
+  readonly writes: readonly RequestOp[];
+  readonly fence: Fence | undefined;
+  readonly revokesLogins: boolean;
+}
+
+/** Stores the dashboard's unit. If that replaces another host name, revokes all logins and returns the name. */
+export async function putExposure(
+  unit: { readonly host: string; readonly content: string; readonly fencing: Fencing },
+  options: WriteOptions,
+): Promise<string | undefined> {
+  const { keys, view } = options;
+  const { host, content, fencing } = unit;
+  const record = encodeRecord("unit", { content, hash: unitHash(content) });
+  let replaced: string | undefined;
+  await commit(options, () => {
+    refuseUnreadable(unreadableOfUnit(view, DASHBOARD_UNIT));
+    const earlier = dashboardHost(view);
+    replaced = earlier === host ? undefined : earlier;
+    const writes = [
+      putOp(keys.unit(DASHBOARD_UNIT), record),
+      desireOp(options, DASHBOARD_UNIT, "inactive"),
+    ];
+    return { writes, fence: fencing(), revokesLogins: replaced !== undefined };
+  });
+  return replaced;
+}
+
+/** Removes the dashboard's unit, even a damaged one, and revokes all logins. Does nothing if there is none. */
+export async function removeExposure(options: WriteOptions): Promise<void> {
+  const { keys, view } = options;
+  await view.refresh();
+  if (unitRevision(view) === 0) return;
+  const writes = destroyOps(keys, DASHBOARD_UNIT);
+  await commit(options, () => ({ writes, fence: undefined, revokesLogins: true }));
+}
+
+/** Writes the change that `plan` derives from the view, and plans again if the view was behind. */
+async function commit(options: WriteOptions, plan: () => Change): Promise<void> {
+  const { store, keys, view } = options;
+  for (let attempt = 1; attempt <= FENCED_ATTEMPTS; attempt++) {
+    const { writes, fence, revokesLogins } = plan();
+    const compare = [
+      unchanged(keys.unit(DASHBOARD_UNIT), unitRevision(view)),
+      ...(fence ? [fence.compare] : []),
+    ];
+    const change = [...writes, ...(fence ? [fence.write] : [])];
+
+    // The revocations that do not fit go first, so that a crash leaves no login without its name.
+    const revocations = revokesLogins ? loginDeletions(options, view.revision) : [];
+    const room = txnOpsMax(store) - change.length;
+    await writeAll(revocations.slice(room), options);
+
+    const success = [...change, ...revocations.slice(0, room)];
+    const { succeeded, revision } = await store.txn({ compare, success });
+    await view.reaches(revision);
+    if (!succeeded) continue;
+
+    // Some may have been made meanwhile. A condition against that would let any reader delay the change.
+    if (revokesLogins) await writeAll(loginDeletions(options, revision), options);
+    return;
+  }
+  throw new NodeError("unit-differs", "the dashboard's host name is being changed concurrently", {
+    hint: "try again",
+  });
+}
+
+/** Returns the revision of the dashboard's unit, or 0 if it does not exist. */
+function unitRevision({ units, unreadableValues }: ClusterView): number {
+  const stored = units.get(DASHBOARD_UNIT) ?? unreadableValues.get(`units/${DASHBOARD_UNIT}`);
+  return stored?.modRevision ?? 0;
+}
+
+/** Returns the deletions of the links and logins that were made up to a revision. */
+function loginDeletions({ keys, view }: WriteOptions, revision: number): RequestOp[] {
+  return [...view.tokens]
+    .filter(([, { value, modRevision }]) => value.login !== undefined && modRevision <= revision)
+    .map(([id]) => deleteOp(keys.token(id)));
+}
+
+async function writeAll(writes: readonly RequestOp[], options: WriteOptions): Promise<void> {
+  const { store, view } = options;
+  const batchSize = txnOpsMax(store);
+  for (let start = 0; start < writes.length; start += batchSize) {
+    const success = writes.slice(start, start + batchSize);
+    const { revision } = await store.txn({ compare: [], success });
+    await view.reaches(revision);
+  }
+}
