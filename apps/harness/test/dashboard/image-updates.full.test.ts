@@ -218,12 +218,13 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
       await phone.getByRole("button", { name: "Check again" }).waitFor();
       const defects = await defectsOf(phone, "phone updates available");
       requests.length = 0;
-      await act(phone, "Update", "shop", { step: "Take a checkpoint of shop_data" });
+      await act(phone, "Update", "shop", { step: /Take a checkpoint of shop_data; this \w+ db/ });
       const [check, update] = requests;
       expect(await state()).toBe("2 Ada");
 
       await phone.getByRole("button", { name: "Undo the update of shop" }).click();
       await phone.getByText("Restore shop_data").waitFor();
+      await phone.getByRole("dialog").getByText("shop-web-1").first().waitFor();
       defects.push(...(await defectsOf(phone, "phone undo dialog")));
       await phone.getByRole("dialog").getByRole("button", { name: "Undo", exact: true }).click();
       await phone.getByRole("dialog").waitFor({ state: "detached" });

@@ -1,4 +1,5 @@
 export * from "./annotations.js";
+export * from "./downtime.js";
 export * from "./host-rules.js";
 export * from "./keys.js";
 export * from "./names.js";

@@ -1,14 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import type { CheckpointData, DeploymentPlan, OmittedData } from "@flotilla/client";
+import { describePause, downtimeWarning } from "@flotilla/internal/compose";
 import { numberOption } from "../../number-option.js";
 import { printable } from "../../output/printable.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 
 /** The part of a plan that concerns checkpoints. */
 export type CheckpointChanges = Pick<DeploymentPlan, "checkpoint" | "dropsCheckpoints">;
-
-/** Requests wait for a frozen container, and few clients give up within this time. */
-const TOLERABLE_PAUSE_MS = 5_000;
 
 /** Formats the checkpoint that a deployment takes, and those that it deletes. */
 export function checkpointText({ checkpoint, dropsCheckpoints = [] }: CheckpointChanges): string {
@@ -40,27 +38,8 @@ export function withEstimate<Plan extends CheckpointChanges>(
 
 /** Returns the warning about the services that a checkpoint stops, or freezes for long. */
 export function pauseWarning({ checkpoint }: CheckpointChanges): string | undefined {
-  const { data = [], pauseMs = 0 } = checkpoint ?? {};
-  const isLong = pauseMs > TOLERABLE_PAUSE_MS;
-  const slow = data.filter(
-    ({ method, pause }) => pause === "stop" || (isLong && method === "copy"),
-  );
-  const services = [...new Set(slow.flatMap(({ writers }) => writers))];
-  if (services.length === 0) return undefined;
-  const verb = services.length === 1 ? "does" : "do";
-  const advice = adviceFor(slow, isLong);
-  return printable(
-    `warning: ${services.join(", ")} ${verb} not serve while the data is copied; ${advice}`,
-  );
-}
-
-function adviceFor(slow: readonly CheckpointData[], isLong: boolean): string {
-  // A snapshot would lack the keys that such a Redis has not saved.
-  if (slow.some(({ stopsToSave }) => stopsToSave))
-    return "Redis cannot be asked to save; x-flotilla: { backup: { before: COMMAND } } on its volume, with a command that saves, freezes it instead";
-  return isLong
-    ? "x-flotilla: { snapshots: true } on a volume makes that pause a moment"
-    : "x-flotilla: { backup: freeze } on a volume freezes its containers instead of stopping them";
+  const warning = checkpoint && downtimeWarning(checkpoint);
+  return warning && printable(warning);
 }
 
 /** Returns the row of data that is left out. */
@@ -98,9 +77,7 @@ export async function removeCheckpoint(
   );
 }
 
-function pauseOf({ writers, pause, method }: CheckpointData): string {
-  if (writers.length === 0) return "";
-  const verb = pause === "stop" ? "stops" : "freezes";
-  const isBrief = method === "snapshot" && pause === "freeze";
-  return `; ${verb} ${writers.join(", ")} ${isBrief ? "for a moment" : "meanwhile"}`;
+function pauseOf(data: CheckpointData): string {
+  const pause = describePause(data);
+  return pause === undefined ? "" : `; ${pause}`;
 }

@@ -5,14 +5,15 @@ import type {
   ImageCheck,
 } from "@flotilla/client";
 import { ApiError } from "../api/http.js";
-import { count, dateAndTime, shortDigest } from "../format.js";
+import { count, dateAndTime } from "../format.js";
 import { checkProject, forgetChecks } from "../state/image-checks.js";
 import type { Action, Change } from "./action.js";
 import { planDeployment, runDeployment } from "./deployments.js";
+import { stepsOf, warningsOf } from "./update-plan.js";
 
 const EXPLANATION =
-  "The running services get the newest images of their tags. A checkpoint of the data comes first, " +
-  "so that the Updates page can undo this.";
+  "The running services get the newest images of their tags. The Updates page can undo this, " +
+  "and restores the data of which the plan takes a checkpoint.";
 
 /** As `flotilla compose update`. */
 export function updateAction(project: string): Action {
@@ -40,8 +41,12 @@ export function updateAllAction(checks: ReadonlyMap<string, readonly ImageCheck[
       const steps = [...changes].flatMap(([project, { steps = [] }]) =>
         steps.map((step) => `${project}: ${step}`),
       );
+      const warnings = [...changes].flatMap(([project, { warnings = [] }]) =>
+        warnings.map((warning) => `${project}: ${warning}`),
+      );
       return {
         steps,
+        warnings,
         async apply() {
           for (const [project, change] of changes) await naming(project, change.apply());
         },
@@ -92,31 +97,13 @@ async function planUpdate(project: string, images: readonly ImageCheck[]): Promi
 function changeOf(project: string, request: DeploymentRequest, plan: DeploymentPlan): Change {
   return {
     steps: stepsOf(plan),
-    warnings: plan.warnings,
+    warnings: warningsOf(plan),
     apply: () => runDeployment(project, request, plan).finally(() => forgetChecks([project])),
   };
 }
 
 function keptStep({ services, reason = "its image is up to date" }: ImageCheck): string {
   return `Keep ${services.join(", ")}: ${reason}`;
-}
-
-function stepsOf({ checkpoint, restoresData, updates = [], containers }: DeploymentPlan): string[] {
-  const { data = [], omitted = [] } = restoresData ?? checkpoint ?? {};
-  const [covers, omits] = restoresData
-    ? ["Restore", "Do not restore"]
-    : ["Take a checkpoint of", "Take no checkpoint of"];
-  return [
-    ...data.map(({ name, path }) => `${covers} ${path ?? name}`),
-    ...omitted.map(({ name, reason }) => `${omits} ${name}: ${reason}`),
-    ...updates.map(
-      ({ services, from, to }) =>
-        `Update ${services.join(", ")} from ${shortDigest(from)} to ${shortDigest(to)}`,
-    ),
-    ...containers.map(
-      ({ action, name }) => `${action[0]?.toUpperCase()}${action.slice(1)} ${name}`,
-    ),
-  ];
 }
 
 /** Adds the project's name to a failure. */
