@@ -5,6 +5,7 @@ import { printable } from "../../../output/printable.js";
 import { type FindUnconfirmed, stopLine } from "../unreachable.js";
 import { lastLines } from "../up/last-lines.js";
 import { explainFailure } from "./explain-failure.js";
+import { printWarning } from "./plan.js";
 import { type ProgressLine, ProgressLines, type ProgressOptions } from "./progress-lines.js";
 
 /** A deployment to follow. */
@@ -46,12 +47,6 @@ export async function follow(context: Context, followed: Followed): Promise<Depl
   }
   if (latest.phase !== "done") throw await explainFailure(context, latest, followed.editedPaths);
   return latest;
-}
-
-/** Prints a warning with its hint on a line of its own. Any other line break is escaped. */
-function printWarning(context: Context, warning: string): void {
-  const lines = warning.split(/\n(?= {2}hint: )/);
-  for (const line of lines) context.warn(printable(line));
 }
 
 /** Prints a line of progress, followed by the journal lines that explain it. */

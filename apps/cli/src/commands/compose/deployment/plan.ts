@@ -18,5 +18,11 @@ export async function fetchPlan(
 
 /** Prints the warnings of a plan to stderr. */
 export function printWarnings(context: Context, plan: DeploymentPlan): void {
-  for (const warning of plan.warnings) context.warn(printable(warning));
+  for (const warning of plan.warnings) printWarning(context, warning);
+}
+
+/** Prints a warning with its hint on a line of its own. Any other line break is escaped. */
+export function printWarning(context: Context, warning: string): void {
+  const lines = warning.split(/\n(?= {2}hint: )/);
+  for (const line of lines) context.warn(printable(line));
 }

@@ -1,0 +1,53 @@
+import { expect, it, vi } from "vitest";
+import { contextOf } from "../../../test/context.js";
+import { update } from "./update.js";
+
+const TAG = "registry.example/app:1";
+const [OLD, NEW] = ["1", "2"].map((digit) => `sha256:${digit.repeat(64)}`);
+
+async function run(options) {
+  const image = {
+    reference: TAG,
+    services: ["web"],
+    status: "available",
+    deployed: OLD,
+    latest: NEW,
+  };
+  const warnings = ["warning: worker keeps the old image\n  hint: deploy it"];
+  const plan = { services: [], containers: [], warnings };
+  const deployment = {
+    project: "shop",
+    action: "up",
+    phase: "done",
+    revision: 4,
+    services: [],
+    containers: [],
+    warnings: [],
+  };
+  const deployments = {
+    checkImages: async () => [image],
+    plan: vi.fn(async () => plan),
+    submit: vi.fn(async () => ({ deployment, plan })),
+    follow: () => [deployment],
+  };
+  const images = { pull: vi.fn() };
+  const { context, printed } = contextOf({ deployments, images });
+  const command = { optsWithGlobals: () => ({ projectName: "shop" }) };
+  await update({ context, command, environment: { DOCKER_CONFIG: "/nonexistent" } }, [], options);
+  return { ...deployments, ...images, printed };
+}
+
+it("shows the images and warnings of a dry run, and neither pulls nor submits", async () => {
+  const { pull, submit, printed } = await run({ dryRun: true, checkpoint: true });
+  expect(printed[0]).toContain("from 111111111111 to 222222222222");
+  expect(printed).toContain("  hint: deploy it");
+  expect([pull.mock.calls, submit.mock.calls]).toEqual([[], []]);
+});
+
+it("plans and submits --no-checkpoint, and then offers a rollback without data", async () => {
+  const { plan, submit, printed } = await run({ checkpoint: false });
+  const request = { action: "update", images: { [TAG]: NEW }, checkpoint: false };
+  expect(plan).toHaveBeenCalledWith("shop", request);
+  expect(submit).toHaveBeenCalledWith("shop", expect.any(String), { request });
+  expect(printed.at(-1)).toMatch(/To undo it: flotilla compose -p shop rollback 3$/);
+});
