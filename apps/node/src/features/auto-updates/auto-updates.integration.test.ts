@@ -264,12 +264,13 @@ describe("automatic updates", () => {
 
 describe("the cluster's setting", () => {
   const optedOut = (name) => ({ ...app(name), content: `${app(name).content}AutoUpdate=\n` });
+  const inFormat = (format) => (one) => ({ ...one, content: `${one.content}Format=${format}\n` });
   const migrating = [
     app("web", undefined, { needs: { migrate: "completed" } }),
     app("migrate", undefined, { job: true }),
   ];
-  async function withSetting(schedule, services) {
-    const world = await startWatching(services);
+  async function withSetting(schedule, services, format = 4) {
+    const world = await startWatching(services.map(inFormat(format)));
     await world.put("autoUpdateSettings", "cluster", { schedule });
     await world.step();
     world.registry.digest = SECOND;
@@ -293,6 +294,43 @@ describe("the cluster's setting", () => {
     const world = await withSetting(schedule, services);
     await world.nextHour();
     expect([world.digests(), world.findings().length]).toEqual([new Set([digest]), notices]);
+  });
+
+  describe("for services that 0.5.0 has deployed", () => {
+    const [web, db] = [app("web"), app("db")].map(inFormat(3));
+    const paths = { directory: "/srv/shop", composeFiles: ["/srv/shop/compose.yaml"] };
+    const source = { ...paths, envFiles: [], profiles: [], defaultProfiles: [], files: [] };
+    const declared = ["db", "web"].map((name) => ({ service: name, profiles: [] }));
+    const current = { source, declared };
+    const kept = { ...db, recreate: "never" };
+
+    it.each([
+      ["no up", [], "db, web"],
+      ["an up of an earlier client", [[[web, db], {}]], "db, web"],
+      ["an up of another service", [[[web], { ...current, partial: true }]], "db"],
+      ["an up that keeps its file", [[[web, kept], current]], "db"],
+    ])("only reports after %s, and says why", async (_, ups, names) => {
+      const world = await withSetting("hourly", [app("web"), app("db")], 3);
+      for (const [services, more] of ups) await world.up(services, more);
+      await world.nextHour();
+      expect(world.digests()).toEqual(new Set([IMAGE]));
+      expect(world.findings()).toMatchObject([
+        { what: expect.stringContaining(`an earlier release deployed ${names}, and did not`) },
+      ]);
+    });
+
+    it("updates after a current client's up, although that has changed no file", async () => {
+      const world = await withSetting("hourly", [app("web"), app("db")], 3);
+      await world.nextHour();
+      await world.up([web, db], current);
+      await world.up([web, kept], current);
+      expect(world.events).toEqual([]);
+      for (const digest of [SECOND, THIRD]) {
+        world.registry.digest = digest;
+        await world.nextHour();
+        expect([world.digests(), world.findings()]).toEqual([new Set([digest]), []]);
+      }
+    });
   });
 
   it("does not replace a build with a registry's image of the same name", async () => {

@@ -22,6 +22,7 @@ import { isDue, judge, revisionBefore, type Verdict } from "./decisions.js";
 import { availableNotice, blockedNotice, failedNotice } from "./findings.js";
 import { hasHealthCheck } from "./health-check.js";
 import { earlierFailureOf, obstacleOf } from "./obstacles.js";
+import { hiddenOptOutOf } from "./opt-outs.js";
 import type { Attempt, AutoUpdateRecord, ImageRecord } from "./records.js";
 import { type Recourse, recourseOf, weaker } from "./recourse.js";
 import { clusterSetting } from "./settings.js";
@@ -135,6 +136,8 @@ export class Updater {
       save({ ...checked, notice: availableNotice(this.#project, watch, digest, reason) });
     if (watch.notify) return report();
     if (watch.watchers.length === 0) return report(UNCHECKED);
+    const hiddenOptOut = hiddenOptOutOf(watch, declarationOf(this.#project, this.#options).applied);
+    if (hiddenOptOut !== undefined) return report(hiddenOptOut);
 
     let obstacle: string | undefined;
     try {
@@ -255,15 +258,11 @@ export class Updater {
   }
 
   async #finish(record: AutoUpdateRecord, attempt: Attempt, verdict: Verdict): Promise<void> {
-    const { deploymentsOf, tags, log, now } = this.#options;
+    const { deploymentsOf, log, now } = this.#options;
     const { reference, digest, previous, id } = attempt;
     const project = this.#project;
     const watches = this.#watches(deployedGroups(project, this.#options));
     const { pinned = previous } = watches.find((one) => one.reference === reference) ?? {};
-    const isCurrent = deploymentsOf(project).at(-1)?.id === id;
-    if (verdict.type === "updated" && isCurrent) {
-      await tags.publish(reference, digest, project, this.#caller(attempt));
-    }
     const { notice: _notice, ...known } = record.images[reference]!;
     const [update, undo] = [id, `${id}-undo`].map((one) =>
       deploymentsOf(project).find((d) => d.id === one),

@@ -182,6 +182,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       deployments,
       reader,
       sweep,
+      imageTags,
       effects,
       now,
     });

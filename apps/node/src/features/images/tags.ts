@@ -32,7 +32,10 @@ export interface ImageTags {
   isBuilt(digest: string): boolean;
   /** Pulls one digest of a tag, unless a machine has it and the caller may see it. No tag moves. */
   pull(reference: string, digest: string, caller: Caller, signal: AbortSignal): Promise<void>;
-  /** Points a tag at an image as a pull by the project does, so that no other project follows. */
+  /**
+   * Points a tag at an image as a pull by the project does, so that no other project follows. The
+   * project's own digest stays as it is, because a rollback may have set that meanwhile.
+   */
   publish(reference: string, digest: string, project: string, caller: Caller): Promise<void>;
 }
 
@@ -89,7 +92,9 @@ export function imageTags(parts: Parts): ImageTags {
       await writer.catchUp();
       if (!view.records.image.has(digest)) return;
       const own = imagesOf(caller);
-      await (own ? own.tag(digest, [reference]) : writer.use(digest, reference, project));
+      const isStaged = true;
+      if (own) await own.tag(digest, [reference], isStaged);
+      else await writer.use(digest, reference, project, isStaged);
     },
   };
 }

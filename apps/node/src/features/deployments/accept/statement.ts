@@ -26,8 +26,12 @@ export function statementOfUp(
   if (request.update) return nothingStated(declaration);
   const { services, declared = [], remove = [], checkpointPolicy } = request;
   const files = services.map(({ unit: name, content }) => ({ name, content }));
+  const settings = services.map((service) => {
+    const isKnown = isOptOutKnown(service, request, declaration);
+    return [service.unit, { ...settingsIn(service), ...(isKnown && { isOptOutKnown: true }) }];
+  });
   return {
-    settings: Object.fromEntries(services.map((service) => [service.unit, settingsIn(service)])),
+    settings: Object.fromEntries(settings),
     profiles: withProfiles(declared),
     checkpoints: policyAfter(project, checkpointPolicy, files, declaration, source),
     ...(request.paths && {
@@ -68,6 +72,16 @@ function settingsIn(service: WantedService): ServiceSettings {
     ...(onePerMachine && { onePerMachine }),
     ...(backups.length > 0 && { backups }),
   };
+}
+
+/** Every client that sends a source also writes opt-outs. A file that is kept does not get one. */
+function isOptOutKnown(
+  { unit, recreate }: WantedService,
+  request: UnattendedUp,
+  { applied }: Declaration,
+): boolean {
+  if (recreate !== "never") return request.source !== undefined;
+  return settingsOf(applied).services[unit]?.isOptOutKnown === true;
 }
 
 function withProfiles(services: NonNullable<UnattendedUp["declared"]>): Statement["profiles"] {

@@ -7,6 +7,7 @@ import type { StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
 import { confirmRevision } from "../rollback/late-success.js";
 import { workingGroups } from "../rollback/working-groups.js";
+import { publishTags } from "../update/publish-tags.js";
 import { failureSince } from "./await-containers.js";
 import { concludeDeclaration } from "./declarations.js";
 import { findFailedStarts, withdrawOp, withPortHints } from "./failed-starts.js";
@@ -52,6 +53,11 @@ export async function finishDeployment(
   const working = workingGroups(project, options, Date.now(), readyContainers(program, tasks));
   await revisions.confirm(project, working);
   if (action === "up" && phase === "done") await confirmRevision(project, program, options);
+
+  if (phase === "done") {
+    const tagWarnings = await publishTags(project, record.updates ?? [], options);
+    warnings.push(...tagWarnings);
+  }
 
   // The new revision has pushed out the oldest. Other actions leave no file unused.
   const freesFiles = deploysFiles || action === "down" || action === "rm";

@@ -1,4 +1,5 @@
 import type { FeatureContext } from "../../feature.js";
+import type { ImageTags } from "../../images/index.js";
 import type { Projects } from "../../projects/index.js";
 import type { ProjectReader } from "../plan/project-reader.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
@@ -12,6 +13,7 @@ export interface DeploymentControllerOptions
   readonly deployments: DeploymentLog;
   readonly reader: ProjectReader;
   readonly sweep: Sweep;
+  readonly imageTags: ImageTags;
   readonly effects: Effects;
   /** A monotonic clock in milliseconds. */
   readonly now: () => number;

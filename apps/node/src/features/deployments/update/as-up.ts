@@ -9,7 +9,13 @@ import type { UnattendedUp, Update } from "../plan/request.js";
 import { requireDeployed, type UpdateOptions } from "./deployed.js";
 import { type Member, membersOf } from "./members.js";
 import { servicesToUpdate, usesOneOf } from "./services.js";
-import { exclusionOf, registryCaller, type TagUsers, tagUsersOf } from "./tag-users.js";
+import {
+  catchUpHint,
+  exclusionOf,
+  registryCaller,
+  type TagUsers,
+  tagUsersOf,
+} from "./tag-users.js";
 
 /** Returns the `up` that carries out an update. Throws NodeError if an image cannot be updated. */
 export function updateAsUp(
@@ -52,7 +58,7 @@ export function updateAsUp(
     keptImages: Object.fromEntries(keptImages),
     update: {
       images: targets.map((target) => describeUpdate(target, images)),
-      warnings: stoppedWarnings(members, users, images),
+      warnings: stoppedWarnings(project, members, users, images),
     },
     ...(isUnattended && { isUnattended }),
     ...(stopFirst && { stopFirst }),
@@ -103,6 +109,7 @@ function describeUpdate({ reference, running }: TagUsers, images: TagDigests): I
 
 /** Warns of the stopped services that keep the old image. One in an updated pod gets the new one. */
 function stoppedWarnings(
+  project: string,
   members: readonly Member[],
   users: readonly Member[],
   images: TagDigests,
@@ -113,6 +120,6 @@ function stoppedWarnings(
   return leftBehind.map(
     ({ service }) =>
       `warning: ${service} is not running, and keeps the old image\n` +
-      "  hint: start it with flotilla compose up, which gives it the new one",
+      `  hint: ${catchUpHint(project, [service])}`,
   );
 }

@@ -1,13 +1,20 @@
 /** Finds the newer images that an update would deploy. */
 import type { ImageCheck, PostImageCheck } from "@flotilla/client";
-import { parseReference } from "@flotilla/image/reference";
+import { formatReference, parseReference } from "@flotilla/image/reference";
 import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import type { ImageTags } from "../../images/index.js";
 import { requireDeployed, type UpdateOptions } from "./deployed.js";
 import { type Member, membersOf } from "./members.js";
-import { BUILT, exclusionOf, registryCaller, type TagUsers, tagUsersOf } from "./tag-users.js";
+import {
+  BUILT,
+  catchUpHint,
+  exclusionOf,
+  registryCaller,
+  type TagUsers,
+  tagUsersOf,
+} from "./tag-users.js";
 
 /** The number of tags that one check asks for at the same time. */
 const CONCURRENT_MAX = 4;
@@ -17,6 +24,12 @@ export interface CheckRequest extends PostImageCheck {
   readonly project: string;
   readonly caller: Caller;
   readonly signal: AbortSignal;
+}
+
+/** The users of a tag that a check concerns. */
+interface Selected extends TagUsers {
+  /** They are stopped, and the tag's running users have another image. */
+  readonly isLeftBehind?: boolean;
 }
 
 type Outcome = Omit<ImageCheck, "reference" | "services">;
@@ -45,9 +58,13 @@ export async function checkImages(
 }
 
 /** Naming only stopped services must not update the running ones that share their image. */
-function asNamed(users: TagUsers, isNamed: (member: Member) => boolean): TagUsers {
+function asNamed(users: TagUsers, isNamed: (member: Member) => boolean): Selected {
   if (users.running.some(isNamed)) return users;
-  return { ...users, all: users.all.filter(isNamed), running: [] };
+  const named = users.all.filter(isNamed);
+  const isLeftBehind = users.running.some(({ digest }) =>
+    named.some((member) => member.digest !== digest),
+  );
+  return { ...users, all: named, running: [], isLeftBehind };
 }
 
 function refuseUnknown(
@@ -64,7 +81,7 @@ function refuseUnknown(
 }
 
 async function checkImage(
-  users: TagUsers,
+  users: Selected,
   request: CheckRequest,
   tags: ImageTags,
 ): Promise<ImageCheck> {
@@ -74,13 +91,17 @@ async function checkImage(
   const services = listed.map(({ service }) => service);
   const image = { reference, services, ...(deployed && { deployed }) };
 
-  const exclusion = exclusionOf(request.project, users);
-  if (exclusion !== undefined) return { ...image, status: "skipped", ...exclusion };
+  const { project } = request;
+  const exclusion = exclusionOf(project, users);
+  if (exclusion !== undefined) {
+    const hint = users.isLeftBehind ? catchUpHint(project, services) : exclusion.hint;
+    return { ...image, status: "skipped", ...exclusion, hint };
+  }
   try {
     return { ...image, ...(await compareWithRegistry(users, request, tags)) };
   } catch (error) {
     request.signal.throwIfAborted();
-    return { ...image, status: "failed", ...describeFailure(reference, error) };
+    return { ...image, status: "failed", ...describeFailure(error, users, request) };
   }
 }
 
@@ -90,7 +111,9 @@ async function compareWithRegistry(
   tags: ImageTags,
 ): Promise<Outcome> {
   const { reference, running } = users;
-  const access = { ...registryCaller(project, users, caller), credentials };
+  // An admin's own pull does not give the project an image, so the update could not use those logins.
+  const asker = registryCaller(project, users, caller);
+  const access = asker.project === caller.project ? { ...asker, credentials } : asker;
   const contentOf = (digest: string): Promise<string> =>
     tags.contentOf(reference, digest, access, signal);
   // The registry may have deleted a deployed image, or may never have had it.
@@ -117,11 +140,27 @@ async function compareWithRegistry(
   return { status: "current" };
 }
 
-function describeFailure(reference: string, error: unknown): Pick<ImageCheck, "reason" | "hint"> {
+function describeFailure(
+  error: unknown,
+  users: TagUsers,
+  { project, caller }: CheckRequest,
+): Pick<ImageCheck, "reason" | "hint"> {
   const { code, message, hint } = toJobError(error);
-  const { registry } = parseReference(reference);
+  const { tag: _tag, ...name } = parseReference(users.reference);
+  const { registry } = name;
   if (code !== "unauthorized") {
     return { reason: message, hint: hint ?? `check that the managers can reach ${registry}` };
   }
-  return { reason: message, hint: `flotilla image login ${registry} gives the cluster a login` };
+
+  const login = `flotilla image login ${registry} gives the cluster a login`;
+  if (registryCaller(project, users, caller).project === undefined) {
+    return { reason: message, hint: login };
+  }
+  const grant = `flotilla project grant ${project} --image ${formatReference(name)}`;
+  const ways = `${login}, and ${grant} lets the project use it`;
+  if (caller.project !== undefined) return { reason: message, hint: `ask an admin: ${ways}` };
+  return {
+    reason: message,
+    hint: `a limited credential deployed it, so your own login counts only with such a credential; ${ways}`,
+  };
 }

@@ -40,7 +40,7 @@ export function exclusionOf(
   if (reference.includes("@")) {
     return {
       reason: "the image is named by its digest",
-      hint: "change it in the Compose file, and run flotilla compose up --checkpoint",
+      hint: "change it in the Compose file, and run flotilla compose up --checkpoint in the project's directory",
     };
   }
   if (!mayBeInRegistry(reference)) return BUILT;
@@ -51,6 +51,12 @@ export function exclusionOf(
     reason: "it is not running",
     hint: `flotilla compose -p ${project} start ${names} starts it with its present image`,
   };
+}
+
+/** Returns the hint for stopped services that an update has left behind. `start` would run their old image. */
+export function catchUpHint(project: string, services: readonly string[]): string {
+  const command = `flotilla compose -p ${project} up --checkpoint ${services.join(" ")}`;
+  return `to start it with the new image, run ${command} in the project's directory`;
 }
 
 /**

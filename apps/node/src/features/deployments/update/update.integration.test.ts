@@ -1,5 +1,5 @@
 import { splitPins, withPins } from "@flotilla/client";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import {
   app,
   SECOND,
@@ -7,7 +7,8 @@ import {
   TAG,
   THIRD,
 } from "../../../../test/support/auto-update-world.js";
-import { IMAGE, service } from "../../../../test/support/deployment-world.js";
+import { IMAGE, service, TENANT } from "../../../../test/support/deployment-world.js";
+import { NodeError } from "../../../errors.js";
 import { JobError } from "../../../job-error.js";
 import { CONFINED_PIN, isConfined } from "../../../state/confined.js";
 import { declarationOf } from "../../projects/index.js";
@@ -27,6 +28,14 @@ const withImage = (name, image) => {
   const one = service(name);
   return { ...one, content: one.content.replace("localhost/base", image) };
 };
+
+async function confine(world) {
+  for (const [name, { value }] of [...world.view.units]) {
+    const { source, pins } = splitPins(value.content);
+    const confined = withPins(source, { ...pins, [CONFINED_PIN]: "required" });
+    await world.put("unit", name, { ...value, content: confined });
+  }
+}
 
 describe("a check for newer images", () => {
   it("has one result for each image name", async () => {
@@ -62,6 +71,19 @@ describe("a check for newer images", () => {
     expect(await check(world, { credentials })).toMatchObject([
       { status: "failed", reason: "wrong password", hint: expect.stringContaining("image login") },
     ]);
+    expect(world.registry.credentials).toEqual(credentials);
+  });
+
+  it("uses a login for a limited caller's image only if the update could too", async () => {
+    const world = await startWatching([app("web")]);
+    await confine(world);
+    world.registry.error = new JobError("unauthorized", "no login");
+    const credentials = { "registry.example": { username: "me", password: "x" } };
+    const [{ hint }] = await check(world, { credentials });
+    expect(world.registry.credentials).toBeUndefined();
+    expect(hint).toContain("flotilla project grant shop --image registry.example/app lets");
+
+    await check(world, { credentials, caller: TENANT });
     expect(world.registry.credentials).toEqual(credentials);
   });
 
@@ -103,6 +125,40 @@ describe("an update", () => {
     expect([world.digests(), world.data()[1]]).toEqual([new Set([IMAGE]), "one"]);
   });
 
+  it("moves the tag, so that the project gets the new image even after its removal", async () => {
+    const world = await startWatching([app("web")]);
+    await world.images.setProjectTags("other", [TAG], IMAGE);
+    await world.deploy(UPDATE);
+    await world.deploy({ action: "down" });
+    await world.images.forgetProject("shop");
+    await world.up([app("web")]);
+    expect([world.digests(), world.nextDigest(TAG, "other")]).toEqual([new Set([SECOND]), IMAGE]);
+  });
+
+  it("ends with a warning if the tag cannot move", async () => {
+    const world = await startWatching([app("web")]);
+    world.imageTags.publish = () => Promise.reject(new NodeError("bad-request", "too many tags"));
+    expect(await world.deploy(UPDATE)).toMatchObject({
+      phase: "done",
+      warnings: [expect.stringContaining("too many tags")],
+    });
+  });
+
+  it("is planned without any change, and takes no checkpoint if it is told so", async () => {
+    const world = await startWatching([app("web", undefined, { lines: DATA })]);
+    const request = { ...UPDATE, checkpoint: false };
+    expect((await world.plan(UPDATE)).checkpoint).toMatchObject({ revision: 1 });
+    expect((await world.plan(request)).checkpoint).toBeUndefined();
+    expect([world.digests(), world.view.records.image.has(SECOND)]).toEqual([
+      new Set([IMAGE]),
+      false,
+    ]);
+
+    expect(await world.deploy(request)).not.toHaveProperty("checkpointOf");
+    await world.up([app("web", undefined, { lines: DATA })]);
+    expect([world.digests(), world.view.records.checkpoint.size]).toEqual([new Set([SECOND]), 0]);
+  });
+
   it("keeps the project's source and settings", async () => {
     const paths = { directory: "/srv/shop", composeFiles: ["/srv/shop/compose.yaml"] };
     const source = { ...paths, envFiles: [], profiles: [], defaultProfiles: [], files: [] };
@@ -121,6 +177,7 @@ describe("an update", () => {
     await world.nextHour(world.failing(SECOND));
     expect(world.deployments.get("shop", "by-a-user").record.phase).toBe("failed");
     expect(world.files()["shop-web@1.service"]).toContain(SECOND);
+    expect(world.view.records.imageTag.get(TAG).value.digest).toBe(IMAGE);
 
     await world.deploy({ action: "rollback" });
     expect(world.digests()).toEqual(new Set([IMAGE]));
@@ -133,9 +190,12 @@ describe("an update", () => {
     expect(await check(world, { services: ["worker"] })).toMatchObject([{ status: "skipped" }]);
     const { warnings } = await world.deployer.plan("shop", UPDATE, ADMIN);
     expect(warnings).toEqual([expect.stringContaining("worker is not running")]);
+    const hint = "flotilla compose -p shop up --checkpoint worker in the project's directory";
+    expect(warnings[0]).toContain(hint);
 
     await world.deploy(UPDATE);
     expect(started(world)).toEqual(["start web@1 v1"]);
+    expect((await check(world, { services: ["worker"] }))[0].hint).toContain(hint);
     await world.deploy({ action: "start" });
     expect(await check(world)).toMatchObject([{ status: "available", deployed: IMAGE }]);
     await world.deploy(UPDATE);
@@ -154,13 +214,10 @@ describe("an update", () => {
 
   it("by an admin keeps a limited caller's service confined", async () => {
     const world = await startWatching([app("web")]);
-    for (const [name, { value }] of [...world.view.units]) {
-      const { source, pins } = splitPins(value.content);
-      const confined = withPins(source, { ...pins, [CONFINED_PIN]: "required" });
-      await world.put("unit", name, { ...value, content: confined });
-    }
+    await confine(world);
     const pullers = [];
     const { pull } = world.imageTags;
+    world.imageTags.publish = vi.fn();
     world.imageTags.pull = (...request) => {
       pullers.push(request[2].project);
       return pull(...request);
@@ -171,6 +228,9 @@ describe("an update", () => {
       true,
       true,
       ["shop"],
+    ]);
+    expect(world.imageTags.publish.mock.calls).toEqual([
+      [TAG, SECOND, "shop", { project: "shop" }],
     ]);
   });
 

@@ -83,6 +83,8 @@ export interface ServiceSettings {
   readonly restartsAfter?: readonly string[];
   readonly onePerMachine?: boolean;
   readonly backups?: readonly MountBackup[];
+  /** A client that writes `auto-update: false` into units has deployed it. Those up to 0.5.0 left that out. */
+  readonly isOptOutKnown?: boolean;
 }
 
 /** Names data within its project. It is the same in a copy of the project. */
@@ -191,6 +193,7 @@ export const ServiceSettingsSchema: v.GenericSchema<ServiceSettings> = fields({
   ),
   restartsAfter: optional(names),
   onePerMachine: optional(v.boolean()),
+  isOptOutKnown: optional(v.boolean()),
   backups: optional(
     v.array(
       fields({
