@@ -1,4 +1,6 @@
-import { execFileSync, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestHost, type TestNetwork, waitFor } from "@flotilla/test-support";
 import { REPOSITORY } from "../../cluster/executables.js";
@@ -31,16 +33,20 @@ export async function moveAway(
     `route add default via ${GATEWAY}`,
   );
   ip(network, ...tap, "link set far master br0");
-  const plug = ({ enter }: Place): string[] => [...enter, "vde_plug", "tap://far"];
-  const delay = ["wirefilter", "-d", String(roundTripMs / 2)];
-  const wire = [...plug(host), "=", ...delay, "=", ...plug(network)];
-  // It makes a process group of its own.
-  const { pid } = spawn("dpipe", wire, { stdio: "ignore" });
+
+  // The two ends exchange datagrams. Pipes can block each other in a large transfer, which cuts the link.
+  const directory = mkdtempSync(join(tmpdir(), "flotilla-distance-"));
+  const hub = join(directory, "hub");
+  const programs = [startIn(host, ["vde_switch", "--hub", "--tap", "far", "--sock", hub])];
   function cut(): void {
-    process.kill(-pid!, "SIGKILL");
+    for (const { pid } of programs) process.kill(-pid!, "SIGKILL");
     ip(network, "link delete far");
+    rmSync(directory, { recursive: true, force: true });
   }
   try {
+    await waitFor("the hub to listen", () => existsSync(join(hub, "ctl")));
+    const delay = String(roundTripMs / 2);
+    programs.push(startIn(network, ["wirefilter", "-v", `${hub}:tap://far`, "-d", delay]));
     await waitFor(`a round trip of ${roundTripMs} ms`, () => {
       const curl = ["curl", "-s", "--noproxy", "*", "-m2", "--write-out", "%{time_connect}"];
       const ms = 1_000 * Number(runIn(host, [...curl, `http://${REGISTRY}`, "-o/dev/null"]));
@@ -54,6 +60,12 @@ export async function moveAway(
 }
 
 type Place = Pick<TestHost, "enter">;
+
+/** Starts a program in a process group of its own. It would exit at the end of its input. */
+function startIn({ enter }: Place, argv: readonly string[]): ChildProcess {
+  const [command = "", ...args] = [...enter, ...argv];
+  return spawn(command, args, { stdio: ["pipe", "ignore", "ignore"], detached: true });
+}
 
 function ip(place: Place, ...commands: string[]): void {
   runIn(place, ["ip", "-batch", "-"], commands.join("\n"));
