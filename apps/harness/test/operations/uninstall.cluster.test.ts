@@ -49,6 +49,15 @@ describe.runIf(canCreateNetworks())("uninstall", { timeout: 120_000 }, () => {
     expect((await uninstall()).stdout).toContain(`run: flotilla machine remove ${ID}\n`);
   });
 
+  it("removes the service that a move from Docker has added", async () => {
+    const { root, uninstall } = stoppedMachine();
+    const unit = join(root, "etc/systemd/system/flotilla-subnets.service");
+    mkdirSync(join(unit, ".."), { recursive: true });
+    writeFileSync(unit, "");
+    await uninstall(`--system-root=${root}`);
+    expect(existsSync(unit)).toBe(false);
+  });
+
   it("fails with the right command if the machine has another data directory", async () => {
     const { root, data, flotillad, isolated, left } = stoppedMachine();
     const units = join(root, "etc/systemd/system");

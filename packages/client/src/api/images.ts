@@ -146,6 +146,8 @@ export interface PostTag {
   /** A tag, a digest or a unique digest prefix. */
   readonly source: string;
   readonly target: string;
+  /** The loaded image was built elsewhere, so no update takes a registry's image of this name for its successor. */
+  readonly built?: boolean;
 }
 
 /** Options of a prune. */

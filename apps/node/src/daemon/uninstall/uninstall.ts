@@ -23,6 +23,7 @@ type UninstallCommand = Extract<HostCommand, { type: "uninstall" }>;
 
 /** The set-up over SSH leaves this file, and this comment in ufw's rules. */
 const SET_UP_LOCK = "/run/flotilla-setup.lock";
+const SUBNET_SERVICE = "flotilla-subnets.service";
 const CGROUPS = "/sys/fs/cgroup";
 const UFW_COMMENT = `comment=${Buffer.from("flotilla").toString("hex")}`;
 
@@ -49,6 +50,7 @@ export async function uninstall(
     refuseOtherMachines(command, given);
     await removeService(command, given, "", environment);
   }
+  await removeSubnetService(command.systemRoot);
   const line = await removePrograms(installation, command.systemRoot, environment);
   if (line !== undefined) say(line);
   if (command.systemRoot === "/") await rm(SET_UP_LOCK, { force: true }).catch(() => undefined);
@@ -129,6 +131,13 @@ async function removeService(
   if (!service?.isInstalled) return;
   say(`Stopping ${service.name} and its units.`);
   await service.remove();
+}
+
+/** Removes the service with which `flotilla migrate` reserves subnets at each boot. */
+async function removeSubnetService(systemRoot: string): Promise<void> {
+  const units = join(systemRoot, "etc/systemd/system");
+  await rm(join(units, "multi-user.target.wants", SUBNET_SERVICE), { force: true });
+  await rm(join(units, SUBNET_SERVICE), { force: true });
 }
 
 /** Removes the cgroup `flotilla` from each hierarchy, unless another machine on this host uses it. */

@@ -104,6 +104,19 @@ export class CatalogWriter {
     await this.#touch(digest, [...shared, own]);
   }
 
+  /** Records that a loaded image is a build. Throws `not-found`. */
+  async markBuilt(digest: string): Promise<void> {
+    const { keys, view } = this.#options;
+    const key = keys.of("image", digest);
+    for (let attempt = 0; attempt < TAG_ATTEMPTS; attempt++) {
+      const known = view.records.image.get(digest);
+      if (known === undefined) break;
+      const put = putOp(key, encodeRecord("image", { ...known.value, builtElsewhere: true }));
+      if (await this.#write([unchanged(key, known.modRevision)], [put])) return;
+    }
+    throw new NodeError("not-found", `image ${displayName(digest)} has just been removed`);
+  }
+
   async #touch(digest: string, tags: readonly RequestOp[]): Promise<void> {
     const key = this.#options.keys.of("image", digest);
     if (await this.#write([isThere(key)], [touchOp(key), ...tags])) return;

@@ -15,6 +15,8 @@ const image = fields({
   resolvedBy: v.exactOptional(v.string()),
   /** A hash of the inputs of the last build that gave this image. */
   buildKey: v.exactOptional(v.string()),
+  /** It was built elsewhere, and loaded. */
+  builtElsewhere: v.exactOptional(v.boolean()),
   /** The projects whose limited callers have built or pulled it, with the tags that only they see. */
   projects: v.exactOptional(v.array(fields({ name: v.string(), tags: v.array(v.string()) }))),
 });

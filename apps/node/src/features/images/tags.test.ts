@@ -20,3 +20,13 @@ it.each([
   await tags.pull("registry.example/app:1", DIGEST, { project }, new AbortController().signal);
   expect(pulls).toBe(expected);
 });
+
+it.each([
+  [{}, false],
+  [{ buildKey: "k" }, true],
+  [{ builtElsewhere: true }, true],
+  [{ builtElsewhere: true, origin: "registry.example/app:1" }, false],
+])("takes an image with %j for a build: %s", (value, expected) => {
+  const tags = imageTags({ view: { records: { image: new Map([[DIGEST, { value }]]) } } });
+  expect(tags.isBuilt(DIGEST)).toBe(expected);
+});

@@ -28,7 +28,7 @@ export interface ImageTags {
     caller: Caller,
     signal: AbortSignal,
   ): Promise<string>;
-  /** Tells whether the cluster has built an image, and has never got it from a registry. */
+  /** Tells whether an image is a build that the cluster has never got from a registry. */
   isBuilt(digest: string): boolean;
   /** Pulls one digest of a tag, unless a machine has it and the caller may see it. No tag moves. */
   pull(reference: string, digest: string, caller: Caller, signal: AbortSignal): Promise<void>;
@@ -76,8 +76,8 @@ export function imageTags(parts: Parts): ImageTags {
       return used.length === 0 ? digest : [...new Set(used)].sort().join(" ");
     },
     isBuilt(digest) {
-      const record = view.records.image.get(digest)?.value;
-      return record?.buildKey !== undefined && record.origin === undefined;
+      const { buildKey, builtElsewhere, origin } = view.records.image.get(digest)?.value ?? {};
+      return (buildKey !== undefined || builtElsewhere === true) && origin === undefined;
     },
     async pull(reference, digest, caller, signal) {
       const own = imagesOf(caller);

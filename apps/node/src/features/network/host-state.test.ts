@@ -12,7 +12,7 @@ const db = (address: string, healthy = true) => ({
 });
 
 /** The state of machine `a`. `b` and `c` are up, and `d` is down. */
-function stateWith(attachments: object, unreachable: string[] = []) {
+function stateWith(attachments: object, unreachable: string[] = [], knownSubnets: string[] = []) {
   const subnets = ["a", "b", "c", "d"].map((id, i) => [id, { subnet: `10.210.${i}.0/24` }]);
   const view = {
     machines: recordsOf({
@@ -28,7 +28,7 @@ function stateWith(attachments: object, unreachable: string[] = []) {
       serviceAddress: recordsOf({ "n/db": { address: "10.210.240.1" } }),
     },
   };
-  const local = { machineId: "a", peer, attachments: [], storeEndpoints: [] };
+  const local = { machineId: "a", peer, attachments: [], storeEndpoints: [], knownSubnets };
   return hostStateOf(view as never, { ...local, unreachable: new Set(unreachable) })!;
 }
 
@@ -51,4 +51,9 @@ it("protects every address of a peer, and the API of a machine without networkin
   expect(stateWith({}).protectedEndpoints.map(({ address, port }) => `${address}:${port}`)).toEqual(
     ["192.0.2.1:2379", "198.51.100.2:2379", "192.0.2.3:49153", "192.0.2.33:49153"],
   );
+});
+
+it("reserves no subnet that has the address of another machine", () => {
+  const { reservedSubnets } = stateWith({}, [], ["198.51.100.0/24", "172.18.0.0/16"]);
+  expect(reservedSubnets).toEqual(["172.18.0.0/16"]);
 });

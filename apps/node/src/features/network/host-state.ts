@@ -89,7 +89,13 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
   const services = [...servicesOf(view, attachments, unreachable).values()]
     .filter(({ address }) => contains(pool, address))
     .map(({ address, backends }) => ({ address, backends: backends.map((each) => each.address) }));
-  const reservedSubnets = (local.knownSubnets ?? []).filter((known) => isFree(known, range, own));
+  const protectedEndpoints = [...controlEndpoints(view), ...local.storeEndpoints];
+  // A machine behind the default gateway has no route of its own, and may have joined later.
+  const hasMachine = (known: string): boolean =>
+    protectedEndpoints.some(({ address }) => isIPv4(address) && contains(known, address));
+  const reservedSubnets = (local.knownSubnets ?? []).filter(
+    (known) => isFree(known, range, own) && !hasMachine(known),
+  );
   const pauses = local.pausesOf?.(attachments) ?? [];
   return {
     range,
@@ -105,7 +111,7 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
     ...(pooled.subnets.length > 0 && { subnets: pooled.subnets }),
     ...(reservedSubnets.length > 0 && { reservedSubnets }),
     protectedPorts: own.controlPorts,
-    protectedEndpoints: [...controlEndpoints(view), ...local.storeEndpoints],
+    protectedEndpoints,
   };
 }
 

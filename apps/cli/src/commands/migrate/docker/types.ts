@@ -9,6 +9,8 @@ export interface DockerInfo {
   readonly ServerVersion: string;
   readonly OperatingSystem: string;
   readonly DockerRootDir: string;
+  /** The kernel has the memory controller. */
+  readonly MemoryLimit?: boolean;
   readonly Driver: string;
   readonly DriverStatus: readonly (readonly string[])[] | null;
   /** Such as `name=rootless` and `name=userns`. */

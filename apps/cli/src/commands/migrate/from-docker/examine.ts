@@ -76,6 +76,7 @@ export async function examine(session: Session, name: string, survey: Survey): P
     regular.map(async (container) => ({
       container,
       image: (await docker.image(container.Image))?.Config ?? {},
+      dropsMemoryLimits: session.info.MemoryLimit === false,
     })),
   );
   const { project, remembered, profiles, variables } = await recoverProject({

@@ -73,7 +73,7 @@ export async function prepareArrival(
   const pairs = plan.candidates
     .flatMap(({ pairs }) => pairs)
     .filter(({ container }) => !isManager(container));
-  move.baseline = await recordBaseline(session, "from-docker", pairs);
+  move.baseline = await recordBaseline(session, "from-docker", pairs, move.networks);
   await reserveAtBoot([...session.journal.state.networks, ...move.networks]);
   return plans;
 }

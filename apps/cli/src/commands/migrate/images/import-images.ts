@@ -11,12 +11,13 @@ export async function importImages(
 ): Promise<MovedImage[]> {
   const moved: MovedImage[] = [];
   for (const image of images) {
-    const { project, reference, dockerId } = image;
+    const { project, reference, dockerId, isBuilt } = image;
     const digest =
       moved.find((earlier) => earlier.dockerId === dockerId)?.digest ??
       (await findImported(sides, image)) ??
       (await load(sides, image));
-    await sides.api.images.tag({ source: digest, target: reference }, { project });
+    const tag = { source: digest, target: reference, built: isBuilt === true };
+    await sides.api.images.tag(tag, { project });
     moved.push({ ...image, digest });
   }
   return moved;

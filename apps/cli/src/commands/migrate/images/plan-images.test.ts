@@ -48,3 +48,17 @@ it("refuses a container whose image was deleted", async () => {
     remarks: [{ refuses: true }],
   });
 });
+
+it.each([
+  ["a pulled image", { RepoDigests: ["notes@sha256:1"] }, false],
+  ["a build in the classic store", { RepoDigests: [] }, true],
+  [
+    "a build of Compose in containerd's store",
+    { RepoDigests: ["notes@sha256:1"], Config: { Labels: { "com.docker.compose.project": "a" } } },
+    true,
+  ],
+])("tells whether %s was built here", async (_, image, isBuilt) => {
+  const sides = { docker: { image: async () => image } };
+  const { images } = await planImages(sides, [pair("a-web", "notes", "v1")]);
+  expect(images).toMatchObject([{ isBuilt }]);
+});

@@ -1,5 +1,6 @@
 import { formatReference, parseReference } from "@flotilla/image/reference";
 import { nameOf } from "../docker/labels.js";
+import type { DockerImage } from "../docker/types.js";
 import { type Pair, type Remark, type Sides, sectionOf } from "../sides.js";
 
 /** The image that one name stands for in one project. */
@@ -11,6 +12,8 @@ export interface ImageMove {
   readonly dockerId: string;
   /** It is 0 if an earlier entry has the same image. */
   readonly bytes: number;
+  /** It was built on this server, so a registry's image of the same name may be unrelated. */
+  readonly isBuilt?: boolean;
 }
 
 /** An image that both sides have. */
@@ -48,9 +51,16 @@ export async function planImages(
     }
     const services = [...new Set(users.pairs.map((pair) => pair.service))];
     const bytes = images.some((earlier) => earlier.dockerId === dockerId) ? 0 : image.Size;
-    images.push({ project, services, reference: users.reference, dockerId, bytes });
+    const { reference } = users;
+    images.push({ project, services, reference, dockerId, bytes, isBuilt: isLocalBuild(image) });
   }
   return { images, remarks };
+}
+
+/** Compose labels its builds. The classic store also gives an image no digest until it is pulled or pushed. */
+function isLocalBuild({ Config, RepoDigests }: DockerImage): boolean {
+  const isFromCompose = Config?.Labels?.["com.docker.compose.project"] !== undefined;
+  return isFromCompose || !RepoDigests?.length;
 }
 
 function groupByName(pairs: readonly Pair[]): Users[] {

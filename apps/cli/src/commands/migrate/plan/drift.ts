@@ -5,12 +5,14 @@ import type { Project, Service } from "@flotilla/compose";
 import { nameOf } from "../docker/labels.js";
 import type { DockerContainer, DockerMount, ProcessConfig } from "../docker/types.js";
 import { assignments, isPredefined } from "./groups.js";
-import { type Comparisons, isolationOf, limitsOf } from "./process-drift.js";
+import { type Comparisons, isolationOf, limitsOf, memoryLimitsOf } from "./process-drift.js";
 
 /** A container, and the defaults of the image that it runs. */
 export interface Observed {
   readonly container: DockerContainer;
   readonly image: ProcessConfig;
+  /** The kernel lacks the memory controller, as on Raspberry Pi OS, so Docker discards such limits. */
+  readonly dropsMemoryLimits?: boolean;
 }
 
 /** Tools add these labels, and an updater carries those of an older image over. */
@@ -33,7 +35,8 @@ export function findDrift(project: Project, service: Service, observed: Observed
   ];
 }
 
-function settingsOf(service: Service, { container, image }: Observed): Comparisons {
+function settingsOf(service: Service, observed: Observed): Comparisons {
+  const { container, image, dropsMemoryLimits } = observed;
   const { Config, HostConfig } = container;
   const words = (list: readonly string[] | null | undefined): string[] =>
     list?.filter(Boolean) ?? [];
@@ -68,6 +71,7 @@ function settingsOf(service: Service, { container, image }: Observed): Compariso
       new Set(service.devices?.map(({ source }) => source).filter(posix.isAbsolute)),
       new Set(HostConfig.Devices?.map(({ PathOnHost }) => PathOnHost)),
     ],
+    ...(dropsMemoryLimits ? {} : memoryLimitsOf(service, HostConfig)),
     ...limitsOf(service, HostConfig),
     ...isolationOf(service, HostConfig),
   };

@@ -6,16 +6,27 @@ import type { DockerHostConfig } from "../docker/types.js";
 /** By Compose key, the value that the file gives and the one that the container has. */
 export type Comparisons = Record<string, readonly [wanted: unknown, actual: unknown]>;
 
-/** Returns the limits of both. Docker fills in some that a file leaves out, which are not compared. */
-export function limitsOf(service: Service, host: DockerHostConfig): Comparisons {
+/** Returns the memory limits of both. */
+export function memoryLimitsOf(service: Service, host: DockerHostConfig): Comparisons {
   const { limits, reservations } = service.deploy?.resources ?? {};
   const memory = limit(limits?.memory) || limit(service.mem_limit);
   const reservation = limit(reservations?.memory) || limit(service.mem_reservation);
-  const cpus = limits?.cpus || service.cpus || 0;
   // Without a limit of its own, swap is twice the memory, or unlimited if the kernel cannot count it.
   const swap = limit(host.MemorySwap);
   const isDefaultSwap = swap === 0 || swap === 2 * limit(host.Memory);
   const wantedSwap = service.memswap_limit ?? (isDefaultSwap ? swap : 0);
+
+  return {
+    "memory limit": [memory, limit(host.Memory)],
+    "memory reservation": [reservation, limit(host.MemoryReservation)],
+    memswap_limit: [swap && limit(wantedSwap), swap],
+  };
+}
+
+/** Returns the other limits of both. Docker fills in some that a file leaves out, which are not compared. */
+export function limitsOf(service: Service, host: DockerHostConfig): Comparisons {
+  const { limits } = service.deploy?.resources ?? {};
+  const cpus = limits?.cpus || service.cpus || 0;
   const ulimits = Object.entries(service.ulimits ?? {}).map(([name, value]) => {
     const { soft = 0, hard = 0 } = typeof value === "number" ? { soft: value, hard: value } : value;
     const actual = host.Ulimits?.find(({ Name }) => Name === name);
@@ -23,9 +34,6 @@ export function limitsOf(service: Service, host: DockerHostConfig): Comparisons 
   });
 
   return {
-    "memory limit": [memory, limit(host.Memory)],
-    "memory reservation": [reservation, limit(host.MemoryReservation)],
-    memswap_limit: [swap && limit(wantedSwap), swap],
     // Compose rounds the number to single precision.
     cpus: [Math.round(cpus * 1e3), Math.round(limit(host.NanoCpus) / 1e6)],
     cpu_shares: [limit(service.cpu_shares), limit(host.CpuShares)],

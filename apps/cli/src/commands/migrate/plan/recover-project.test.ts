@@ -7,10 +7,14 @@ import { locateFiles } from "./locate.js";
 import { recoverProject } from "./recover-project.js";
 
 /** Recovers the project of a service `web`, whose container has these fields. */
-async function recover(web, fields, { top = {}, files = {}, shell = {}, image = {} } = {}) {
+async function recover(
+  web,
+  fields,
+  { top = {}, files = {}, shell = {}, image = {}, ...facts } = {},
+) {
   const model = { ...top, services: { web: { image: "app", ...web }, ...top.services } };
   const directory = folderWith({ "compose.yaml": JSON.stringify(model), ...files });
-  const observed = { container: dockerContainer("shop/web", fields), image };
+  const observed = { container: dockerContainer("shop/web", fields), image, ...facts };
   const recovered = await recoverProject({
     name: "shop",
     location: { directory, files: [`${directory}/compose.yaml`], envFiles: [] },
@@ -138,6 +142,11 @@ describe("drift", () => {
     [{ security_opt: ["systempaths=unconfined"] }, { MaskedPaths: [] }],
   ])("is not Docker's own form of %j: %j", async (web, host) => {
     expect((await recover(web, withHost(host))).drift).toEqual([]);
+  });
+
+  it("is not a memory limit that the kernel cannot apply", async () => {
+    const { drift } = await recover({ mem_limit: "1k", cpus: 1 }, {}, { dropsMemoryLimits: true });
+    expect(drift).toEqual(["cpus"]);
   });
 
   it("is not what the image or Docker adds", async () => {

@@ -62,7 +62,8 @@ async function prepare(session: Session, move: Departure, transfer: VolumeTransf
   await transfer.prepare();
 
   await beginStep(session, move, "record", "Recording how the services answer");
-  move.baseline = await recordBaseline(session, "to-docker", await pairsOf(session, move.projects));
+  const pairs = await pairsOf(session, move.projects);
+  move.baseline = await recordBaseline(session, "to-docker", pairs, session.journal.state.networks);
 }
 
 async function complete(

@@ -1,5 +1,7 @@
+import { isIPv4 } from "node:net";
 import { concurrently } from "../../../units/concurrently.js";
 import type { DockerContainer } from "../docker/types.js";
+import { overlaps } from "../plan/networks.js";
 import { ephemeralPorts, listenersOf } from "./listeners.js";
 import { type Answer, ask, isSameAnswer, type Probe } from "./probe.js";
 import { sitesOf } from "./sites.js";
@@ -29,15 +31,21 @@ interface PublishedPort {
 const NOT_HTTP = [22, 25, 53, 445, 515, 1883, 3306, 5432, 5672, 6379, 9100, 11211, 27017];
 const WEB_PORTS = [80, 443];
 
-/** Asks each fixed port that these containers have on the server, and each proxy for their sites. */
+/**
+ * Asks each fixed port that these containers have on the server, and each proxy for their sites. It skips
+ * the server's addresses in `movingSubnets`, which come and go with the containers of those networks.
+ */
 export async function recordAnswers(
   containers: readonly DockerContainer[],
+  movingSubnets: readonly string[] = [],
 ): Promise<RecordedAnswer[]> {
   const rules = containers.flatMap(({ Config }) => sitesOf(Config));
   const sites = new Map(rules.map((rule) => [rule.host + rule.path, rule]));
   const probes: Probe[] = [];
   const ports = await Promise.all(containers.map(portsOf));
-  await concurrently(ports.flat(), async (published) => {
+  const isLasting = ({ probe: { address } }: PublishedPort): boolean =>
+    !isIPv4(address) || !movingSubnets.some((subnet) => overlaps(subnet, `${address}/32`));
+  await concurrently(ports.flat().filter(isLasting), async (published) => {
     const { probe, isProxy } = published;
     probes.push(probe);
     const protocol = await webProtocolOf(published);

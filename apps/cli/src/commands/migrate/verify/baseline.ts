@@ -1,5 +1,6 @@
 import { nameOf } from "../docker/labels.js";
 import type { DockerContainer } from "../docker/types.js";
+import type { SavedNetwork } from "../journal/records.js";
 import type { Direction, Pair, Sides } from "../sides.js";
 import { type RecordedAnswer, recordAnswers } from "./answers.js";
 import { type DataMount, dataMountsOf } from "./mounts.js";
@@ -29,6 +30,7 @@ export async function recordBaseline(
   sides: Sides,
   direction: Direction,
   pairs: readonly Pair[],
+  networks: readonly SavedNetwork[],
 ): Promise<Baseline> {
   const observe = ({ container, unit }: Pair): Promise<Observation | undefined> =>
     direction === "from-docker" ? observeDocker(sides, container.Id) : observeFlotilla(sides, unit);
@@ -38,8 +40,13 @@ export async function recordBaseline(
     const first = await observe(pair);
     if (first?.isRunning) running.set(pair, first.pid);
   }
-  const serving: DockerContainer[] = [...running.keys()].map(({ container }) => container);
-  const answers = await recordAnswers(serving);
+  // On the way back, Docker's container is stopped, and Flotilla's process has the ports.
+  const serving: DockerContainer[] = [...running].map(([{ container }, pid]) => ({
+    ...container,
+    State: { ...container.State, Pid: pid },
+  }));
+  const subnets = networks.flatMap(({ pool }) => (pool && !pool.driver ? pool.subnet : []));
+  const answers = await recordAnswers(serving, subnets);
 
   const containers: RecordedContainer[] = [];
   for (const [pair, pid] of running) {

@@ -74,6 +74,7 @@ it("finds the ports of a container on the host's network, also those of a child"
     `http://127.0.0.1:${ports[0]} 401`,
     `tcp://127.0.0.1:${ports[0]} open`,
   ]);
+  expect(await recordAnswers([container], ["127.0.0.0/24"])).toEqual([]);
 });
 
 it("reads the sites of three proxies", () => {

@@ -158,13 +158,15 @@ export function imageWriteRoutes(
     )
     .on("POST /flotilla/v1/images/tag", async (call) => {
       const { request, response, caller } = call;
-      const { source, target } = checked(BODIES.tag, await readJson(request));
+      const { source, target, built } = checked(BODIES.tag, await readJson(request));
       const project = projectOf(call);
       const tag = project === undefined ? canonicalTag(target) : canonical(target);
       await writer.catchUp();
       const own = imagesOf(caller);
       const { digest } = (own ?? catalog).find(source);
       await own?.reserve([tag]);
+      // Other projects may run the same image, so a limited caller cannot mark it.
+      if (built && !own) await writer.markBuilt(digest);
       if (own) await own.tag(digest, [tag]);
       else if (project !== undefined) await writer.tagInProject(digest, tag, project);
       else await writer.use(digest, tag);

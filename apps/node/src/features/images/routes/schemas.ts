@@ -28,7 +28,7 @@ export const BODIES = {
   pull: v.strictObject({ reference: v.string(), platform: text, skipVerify: flag, credentials }),
   aci: v.strictObject({ signature: text, skipVerify: flag }),
   push: v.strictObject({ reference: v.string(), credentials }),
-  tag: v.strictObject({ source: v.string(), target: v.string() }),
+  tag: v.strictObject({ source: v.string(), target: v.string(), built: v.optional(v.boolean()) }),
   prune: v.strictObject({ all: flag }),
   commit: v.strictObject({ reference: v.string(), message: text, author: text, machine: text }),
   run: v.strictObject({
