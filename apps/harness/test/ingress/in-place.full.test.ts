@@ -47,10 +47,7 @@ async function startShop(options: object) {
     },
     async get(name: string, ...flags: string[]) {
       const target = ["--connect-to", `::${cluster.machines[0].ip}:`, `${name}.test`];
-      // A reload of Caddy can reset a connection.
-      const curl = () => cluster.onClient("curl", "-sw%{http_code}", ...flags, ...target);
-      const first = await curl();
-      const { stdout } = first.code === 0 ? first : await curl();
+      const { stdout } = await cluster.onClient("curl", "-sw%{http_code}", ...flags, ...target);
       return { status: Number(stdout.slice(-3)), body: stdout.slice(0, -3) };
     },
     async processes() {

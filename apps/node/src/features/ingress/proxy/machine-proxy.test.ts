@@ -6,11 +6,13 @@ import { DASHBOARD_UNIT } from "../../../state/reserved-units.js";
 import { ClusterRoutes } from "../cluster-routes.js";
 import { BackendFiles } from "./backend-files.js";
 import { loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
+import { enableListenerHandover } from "./listener-handover.js";
 import { MachineProxy } from "./machine-proxy.js";
 
 vi.mock("./caddy-admin.js");
+vi.mock("./listener-handover.js");
 
-it("configures a new Caddy only after its backends are written", async () => {
+it("configures a new Caddy only after its backends are written, and lets it hand listeners over", async () => {
   const cluster = await startBackupState();
   await cluster.unit("web", "", "Ingress=shop.test 80 tls=off");
   const order: string[] = [];
@@ -33,6 +35,7 @@ it("configures a new Caddy only after its backends are written", async () => {
     http: "127.0.0.1:0",
     https: "127.0.0.1:0",
     waitMs: 30_000,
+    network: { unreachable: new Set(), local: () => [], onChange: () => () => undefined },
     log: pino({ level: "silent" }),
   });
   onTestFinished(() => proxy.close());
@@ -43,6 +46,7 @@ it("configures a new Caddy only after its backends are written", async () => {
 
   await loaded;
   expect(order[0]).toBe("backends");
+  expect(enableListenerHandover).toHaveBeenCalledBefore(loadConfig);
 });
 
 it("trusts the cluster's current CAs for the dashboard's route, and for no other", async () => {

@@ -29,6 +29,7 @@ import { bootstrapConfig, caddyConfig, hasOnlyHttpChallenges, lacksGates } from 
 import { type ProxyPaths, proxyPaths } from "./caddy-unit.js";
 import { drainCaddy } from "./drain-caddy.js";
 import { KeyCache } from "./key-cache.js";
+import { enableListenerHandover } from "./listener-handover.js";
 import { LoginCache, loginIdOf, withCheckedUsers } from "./logins.js";
 import { type Publisher, publishedPortProblem } from "./published-ports.js";
 import { RequestGates } from "./request-gates.js";
@@ -256,7 +257,7 @@ export class MachineProxy {
   }
 
   async #load(pid: number): Promise<Problem | undefined> {
-    const { view, routes, http, https, trustedCa } = this.#options;
+    const { view, routes, network, http, https, trustedCa } = this.#options;
     const served = this.#session?.served;
     const all = routes.table().routes.map((route) => withCheckedUsers(view, route, served));
     // Caddy's unit is about to be removed.
@@ -308,6 +309,8 @@ export class MachineProxy {
         const problem = await checkPort(address);
         if (problem !== undefined) return problem;
       }
+      // Without container networks, the daemon leaves the host's network settings alone.
+      if (network !== undefined) await enableListenerHandover();
       await loadConfig(this.#paths.adminSocket, json, this.#closing.signal);
       Object.assign(session, { loaded: json, listening, thumbprint });
 
