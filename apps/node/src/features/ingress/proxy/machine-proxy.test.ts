@@ -6,11 +6,11 @@ import { DASHBOARD_UNIT } from "../../../state/reserved-units.js";
 import { ClusterRoutes } from "../cluster-routes.js";
 import { BackendFiles } from "./backend-files.js";
 import { loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
-import { enableListenerHandover } from "./listener-handover.js";
+import { enableListenerHandover } from "./closing-listeners.js";
 import { MachineProxy } from "./machine-proxy.js";
 
 vi.mock("./caddy-admin.js");
-vi.mock("./listener-handover.js");
+vi.mock("./closing-listeners.js");
 
 it("configures a new Caddy only after its backends are written, and lets it hand listeners over", async () => {
   const cluster = await startBackupState();

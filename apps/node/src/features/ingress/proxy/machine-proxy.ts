@@ -29,7 +29,7 @@ import { bootstrapConfig, caddyConfig, hasOnlyHttpChallenges, lacksGates } from 
 import { type ProxyPaths, proxyPaths } from "./caddy-unit.js";
 import { drainCaddy } from "./drain-caddy.js";
 import { KeyCache } from "./key-cache.js";
-import { enableListenerHandover } from "./listener-handover.js";
+import { enableListenerHandover } from "./closing-listeners.js";
 import { LoginCache, loginIdOf, withCheckedUsers } from "./logins.js";
 import { type Publisher, publishedPortProblem } from "./published-ports.js";
 import { RequestGates } from "./request-gates.js";
@@ -173,7 +173,8 @@ export class MachineProxy {
   async drain(): Promise<void> {
     if (this.#session === undefined) return;
     this.#drainedPid = this.#session.pid;
-    await drainCaddy(this.#session, this.#paths, this.#closing.signal).catch((error: unknown) => {
+    const options = { mayFilter: this.#options.network !== undefined, closing: this.#closing.signal };
+    await drainCaddy(this.#session, this.#paths, options).catch((error: unknown) => {
       this.#options.log.warn({ reason: messageOf(error) }, "cannot drain ingress");
     });
   }
