@@ -27,9 +27,9 @@ import { narrowedFolders, planBackends } from "./backend-plan.js";
 import { type CaddyTraits, loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
 import { bootstrapConfig, caddyConfig, hasOnlyHttpChallenges, lacksGates } from "./caddy-config.js";
 import { type ProxyPaths, proxyPaths } from "./caddy-unit.js";
+import { enableListenerHandover } from "./closing-listeners.js";
 import { drainCaddy } from "./drain-caddy.js";
 import { KeyCache } from "./key-cache.js";
-import { enableListenerHandover } from "./closing-listeners.js";
 import { LoginCache, loginIdOf, withCheckedUsers } from "./logins.js";
 import { type Publisher, publishedPortProblem } from "./published-ports.js";
 import { RequestGates } from "./request-gates.js";
@@ -173,7 +173,10 @@ export class MachineProxy {
   async drain(): Promise<void> {
     if (this.#session === undefined) return;
     this.#drainedPid = this.#session.pid;
-    const options = { mayFilter: this.#options.network !== undefined, closing: this.#closing.signal };
+    const options = {
+      mayFilter: this.#options.network !== undefined,
+      closing: this.#closing.signal,
+    };
     await drainCaddy(this.#session, this.#paths, options).catch((error: unknown) => {
       this.#options.log.warn({ reason: messageOf(error) }, "cannot drain ingress");
     });
