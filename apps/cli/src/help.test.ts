@@ -21,7 +21,7 @@ it("lists the unit commands apart", async () => {
 });
 
 it("says that automatic updates are experimental", async () => {
-  const { text } = await runCli(["compose", "up", "--help"]);
+  const { text } = await runCli(["compose", "update", "--help"]);
   expect(text).toContain("Automatic updates of images are experimental.");
 });
 

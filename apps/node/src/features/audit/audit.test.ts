@@ -194,6 +194,7 @@ describe("routes", () => {
       lanes.filter((one) => one.isGet === isGet && one.lane === wanted).map(({ action }) => action);
     expect(actions(false, undefined).sort()).toEqual([
       "deployments homes create",
+      "deployments images create",
       "deployments machines create",
       "deployments plan",
       "deployments prepare",
