@@ -53,9 +53,11 @@ export async function ls(
   const projects = [...names].sort().flatMap((name) => {
     const containers = containersOf(selectDeployed(snapshot.units, name, []), snapshot);
     const exited = containers.filter(isStopped).length;
+    const restarting = containers.filter(({ status }) => status === "restarting").length;
     const counts = Object.entries({
       exited: all ? exited : 0,
-      running: containers.length - exited,
+      restarting,
+      running: containers.length - exited - restarting,
     });
     const status = counts.flatMap(([state, count]) => (count > 0 ? `${state}(${count})` : []));
     if (status.length === 0 || !name.includes(filter.slice("name=".length))) return [];

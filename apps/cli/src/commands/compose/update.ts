@@ -108,7 +108,9 @@ async function pull(
   const { tag: _tag, ...name } = parseReference(tagged);
   const reference = formatReference({ ...name, digest });
   const credentials = await credentialsFor([reference], environment, context);
-  using progress = new TransferProgress(process.stderr, {});
+  using progress = new TransferProgress(process.stderr, {
+    name: familiarReference(parseReference(tagged)),
+  });
   await context.api.images.pull({ reference, credentials }, { onProgress: progress.onProgress });
 }
 

@@ -138,12 +138,12 @@ async function pullImage(
   platform: string | undefined,
   options: FetchOptions,
 ): Promise<ImageAction["fallback"]> {
-  const heading = `Pulling ${reference}`;
-  await context.output.say(`${heading}\n`);
+  await context.output.say(`Pulling ${reference}\n`);
   using progress = new TransferProgress(process.stderr, { ...options, name: reference });
-  // The machine announces the pull too.
+  // The machine announces the pull too, under the full name.
   const onProgress: TransferProgress["onProgress"] = async (event) => {
-    if (event.type !== "status" || event.text !== heading) await progress.onProgress(event);
+    if (event.type !== "status" || !event.text.startsWith("Pulling "))
+      await progress.onProgress(event);
   };
   try {
     const credentials = await credentialsFor([reference], environment, context);

@@ -83,7 +83,18 @@ export class ProgramBuilder {
     const { services, tasks, files, runs } = this;
     const containers = [...this.#containers.values()];
     const changes = { services, containers, volumes, ...(restores && { restores }) };
-    const digest = createHash("sha256").update(JSON.stringify(changes)).digest("hex").slice(0, 32);
+    const digest = digestOfChanges(changes);
     return { plan: { digest, ...changes, settled, warnings: [], ...more }, tasks, files, runs };
   }
+}
+
+/** Identifies the changes that a plan shows, so that a client can confirm exactly those. */
+export function digestOfChanges({
+  services,
+  containers,
+  volumes,
+  restores,
+}: Pick<DeploymentPlan, "services" | "containers" | "volumes" | "restores">): string {
+  const text = JSON.stringify({ services, containers, volumes, restores });
+  return createHash("sha256").update(text).digest("hex").slice(0, 32);
 }

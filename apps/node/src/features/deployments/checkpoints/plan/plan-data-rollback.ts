@@ -23,6 +23,7 @@ import {
 import { templateOf } from "../../plan/names.js";
 import { readAll, type Target } from "../../plan/plan-up.js";
 import type { DataJob, Program, Step, Task, WriteStep } from "../../plan/program.js";
+import { digestOfChanges } from "../../plan/program-builder.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
 import { isDown, isLive, type ProjectState } from "../../plan/project-state.js";
 import { withDataFirst, withFacts } from "./extend-program.js";
@@ -88,8 +89,10 @@ export async function planDataRollback(
     ...failureWarning(checkpoint, history, options),
     ...restartWarnings(targets, state, verb, options),
   ];
+  // The original rows depend on whether a crashing container happens to run, and these do not.
+  const digest = digestOfChanges({ ...plan, services: rows });
   const program = withDataFirst(
-    { plan: { ...plan, services: rows, warnings }, tasks, files, runs },
+    { plan: { ...plan, digest, services: rows, warnings }, tasks, files, runs },
     switchSteps(job, writes, state, options),
   );
 
