@@ -188,7 +188,8 @@ describe.runIf(runs)(`between etcd and this store${WHY}`, () => {
   });
 
   test("a member does not join a cluster of etcds", async () => {
-    await using etcd = await startRealEtcd();
+    // One in 2,048 of etcd's member IDs looks like one of this store's.
+    await using etcd = await startRealEtcd(2);
     const peer = ["http://127.0.0.1:1"];
     const options = { advertisePeerUrls: peer, joinEndpoints: etcd.endpoints };
     const joined = startMember({ ...options, initialClusterState: "existing" });

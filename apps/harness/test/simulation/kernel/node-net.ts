@@ -180,6 +180,11 @@ export function netModules(slot: Slot) {
     return http.request({ ...options, agent: undefined, createConnection }, onResponse);
   }
 
+  function get(url: URL, options) {
+    const target = { host: url.hostname, port: url.port, path: url.pathname };
+    return request({ ...target, ...options }).end();
+  }
+
   function createServer(...args) {
     const server = simulated(new EventEmitter(), slot.process);
     return typeof args.at(-1) === "function" ? server.on("connection", args.at(-1)) : server;
@@ -208,6 +213,8 @@ export function netModules(slot: Slot) {
     http: {
       STATUS_CODES: http.STATUS_CODES,
       Agent,
+      IncomingMessage: http.IncomingMessage,
+      get,
       request,
       createServer: (...args) => createHttpServer(slot.process, ...args),
     },
