@@ -48,9 +48,9 @@ describe.runIf(canRunNetworkCluster && canRunIngress)(
     const file = () => join(cluster.root, "compose.yaml");
     const compose = (...args: string[]) => cluster.ok("compose", "-f", file(), ...args);
 
-    function deploy(text: string): Promise<string> {
+    function deploy(text: string, ...flags: string[]): Promise<string> {
       writeFileSync(file(), text);
-      return compose("up", "-d");
+      return compose("up", "-d", ...flags);
     }
 
     async function viaIngress({ ip }: NetworkMachine, path = "/"): Promise<string> {
@@ -154,7 +154,8 @@ describe.runIf(canRunNetworkCluster && canRunIngress)(
 
     it("stop waiting if the daemon dies or the service is stopped", async () => {
       const [, worker] = cluster.machines;
-      await deploy(composeFile(3, 3_600));
+      // The successor never listens, and a plain `up` would wait for that.
+      await deploy(composeFile(3, 3_600), "--no-wait");
       const waiting = viaIngress(worker);
       await waitFor("a connection to the gate", async () => {
         const { stdout } = await worker.exec("ss", "-x", "state", "established");
