@@ -1,7 +1,7 @@
 import { type FSWatcher, watch } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import type { CpuCounters, ResourceUsage } from "../runtime.js";
+import type { ResourceUsage } from "../runtime.js";
 import { parseCpuCounters } from "./cpu-counters.js";
 import { SHARED_LIMIT } from "./shared-limits.js";
 import { childCgroups, killCgroup, removeTree } from "./tree.js";
@@ -128,14 +128,14 @@ export class SandboxCgroup {
 
   async stats(pids: readonly number[]): Promise<ResourceUsage> {
     const usage = await usageOf(pids);
-    const cpu =
-      readNumber(join(this.track, "cpu.stat"), /^usage_usec (\d+)/m) ?? this.#accountedCpu();
+    const cpuStat = this.#cpuStat();
+    const cpu = numberIn(cpuStat, /^usage_usec (\d+)/m) ?? this.#accountedCpu();
     const memory = this.#memory();
     return {
       cpuUsec: cpu ?? usage.cpuUsec,
       memoryBytes: memory ?? usage.memoryBytes,
       tasks: usage.tasks,
-      cpuCounters: this.#cpuCounters(),
+      cpuCounters: parseCpuCounters(cpuStat),
     };
   }
 
@@ -181,13 +181,17 @@ export class SandboxCgroup {
     return [...this.#oomKillsByCgroup.values()].reduce((sum, kills) => sum + kills, 0);
   }
 
-  /** v2 has all counters in one file. In v1, each controller has its own directory. */
-  #cpuCounters(): CpuCounters {
+  /** Returns the lines of all CPU counters. v2 has them in one file, and v1 in one for each controller. */
+  #cpuStat(): string {
+    const unified = readCounters(join(this.track, "cpu.stat"));
+    const texts = [unified];
+
     const quota = this.limits.find(({ file }) => file === "cpu.cfs_quota_us");
-    const files = [join(this.track, "cpu.stat")];
-    if (quota) files.push(join(quota.join, "cpu.stat"));
-    if (this.accounting) files.push(join(this.accounting, "cpuacct.stat"));
-    return parseCpuCounters(files.map(readCounters).join("\n"));
+    if (quota) texts.push(readCounters(join(quota.join, "cpu.stat")));
+    if (this.accounting && !unified.includes("user_usec")) {
+      texts.push(readCounters(join(this.accounting, "cpuacct.stat")));
+    }
+    return texts.join("\n");
   }
 
   /** v1's cpuacct, in nanoseconds. */
@@ -213,6 +217,10 @@ export class SandboxCgroup {
 }
 
 function readNumber(path: string, pattern: RegExp): number | undefined {
-  const match = pattern.exec(readCounters(path))?.[1];
+  return numberIn(readCounters(path), pattern);
+}
+
+function numberIn(text: string, pattern: RegExp): number | undefined {
+  const match = pattern.exec(text)?.[1];
   return match === undefined ? undefined : Number(match);
 }
