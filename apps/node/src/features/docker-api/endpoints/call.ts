@@ -76,7 +76,12 @@ export class Refusal extends DockerError {
 
 /** Sends a JSON body. */
 export function reply(response: ServerResponse, body: unknown, status = 200): void {
-  const text = `${JSON.stringify(body)}\n`;
+  replyWith(response, JSON.stringify(body), status);
+}
+
+/** Sends a body that is JSON already. */
+export function replyWith(response: ServerResponse, json: string, status = 200): void {
+  const text = `${json}\n`;
   const length = Buffer.byteLength(text);
   response.writeHead(status, { "Content-Type": "application/json", "Content-Length": length });
   response.end(text);

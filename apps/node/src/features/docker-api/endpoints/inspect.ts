@@ -1,73 +1,87 @@
-import {
-  type ContainerInspection,
-  type DockerDetails,
-  inspectContainer,
-} from "@flotilla/client/docker";
+import { type DockerDetails, inspectContainer } from "@flotilla/client/docker";
 import type { ProbeLog } from "../../../agent/health/probe-log.js";
 import { readsSettings } from "../access/clients.js";
 import { readSecretVariables } from "../access/variables.js";
 import type { Entry } from "../view/entries.js";
 import { readProc } from "../view/read-proc.js";
 import { remoteFields } from "../view/remote-fields.js";
-import { type DockerCall, type Endpoint, findContainer, reply, visible } from "./call.js";
+import {
+  type DockerCall,
+  type Endpoint,
+  findContainer,
+  reply,
+  replyWith,
+  visible,
+} from "./call.js";
 
-/** Traefik inspects every container after each event, although few have changed. */
-const inspections = new WeakMap<Entry, ContainerInspection>();
+/** The parts of an inspection that can change, or differ between clients, while its entry is the same. */
+interface LiveFields {
+  readonly isLocal: boolean;
+  readonly runtime: string | undefined;
+  /** Only for the container of another machine. */
+  readonly appArmorProfile?: string | undefined;
+  readonly probes: object;
+  readonly execIds: readonly string[];
+  readonly volumesFrom: readonly string[] | null;
+}
+
+/**
+ * Each entry's last answer, and the live fields in it, both as JSON. Traefik inspects every container
+ * after each event, although few have changed.
+ */
+const answers = new WeakMap<Entry, { readonly key: string; readonly json: string }>();
 
 /** `GET /containers/ID/json`. Some fields are known only for the containers of this machine. */
 export const inspect: Endpoint = async (call) => {
-  const { backend, execs } = call;
+  const { client, backend, response, signal } = call;
   const entry = findContainer(call);
-  const { details, machine = "" } = entry;
-  const known = await inspectionFor(call, entry);
+  const live = await liveFields(call, entry);
 
-  // These can change while the entry does not.
-  const { Health } = known.State;
-  const { name } = details.unit;
-  const remote = machine !== backend.machineId && remoteFields(backend.view, name, machine);
-  const probes = remote
-    ? { FailingStreak: remote.FailingStreak }
-    : probeFields(backend.units.probesOf(name));
-  const commands = execs.idsIn(details.id);
-  reply(call.response, {
-    ...known,
-    ...(remote && { AppArmorProfile: remote.AppArmorProfile }),
-    State: { ...known.State, Health: Health && { ...Health, ...probes } },
-    ExecIDs: commands.length > 0 ? commands : null,
-    HostConfig: {
-      ...known.HostConfig,
-      ...(remote && { Runtime: remote.Runtime }),
-      VolumesFrom: volumesFrom(call, details),
-    },
-  });
-};
-
-/** An inspection with secret variables is never cached. */
-async function inspectionFor(call: DockerCall, entry: Entry): Promise<ContainerInspection> {
-  const { client, backend, signal } = call;
+  // An inspection with secret variables is never cached.
   if (client.seesAllVariables && readsSettings(client, entry)) {
-    return inspectionOf(call, entry, await readSecretVariables(entry, backend, signal));
+    const variables = await readSecretVariables(entry, backend, signal);
+    return reply(response, inspectionOf(entry, live, variables));
   }
 
-  const inspection = inspections.get(entry) ?? (await inspectionOf(call, entry));
-  inspections.set(entry, inspection);
-  return inspection;
+  const key = JSON.stringify(live);
+  let answer = answers.get(entry);
+  if (answer?.key !== key) {
+    answer = { key, json: JSON.stringify(inspectionOf(entry, live)) };
+    answers.set(entry, answer);
+  }
+  replyWith(response, answer.json);
+};
+
+async function liveFields(call: DockerCall, { details, machine = "" }: Entry): Promise<LiveFields> {
+  const { backend, execs } = call;
+  const { name } = details.unit;
+  const remote =
+    machine === backend.machineId ? undefined : remoteFields(backend.view, name, machine);
+  return {
+    isLocal: remote === undefined,
+    runtime: remote ? remote.Runtime : (await backend.runtimes).used,
+    appArmorProfile: remote?.AppArmorProfile,
+    probes: remote
+      ? { FailingStreak: remote.FailingStreak }
+      : probeFields(backend.units.probesOf(name)),
+    execIds: execs.idsIn(details.id),
+    volumesFrom: volumesFrom(call, details),
+  };
 }
 
-async function inspectionOf(
-  { backend }: DockerCall,
-  entry: Entry,
-  variables?: Record<string, string>,
-): Promise<ContainerInspection> {
-  const { details, createdAt, hostName, machine } = entry;
+function inspectionOf(entry: Entry, live: LiveFields, variables?: Record<string, string>): object {
+  const { details, createdAt, hostName } = entry;
   const known = inspectContainer(details, variables);
-  const Runtime = machine === backend.machineId ? (await backend.runtimes).used : undefined;
+  const { Health } = known.State;
+  const isOwnProcess = live.isLocal && live.runtime !== undefined;
   return {
     ...known,
     Created: new Date(createdAt).toISOString(),
-    ...(Runtime && { AppArmorProfile: appArmorProfile(details.state?.mainPid) }),
+    AppArmorProfile: isOwnProcess ? appArmorProfile(details.state?.mainPid) : live.appArmorProfile,
+    State: { ...known.State, Health: Health && { ...Health, ...live.probes } },
+    ExecIDs: live.execIds.length > 0 ? live.execIds : null,
     Config: { ...known.Config, Hostname: hostName },
-    HostConfig: { ...known.HostConfig, Runtime },
+    HostConfig: { ...known.HostConfig, Runtime: live.runtime, VolumesFrom: live.volumesFrom },
   };
 }
 
