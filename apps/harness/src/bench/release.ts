@@ -34,3 +34,12 @@ export async function findRelease(release: string): Promise<string> {
       `hint: give a commit such as ${RELEASES.join(", ")}, or run npm run build in that directory`,
   );
 }
+
+/**
+ * Returns the variables, as `NAME=VALUE`, that a build's systemd service gives its daemon. They change its memory and
+ * CPU time, so a benchmark that starts the daemon itself must set them. Releases before 0.6.0 have none.
+ */
+export function serviceVariables(root: string): string[] {
+  const tunesAllocator = existsSync(join(root, "apps/node/src/daemon/allocator.ts"));
+  return tunesAllocator ? ["MALLOC_MMAP_THRESHOLD_=131072"] : [];
+}

@@ -5,6 +5,7 @@ import { type Client, createClient } from "@flotilla/client";
 import { REPOSITORY } from "../../cluster/executables.js";
 import type { Machine } from "../docker/machine.js";
 import { secondsOf } from "../docker/trial.js";
+import { serviceVariables } from "../release.js";
 import { editSite, FIRST_PORT, SITES, writeSites } from "./sites.js";
 
 /** Measured values, by their label. */
@@ -129,8 +130,7 @@ export class Server {
 
   #startDaemon(...args: string[]): void {
     const variables = [
-      // The service that `init` installs sets this.
-      "MALLOC_MMAP_THRESHOLD_=131072",
+      ...serviceVariables(REPOSITORY),
       `NODE_OPTIONS=--import=${join(PROGRAMS, "bench-age-preload.js")}`,
       `SKIPPED_TIME_FILE=${join(this.#directory, "skipped")}`,
     ];

@@ -20,7 +20,7 @@ import { writeLargeContext } from "./projects.js";
 import { prepareImages } from "./registry.js";
 import { formatReport } from "./report.js";
 import { type Row, shown, titleOf } from "./rows.js";
-import { RUNNING, SCALE } from "./running.js";
+import { RUNNING, SCALE, writeStreamInput } from "./running.js";
 import { DOCKER, flotilla, type Side } from "./sides.js";
 import { type Cleanup, GROUPS, type Scenario, startTrial, type Trial } from "./trial.js";
 import { hostUsage } from "./usage.js";
@@ -139,6 +139,7 @@ async function main(directory: string): Promise<void> {
   if (has(HOME.name)) await prepareHomeFiles(join(directory, HOME_FILES));
   copyFileSync(process.execPath, node);
   if (has("build")) writeLargeContext(join(directory, "large"));
+  if (has("streams")) writeStreamInput(directory);
   const rounds = Array.from({ length: ROUNDS }, (_, i) => turnsOf(i + 1, entrants, directory));
   for (const turns of rounds) {
     for (const group of groups.filter((one) => !waiting.includes(one))) {

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { writeServing, writeSleepers } from "./projects.js";
@@ -71,9 +71,13 @@ async function roundTrips(trial: Trial): Promise<void> {
   await timed("roundTrips", [...EXEC, "peer", ...benchmark, "-n", `${ROUND_TRIPS}`]);
 }
 
+/** Writes the input of `streams`. All sides share it, so its cost must not count for the first. */
+export function writeStreamInput(directory: string): void {
+  execFileSync("sh", ["-c", `head -c ${BYTES} /dev/urandom >data`], { cwd: directory });
+}
+
 async function streams(trial: Trial): Promise<void> {
   const [data, copy] = [join(trial.directory, "data"), join(trial.machines[0]!.directory, "copy")];
-  if (!existsSync(data)) execFileSync("sh", ["-c", `head -c ${BYTES} /dev/urandom >"$0"`, data]);
   const { timed, timedWith } = await serving(trial, "client");
   await timedWith("intoExec", [...EXEC, "client", "sh", "-c", "cat >/data/file"], "<../data");
   execFileSync("sync");

@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { DOCKER_ROOT, waitFor } from "@flotilla/test-support";
 import { type Certificates, makeCertificates } from "../../cluster/certificates.js";
 import type { RealProcess } from "../../process/real-process.js";
+import { serviceVariables } from "../release.js";
 import { type Machine, SLEEPER } from "./machine.js";
 import { HOST_NAME, type OwnKeys, WEB_IMAGE } from "./projects.js";
 import { REGISTRY } from "./registry.js";
@@ -47,7 +48,8 @@ export function flotilla({ name, root, node, profiles }: FlotillaOptions): Side 
     const kept = profiles && resolve(profiles, machine.host.name);
     const profiling = kept ? ["--cpu-prof", `--cpu-prof-dir=${kept}`] : [];
     const program = [node, ...profiling, join(root, "bin/flotillad")];
-    return machine.start(["env", trust, ...program, ...args, `--data-dir=${dataOf(machine)}`]);
+    const env = ["env", trust, ...serviceVariables(root)];
+    return machine.start([...env, ...program, ...args, `--data-dir=${dataOf(machine)}`]);
   }
   return {
     name,
