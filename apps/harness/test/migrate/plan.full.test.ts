@@ -185,3 +185,28 @@ it.runIf(canRunLightServer)(
     expect(plan).toMatch(/move +exact /);
   },
 );
+
+describe.runIf(canRunLightServer)("the way back of a project that is new to Docker", LONG, () => {
+  it("refuses a copy, and warns of a volume that Docker has already", async () => {
+    const server = await start();
+    const web = notes("shop", { image: "localhost/notes", volumes: ["data:/data"] });
+    const file = JSON.stringify({ services: { web }, volumes: { data: {} } });
+    await server.sh(`docker tag ${NOTES} localhost/notes
+      docker save localhost/notes | flotilla image load
+      docker volume create shop_data
+      mkdir shop; cd shop; echo '${file}' >compose.yaml
+      flotilla compose up
+      flotilla compose -p shop-try up --from shop`);
+
+    const plan = "flotilla migrate to-docker --dry-run";
+    expect(await server.sh(plan)).toMatch(/stay +shop-try +it is a copy/);
+    expect(await server.sh(`${plan} shop`)).toContain("replaces that of Docker's volume shop_data");
+
+    const refusal = await server.fails(`${migrate("to-docker")} shop-try`);
+    expect(refusal).toMatch(/refuse +shop-try +it is a copy/);
+    expect(await runningInDocker(server)).toEqual([]);
+
+    await server.sh(/hint: (.*) removes it/.exec(refusal)[1]);
+    expect(await server.sh(plan)).not.toContain("shop-try");
+  });
+});

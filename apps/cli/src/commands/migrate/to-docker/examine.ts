@@ -27,6 +27,7 @@ import { isPredefined } from "../plan/groups.js";
 import { loadWithProfiles } from "../plan/recover-project.js";
 import { note, type Row } from "../plan/rows.js";
 import type { Session } from "../session.js";
+import { refuseCopy, refuseRemotePaths } from "./guards.js";
 
 /** A project that Docker can run. */
 export type Examined = LeavingProject & NetworkRoles;
@@ -47,6 +48,8 @@ export async function examine(
     throw new CliError("it is down, so its images and settings are unknown", {
       hint: "run flotilla compose create in its folder",
     });
+  await refuseCopy(session, name);
+  await refuseRemotePaths(session, name, regular);
 
   const moved = session.journal.state.projects.find((project) => project.name === name);
   const earlierNetworks = moved ? [...moved.definedNetworks, ...moved.externalNetworks] : [];

@@ -68,7 +68,8 @@ export async function planDeparture(
   const selection = withCompanions(selectProjects(session, names, deployed), ties);
 
   const leftOut = deployed.filter((name) => !selection.projects.includes(name));
-  const findings = [...selection.rows, ...(names.length === 0 ? leftOut.map(stayRow) : [])];
+  const findings = [...selection.rows];
+  if (names.length === 0) findings.push(...(await stayRows(session, leftOut)));
   const examined: Examined[] = [];
   for (const name of selection.projects) {
     try {
@@ -81,6 +82,7 @@ export async function planDeparture(
   }
   const data = await planLeavingVolumes(session, examined);
   findings.push(...data.remarks.map(rowOfRemark));
+  findings.push(...(await replacementNotes(session, data.volumes)));
   const measured: MeasuredVolume[] = [...data.volumes];
   for (const { name } of examined) {
     const units = await unitsWithoutSuccessor(session, name, containersOf(name));
@@ -161,13 +163,37 @@ function selectProjects(
   });
 }
 
-function stayRow(name: string): Row {
-  return {
-    action: "stay",
-    subject: name,
-    text: "this server has no record that it came from Docker",
-    hint: `flotilla migrate to-docker ${name} moves it too`,
-  };
+async function stayRows({ api }: Session, names: readonly string[]): Promise<Row[]> {
+  const copies = (await api.projects.list()).filter(({ copy }) => copy).map(({ name }) => name);
+  return names.map((name) => {
+    if (copies.includes(name)) {
+      return { action: "stay", subject: name, text: "it is a copy of another project" };
+    }
+    return {
+      action: "stay",
+      subject: name,
+      text: "this server has no record that it came from Docker",
+      hint: `flotilla migrate to-docker ${name} moves it too`,
+    };
+  });
+}
+
+/** Warns of Docker's volumes that may have unrelated data, because their project did not come from there. */
+async function replacementNotes(
+  { docker, journal }: Session,
+  volumes: readonly VolumeMove[],
+): Promise<Row[]> {
+  const moved = journal.state.projects.map(({ name }) => name);
+  const existing = (await docker.volumes()).map(({ Name }) => Name);
+  return volumes
+    .filter(({ project, dockerName }) => !moved.includes(project) && existing.includes(dockerName))
+    .map(({ project, dockerName }) =>
+      note(
+        project,
+        `Flotilla's data replaces that of Docker's volume ${dockerName}`,
+        "the replaced data is kept beside it as _data.before-TIME",
+      ),
+    );
 }
 
 /** Warns of containers that someone has started in Docker, whose volumes may have the newer data. */
