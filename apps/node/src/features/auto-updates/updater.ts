@@ -111,15 +111,16 @@ export class Updater {
     const known = { ...stored, tried };
     const save = (image: ImageRecord): Promise<void> =>
       this.#write(withImage(record, reference, image));
-    const isLeftOut =
-      watch.isInherited &&
-      (await tags.isUnrelatedBuild(reference, pinned, this.#caller(watch), signal));
-    if (isLeftOut) return save({ ...known, checkedAt: now() });
 
     const isFailure = notice?.code === "auto-update-failed";
     let digest: string;
     let contents: Record<string, string>;
     try {
+      const isLeftOut =
+        watch.isInherited &&
+        (await tags.isUnrelatedBuild(reference, pinned, this.#caller(watch), signal));
+      if (isLeftOut) return save({ ...known, checkedAt: now() });
+
       digest = await tags.latest(reference, this.#caller(watch), signal);
       contents = await this.#contents(watch, digest, known.contents);
     } catch (error) {

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { JobError } from "../../job-error.js";
 import { imageTags } from "./tags.js";
 
 const DIGEST = `sha256:${"1".repeat(64)}`;
@@ -21,23 +22,31 @@ it.each([
   expect(pulls).toBe(expected);
 });
 
+/** Asks about an image that the cluster's store has, while its registry fails with this code. */
+function isUnrelatedBuild(value, code) {
+  const tags = imageTags({
+    view: { records: { image: new Map([[DIGEST, { value }]]) } },
+    imagesOf: () => undefined,
+    manifestsOf: async ({ skipsStore }) =>
+      skipsStore ? Promise.reject(new JobError(code, "no manifest")) : [],
+  });
+  return tags.isUnrelatedBuild("registry.example/app:1", DIGEST, {}, new AbortController().signal);
+}
+
 it.each([
-  [{}, false],
-  [{ buildKey: "k" }, true],
-  [{ builtElsewhere: true }, true],
-  [{ builtElsewhere: true, origin: "registry.example/app:1" }, false],
-])(
-  "takes an image with %j that only the store has for an unrelated build: %s",
-  async (value, expected) => {
-    const tags = imageTags({
-      view: { records: { image: new Map([[DIGEST, { value }]]) } },
-      imagesOf: () => undefined,
-      manifestsOf: async ({ skipsStore }) =>
-        skipsStore ? Promise.reject(new Error("unknown")) : [],
-    });
-    const { signal } = new AbortController();
-    expect(await tags.isUnrelatedBuild("registry.example/app:1", DIGEST, {}, signal)).toBe(
-      expected,
-    );
+  [{}, "not-found", false],
+  [{ buildKey: "k" }, "not-found", true],
+  [{ buildKey: "k" }, "unavailable", true],
+  [{ builtElsewhere: true }, "not-found", true],
+  [{ builtElsewhere: true }, "unauthorized", true],
+  [{ builtElsewhere: true, origin: "registry.example/app:1" }, "not-found", false],
+])("takes an image with %j for an unrelated build after %s: %s", async (value, code, expected) => {
+  expect(await isUnrelatedBuild(value, code)).toBe(expected);
+});
+
+it.each(["unavailable", "rate-limited", "registry"])(
+  "reports the error %s for an imported image, instead of calling it a build",
+  async (code) => {
+    await expect(isUnrelatedBuild({ builtElsewhere: true }, code)).rejects.toMatchObject({ code });
   },
 );

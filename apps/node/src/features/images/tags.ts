@@ -1,5 +1,6 @@
 import type { CredentialsByRegistry } from "@flotilla/client";
 import { formatReference } from "@flotilla/image/reference";
+import { toJobError } from "../../job-error.js";
 import { limited } from "../../limited.js";
 import type { CatalogWriter } from "./catalog-writer.js";
 import type { ClusterImages } from "./cluster-images.js";
@@ -31,6 +32,7 @@ export interface ImageTags {
   /**
    * Tells whether an image may be a build that merely has this name: the cluster has never got it from a
    * registry, and the name's registry does not show it now. The tag's image there is then no successor.
+   * Rejects if that depends on a registry which does not answer.
    */
   isUnrelatedBuild(
     reference: string,
@@ -61,6 +63,8 @@ interface Parts extends Pick<ResolverOptions, "view" | "askRegistry"> {
   ) => Promise<readonly PlatformManifest[]>;
 }
 
+/** The errors for an image that a registry lacks. Docker Hub denies access to an unknown repository. */
+const ABSENT = ["not-found", "unauthorized"];
 const CHECK_MS = 30_000;
 const PULL_MS = 3_600_000;
 
@@ -96,8 +100,10 @@ export function imageTags(parts: Parts): ImageTags {
       try {
         await manifestsOf(query, limited(signal, CHECK_MS), imagesOf(caller), caller.credentials);
         return false;
-      } catch {
+      } catch (error) {
         signal.throwIfAborted();
+        // An imported image may have been pulled, so only the registry's answer makes it a build.
+        if (buildKey === undefined && !ABSENT.includes(toJobError(error).code)) throw error;
         return true;
       }
     },
