@@ -32,7 +32,11 @@ export async function takeInventory(machine: NetworkMachine): Promise<Inventory>
   }
   const links = await runOn(machine.host, "ip", "-json", "link");
   for (const { ifname } of JSON.parse(links.stdout)) add("link", ifname);
-  for (const path of await cgroupsOf(machine)) add("cgroup", path.split(machine.id)[1] || "/");
+  for (const path of await cgroupsOf(machine)) {
+    // The machine's own group exists at most once in each hierarchy, and `limitMemory` may leave one.
+    const [, below] = path.split(machine.id);
+    if (below) add("cgroup", below);
+  }
 
   for (const pid of readdirSync(proc).filter((name) => /^\d+$/.test(name))) {
     const command = readIfRunning(`${proc}/${pid}/cmdline`).replaceAll("\0", " ");
