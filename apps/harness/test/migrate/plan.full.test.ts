@@ -206,7 +206,7 @@ describe.runIf(canRunLightServer)("the way back of a project that is new to Dock
     expect(refusal).toMatch(/refuse +shop-try +it is a copy/);
     expect(await runningInDocker(server)).toEqual([]);
 
-    await server.sh(/hint: (.*) removes it/.exec(refusal)[1]);
+    await server.sh(`cd shop; ${/in its folder: (.*)/.exec(refusal)[1]}`);
     expect(await server.sh(plan)).not.toContain("shop-try");
   });
 });

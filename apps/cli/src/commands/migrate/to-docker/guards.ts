@@ -12,7 +12,7 @@ export async function refuseCopy({ api }: Sides, name: string): Promise<void> {
   const project = await api.projects.get(name).catch(ifAbsent);
   if (project?.copy === undefined) return;
   throw new CliError("it is a copy of another project, and Docker would not isolate it", {
-    hint: `flotilla compose -p ${name} down --volumes removes it with its data`,
+    hint: `to remove it with its data, run this in its folder: flotilla compose -p ${name} down -v`,
   });
 }
 
