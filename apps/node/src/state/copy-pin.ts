@@ -5,5 +5,5 @@ export const COPY_PIN = "copy:of";
 
 /** Tells whether a stored unit file has {@link COPY_PIN}. */
 export function isInCopy(content: string): boolean {
-  return Object.hasOwn(splitPins(content).pins, COPY_PIN);
+  return content.includes(COPY_PIN) && Object.hasOwn(splitPins(content).pins, COPY_PIN);
 }
