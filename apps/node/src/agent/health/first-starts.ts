@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { mkdir, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
+import { readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { isUploadSource } from "@flotilla/internal/compose";
 import type { PreparationHook, PreparationRequest, PreparedImage } from "@flotilla/supervisor";
@@ -8,6 +8,7 @@ import { type ContainerSection, healthTestCommand, type UnitModel } from "@floti
 import type { Logger } from "pino";
 import * as v from "valibot";
 import { backgroundTask } from "../../background-task.js";
+import { makeDirectories } from "../../make-directories.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { isTemporaryPath } from "../../state/local-data.js";
 import { isFromCompose } from "../../state/unit-models.js";
@@ -163,7 +164,7 @@ export class FirstStarts implements PreparationHook {
     const path = this.#pathOf(unit);
     const write = async (): Promise<void> => {
       const memory = await change(this.#read(unit));
-      await mkdir(directory, { recursive: true, mode: 0o700 });
+      await makeDirectories(directory, 0o700);
       await writeFile(`${path}.new`, JSON.stringify(memory));
       await rename(`${path}.new`, path);
       await this.#prune();

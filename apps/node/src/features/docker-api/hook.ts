@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { link, mkdir, readdir, rm } from "node:fs/promises";
+import { link, readdir, rm } from "node:fs/promises";
 import type { Server } from "node:http";
 import { basename, join, resolve } from "node:path";
 import { dockerId } from "@flotilla/client/docker";
@@ -13,6 +13,7 @@ import type {
 import type { UnitModel } from "@flotilla/units";
 import { unitStatus } from "../../agent/unit-status.js";
 import { NodeError } from "../../errors.js";
+import { makeDirectories } from "../../make-directories.js";
 import { unitHash } from "../../state/registry.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { FeatureContext } from "../feature.js";
@@ -73,7 +74,7 @@ export class SocketHook implements PreparationHook {
     }
     const directory = this.#directoryOf(request);
     await this.#remove(directory);
-    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await makeDirectories(directory, 0o700);
     const socket = await this.#serve(request, directory);
     await socket.startRelay(request.signal).catch((cause: unknown) => {
       throw new NodeError("failed", `cannot provide Docker's socket: ${messageOf(cause)}`, {
@@ -153,7 +154,7 @@ export class SocketHook implements PreparationHook {
     const generation = this.#options.view.units.get(file.name)?.value.generation;
     const parent = join(this.#linksOf(directory), "containers", this.#idOf(file, generation));
     const path = join(parent, basename(source));
-    await mkdir(parent, { recursive: true, mode: 0o700 });
+    await makeDirectories(parent, 0o700);
     await link(source, path);
     return path;
   }

@@ -1,5 +1,6 @@
-import { appendFile, mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
+import { appendFile, readdir, readFile, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { makeDirectories } from "../../make-directories.js";
 import { RETENTION_MS, type Sample, type Subject } from "./sample.js";
 
 /** The disk space of all files. The oldest are deleted first. */
@@ -90,7 +91,7 @@ export class HistoryFiles {
 
   /** Deletes what has expired, and makes room for one more file. */
   async #create(time: number): Promise<OpenFile> {
-    await mkdir(this.#directory, { recursive: true, mode: 0o700 });
+    await makeDirectories(this.#directory, 0o700);
     const starts = await this.#starts();
     let bytes = FILE_BYTES_MAX;
     for (const start of starts.toReversed()) {

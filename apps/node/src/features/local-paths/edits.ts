@@ -1,6 +1,7 @@
-import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
+import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { PathEdit } from "@flotilla/client";
+import { makeDirectories } from "../../make-directories.js";
 import { type MountInPlace, sourceOf } from "./in-place.js";
 import { type PathVersion, versionOf } from "./path-version.js";
 
@@ -39,7 +40,7 @@ export class EditTracker {
     }
     this.#running.set(container.unit, { ...container, versions });
 
-    await mkdir(this.#directory, { recursive: true, mode: 0o700 });
+    await makeDirectories(this.#directory, 0o700);
     await writeFile(join(this.#directory, container.unit), JSON.stringify(versions));
   }
 

@@ -1,10 +1,11 @@
 import { createReadStream, existsSync } from "node:fs";
-import { mkdir, readdir, rm, stat } from "node:fs/promises";
+import { readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
 import { isOneOf, messageOf } from "@flotilla/internal";
 import { type OpenRelease, openRelease, UpdateError } from "@flotilla/update";
 import { NodeError } from "../../errors.js";
+import { makeDirectories } from "../../make-directories.js";
 import { encodeRecord, type Records } from "../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../state/registry.js";
 import { conflict, latestUpdate, trustedKeys, type UpdateContext } from "./context.js";
@@ -144,7 +145,7 @@ export class ReleaseStore {
   }
 
   async #save(file: OpenRelease): Promise<void> {
-    await mkdir(this.#directory, { recursive: true });
+    await makeDirectories(this.#directory);
     await file.saveAs(this.#path(file.release.id));
   }
 

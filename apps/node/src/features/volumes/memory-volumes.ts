@@ -1,7 +1,8 @@
-import { mkdir, rmdir, stat } from "node:fs/promises";
+import { rmdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import type { ContainerVolume } from "@flotilla/units";
+import { makeDirectories } from "../../make-directories.js";
 import { conflict } from "./context.js";
 import { entriesOf } from "./files.js";
 import { runProgram } from "./run-program.js";
@@ -32,7 +33,7 @@ export class MemoryVolumes {
   mount(name: string, options: string): Promise<string> {
     return this.#inTurn(async () => {
       const path = join(this.#root, name);
-      await mkdir(path, { recursive: true, mode: 0o700 });
+      await makeDirectories(path, 0o700);
       if (await this.#isMounted(path)) return path;
       const argv = ["mount", "-n", "-t", "tmpfs", "-o", options || "defaults", "tmpfs", path];
       await runProgram(argv, AbortSignal.timeout(PROGRAM_MS)).catch((error: unknown) => {

@@ -1,6 +1,7 @@
 import { lstat, mkdir, rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { syncPath } from "@flotilla/internal/node";
+import { makeDirectories } from "../../make-directories.js";
 import { ifMissing } from "./files.js";
 import { runProgram } from "./run-program.js";
 import { FILE_ENTRY } from "./volume-disk.js";
@@ -33,7 +34,7 @@ export async function placeAtPath(
 
   // An earlier daemon may have begun the same move.
   await eraseStaging();
-  await mkdir(dirname(path), { recursive: true });
+  await makeDirectories(dirname(path));
   await mkdir(staging, { mode: 0o700 });
   try {
     await fill(staging);

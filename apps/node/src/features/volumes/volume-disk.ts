@@ -15,6 +15,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import type { ImportDirectory } from "@flotilla/client";
 import { syncPath } from "@flotilla/internal/node";
 import { NodeError } from "../../errors.js";
+import { makeDirectories } from "../../make-directories.js";
 import { type CopyName, isCopyName } from "./copies.js";
 import { entriesOf, ifMissing } from "./files.js";
 import { runProgram } from "./run-program.js";
@@ -91,7 +92,7 @@ export class VolumeDisk {
     try {
       await chmod(scratch, 0o755);
       await fill?.(scratch);
-      await mkdir(dirname(path), { recursive: true });
+      await makeDirectories(dirname(path));
       await rename(scratch, path);
     } catch (error) {
       await this.#erase(scratch).catch(() => undefined);
@@ -108,7 +109,7 @@ export class VolumeDisk {
       throw new NodeError("not-found", `cannot import ${source}: there is no such directory`);
     }
     const path = this.pathOf(copy);
-    await mkdir(dirname(path), { recursive: true });
+    await makeDirectories(dirname(path));
     await rename(source, path);
     await Promise.all([dirname(path), dirname(source), this.#root].map(syncPath));
   }
@@ -147,13 +148,13 @@ export class VolumeDisk {
   /** Makes a copy a link to a path of the machine. A missing path becomes a directory, as in Docker. */
   async link(copy: CopyName, target: string): Promise<void> {
     if ((await stat(target).catch(ifMissing(undefined))) === undefined) {
-      await mkdir(target, { recursive: true, mode: 0o755 });
+      await makeDirectories(target, 0o755);
       await chmod(target, 0o755);
       await syncPath(dirname(target));
     }
     if ((await this.targetOf(copy)) === target) return;
     const path = this.pathOf(copy);
-    await mkdir(dirname(path), { recursive: true });
+    await makeDirectories(dirname(path));
     await symlink(target, path);
     await Promise.all([dirname(path), this.#root, dirname(this.#root)].map(syncPath));
   }
@@ -224,7 +225,7 @@ export class VolumeDisk {
   async #linkToPool(copy: CopyName): Promise<void> {
     const path = this.pathOf(copy);
     if ((await lstat(path).catch(ifMissing(undefined))) !== undefined) return;
-    await mkdir(dirname(path), { recursive: true });
+    await makeDirectories(dirname(path));
     await symlink(relative(dirname(path), this.pool.subvolumeOf(copy)), path);
     await Promise.all([dirname(path), this.#root, dirname(this.#root)].map(syncPath));
   }
@@ -253,7 +254,7 @@ export class VolumeDisk {
   }
 
   async #newScratchPath(): Promise<string> {
-    await mkdir(join(this.#root, SCRATCH), { recursive: true, mode: 0o700 });
+    await makeDirectories(join(this.#root, SCRATCH), 0o700);
     return join(this.#root, SCRATCH, `${this.#run}-${this.#counter++}`);
   }
 

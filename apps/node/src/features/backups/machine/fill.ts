@@ -1,6 +1,7 @@
-import { chmod, lstat, mkdir, mkdtemp, realpath, stat, statfs } from "node:fs/promises";
+import { chmod, lstat, mkdtemp, realpath, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { NodeError } from "../../../errors.js";
+import { makeDirectories } from "../../../make-directories.js";
 import { below, mountsWithin, moveContents, resolvePath } from "../../data/index.js";
 import { FILE_ENTRY, RESERVE_BYTES, runProgram, type SnapshotPool } from "../../volumes/index.js";
 import type { Layer } from "../layers.js";
@@ -56,7 +57,7 @@ async function addLayer(
   await Promise.all([source, target].map((path) => requireNoLink(dirname(path))));
   if (target !== directory) {
     await erase(target);
-    await mkdir(dirname(target), { recursive: true });
+    await makeDirectories(dirname(target));
   }
   await moveContents(source, target, signal);
   await erase(scratch);

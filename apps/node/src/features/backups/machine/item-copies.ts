@@ -1,5 +1,5 @@
-import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { makeDirectories } from "../../../make-directories.js";
 import {
   type CaptureSource,
   type Copy,
@@ -126,7 +126,7 @@ export class ItemCopies {
     const source = await livePathOf(this.#machine, item);
     const innerPaths = uploader.excludedPaths(item, source).map((path) => join(source, path));
 
-    await mkdir(this.#directory, { recursive: true });
+    await makeDirectories(this.#directory);
     const target = join(this.#directory, `${this.#count++}`);
     const spareBytes = (await freeBytes(this.#directory)) - RESERVE_BYTES - this.#promisedBytes;
     const roomBytes = spareBytes * SHARE_OF_FREE;

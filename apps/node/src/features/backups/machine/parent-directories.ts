@@ -1,7 +1,8 @@
 // The directories above a path decide who can reach it, such as a project's folder with the mode 0700. They
 // are no part of its snapshot, so the tag `parents` describes them.
-import { chmod, chown, mkdir, stat } from "node:fs/promises";
+import { chmod, chown, stat } from "node:fs/promises";
 import { dirname } from "node:path";
+import { makeDirectories } from "../../../make-directories.js";
 import { resolvePath } from "../../data/index.js";
 import { isMissing } from "./host-paths.js";
 
@@ -25,7 +26,7 @@ export async function createParents(path: string, tag = ""): Promise<void> {
   for (const [depth, parent] of parentsOf(path).entries()) {
     const directory = await resolvePath(parent);
     if (!(await isMissing(directory))) continue;
-    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await makeDirectories(directory, 0o700);
 
     const [, uid, gid, mode] = /^(\d+):(\d+):([0-7]{1,4})$/.exec(described[depth] ?? "") ?? [];
     if (mode === undefined) {

@@ -1,8 +1,9 @@
 import { createHash } from "node:crypto";
-import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { syncPath } from "@flotilla/internal/node";
 import * as v from "valibot";
+import { makeDirectories } from "../../../make-directories.js";
 import { erase } from "../../data/index.js";
 import { ifMissing } from "../../volumes/index.js";
 import { workDirectory } from "../credentials.js";
@@ -46,7 +47,7 @@ export class Skeletons {
   /** Gives an item an empty skeleton. */
   async reset(key: string, signal: AbortSignal): Promise<void> {
     await eraseSkeleton(this.directoryOf(key), signal);
-    await mkdir(this.directoryOf(key), { recursive: true, mode: 0o700 });
+    await makeDirectories(this.directoryOf(key), 0o700);
   }
 
   /** Marks a skeleton as unusable before it changes, so that no crash leaves a wrong one. */

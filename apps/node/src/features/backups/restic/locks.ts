@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { mkdir, readdir, rm, stat, writeFile } from "node:fs/promises";
+import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
+import { makeDirectories } from "../../../make-directories.js";
 
 /** After this long, any restic removes a lock that was not refreshed. */
 const STALE_MS = 30 * 60_000;
@@ -26,7 +27,7 @@ export class Locks {
     const host = newHost();
     running.add(host);
     try {
-      await mkdir(this.#directory, { recursive: true, mode: 0o700 });
+      await makeDirectories(this.#directory, 0o700);
       await writeFile(join(this.#directory, host), "");
       const result = await run(host);
       await rm(join(this.#directory, host), { force: true });

@@ -7,6 +7,7 @@ import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { text } from "node:stream/consumers";
 import type { BackupRepository } from "@flotilla/client";
+import { makeDirectories } from "../../../make-directories.js";
 import { workloadOomScore } from "../../../oom-score.js";
 import { backendEnvironment, sftpOptions } from "./backend.js";
 import { isHopeless, ResticError, resticError } from "./errors.js";
@@ -93,7 +94,7 @@ export class Restic implements AsyncDisposable {
   /** `directory` holds restic's cache, and the temporary files in `scratch`. */
   static async open(access: Access, directory: string): Promise<Restic> {
     const version = await resticVersion();
-    await mkdir(join(directory, "scratch"), { recursive: true, mode: 0o700 });
+    await makeDirectories(join(directory, "scratch"), 0o700);
     const scratch = await mkdtemp(join(directory, "scratch/"));
     for (const [name, content] of Object.entries(access.files ?? {})) {
       await writeFile(join(scratch, name), content, { mode: 0o600 });
@@ -212,7 +213,7 @@ export class Restic implements AsyncDisposable {
     if (mount !== undefined) {
       cwd = await mkdtemp(join(this.scratch, "root-"));
       const target = join(cwd, mount.entry);
-      await mkdir(dirname(target), { recursive: true });
+      await makeDirectories(dirname(target));
       await ((await stat(mount.source)).isDirectory() ? mkdir(target) : writeFile(target, ""));
       argv.push("unshare", "--mount", "--propagation", "slave");
       argv.push("sh", "-c", MOUNT_SCRIPT, "sh", mount.source, target);

@@ -1,8 +1,9 @@
-import { chmod, chown, mkdir } from "node:fs/promises";
+import { chmod, chown } from "node:fs/promises";
 import { basename, dirname, join, normalize } from "node:path";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import * as v from "valibot";
+import { makeDirectories } from "../../../make-directories.js";
 import { runProgram, startProgram } from "../../volumes/index.js";
 import type { Restic } from "./restic.js";
 import { escapePattern, LONG_MS, ROOT, readStream, restoreFiles, sizeOf } from "./transfer.js";
@@ -128,7 +129,7 @@ async function writeAlone(
   signal: AbortSignal,
 ): Promise<void> {
   const file = join(directory, path.slice(ROOT.length + 1));
-  await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+  await makeDirectories(dirname(file), 0o700);
   const write = async (output: Readable): Promise<void> => {
     const options = ["bs=64K", "iflag=fullblock", "conv=sparse,excl", "status=none"];
     const { stdin, done } = startProgram(["dd", `of=${file}`, ...options], signal);

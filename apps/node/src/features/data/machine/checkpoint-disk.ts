@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { mkdir, realpath, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join } from "node:path";
 import { NodeError } from "../../../errors.js";
+import { makeDirectories } from "../../../make-directories.js";
 import {
   canCopyLive,
   diskUsage,
@@ -74,8 +75,8 @@ export class CheckpointDisk {
       (sizes[part.name] ??= await this.#sizeOf(part, signal));
     const volumes = dirname(this.#local.disk.pool.directory);
     const checkpoints = this.#directoryOf("");
-    await mkdir(volumes, { recursive: true });
-    await mkdir(checkpoints, { recursive: true, mode: 0o700 });
+    await makeDirectories(volumes);
+    await makeDirectories(checkpoints, 0o700);
 
     const space = { room, sizeOf, volumes, checkpoints };
     await this.#checkCapture(parts, staged?.targets ?? [], space);
@@ -183,7 +184,7 @@ export class CheckpointDisk {
     if (isReplaced(part, targets) || !(await canCopyLive(path))) return undefined;
     const excluded = (part.excluded ?? []).map((inner) => join(path, inner));
     const target = this.#capturedPathOf(id, part);
-    await mkdir(target, { recursive: true });
+    await makeDirectories(target);
     return new LiveCopy(path, target, excluded, signal);
   }
 
@@ -203,7 +204,7 @@ export class CheckpointDisk {
     const { path, isFile } = await this.#liveFilesOf(part);
     const directory = this.#capturedPathOf(id, part);
     const to = isFile ? join(directory, FILE_ENTRY) : directory;
-    await mkdir(directory, { recursive: true });
+    await makeDirectories(directory);
     if (isReplaced(part, targets) && (await this.#canLink(path))) {
       try {
         return await linkFiles(path, to, signal);

@@ -1,6 +1,7 @@
 import { chmod, chown, lstat, mkdir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { NodeError } from "../../../errors.js";
+import { makeDirectories } from "../../../make-directories.js";
 import { diskUsage, FILE_ENTRY, freeBytes } from "../../volumes/index.js";
 import { isWithin } from "../places.js";
 import { namesIn } from "./file-names.js";
@@ -59,7 +60,7 @@ export class InPlace {
   async stage(source: Source): Promise<void> {
     const staged = await this.#chooseStage(source);
     const directory = source.isFile ? staged + DRAFT : staged;
-    await mkdir(dirname(staged), { recursive: true });
+    await makeDirectories(dirname(staged));
     await mkdir(directory, { mode: 0o700 });
     await source.fill(directory);
     if (source.isFile) {
@@ -261,7 +262,7 @@ export class InPlace {
       }
       const isBeside = directory === path && staged === this.#beside(STAGED);
       const kept = isBeside ? this.#beside(EARLIER) : join(directory, EARLIER + this.#id);
-      await mkdir(kept, { recursive: true, mode: 0o700 });
+      await makeDirectories(kept, 0o700);
       if (isBeside) await copyOwnerAndMode(path, kept);
       await moveAll(paths, kept, this.#signal);
     }

@@ -1,5 +1,6 @@
-import { lstat, mkdir } from "node:fs/promises";
+import { lstat } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { makeDirectories } from "../../../make-directories.js";
 import { ifMissing } from "../../volumes/index.js";
 import type { Journal } from "./capture/journals.js";
 import { copyFiles, erase, syncAll, tryMove, typeOf } from "./files.js";
@@ -28,7 +29,7 @@ export async function moveJournalsAside(
     // Several containers may each have a journal of the same file.
     const isBeside = file !== undefined && (await typeOf(file + suffix)) === "missing";
     const kept = isBeside ? file : join(directory, unit, database);
-    await mkdir(dirname(kept), { recursive: true, mode: 0o700 });
+    await makeDirectories(dirname(kept), 0o700);
 
     // The journal goes last, so that a repetition finds the rest.
     for (const ending of [INDEX, suffix]) {

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { ACI_MANIFEST_LABEL, type Image, ImageError, type ImageStore } from "@flotilla/image";
 import type { PreparedImage } from "@flotilla/supervisor";
+import { makeDirectories } from "../../../make-directories.js";
 import { type Handlers, type JobContext, transferOptions } from "./handler.js";
 import { hold, summarize } from "./held.js";
 import { forgetOwner, isOwnedBy, recordOwner } from "./layer-owner.js";
@@ -67,7 +68,7 @@ export function writableLayerHandlers(store: ImageStore, root: string): Pick<Han
         const isSameImage = store.pins().get(pinOf(container))?.[0] === digest;
         if (!(isSameImage && owner && (await isOwnedBy(directory, owner)))) {
           await removeLayer(directory);
-          await mkdir(root, { recursive: true, mode: 0o700 });
+          await makeDirectories(root, 0o700);
           await mkdir(directory);
           if (!isSameImage) await store.pin(pinOf(container), [digest]);
           if (owner) await recordOwner(directory, owner);

@@ -1,12 +1,13 @@
 import { execFile } from "node:child_process";
 import { createPrivateKey } from "node:crypto";
 import { getServers } from "node:dns";
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { AcmeDnsSettings } from "@flotilla/client";
 import { parseEnvironmentFile } from "@flotilla/units";
 import { findProgram } from "../../../find-program.js";
+import { makeDirectories } from "../../../make-directories.js";
 import type { AcmeServer } from "./acme/task.js";
 import type { KeyPair } from "./key-pair.js";
 
@@ -122,7 +123,7 @@ async function prepare(
     ACCOUNT,
   );
   const keys = version === 4 ? join(folder, "keys") : folder;
-  await mkdir(keys, { recursive: true });
+  await makeDirectories(keys);
   const key = createPrivateKey(account.key).export({ type: "sec1", format: "pem" });
   await writeFile(join(keys, `${ACCOUNT}.key`), key);
   const registration =

@@ -1,8 +1,9 @@
 import { createHash } from "node:crypto";
-import { chmod, mkdir, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { chmod, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import type { IngressForwardAuth, IngressRule } from "@flotilla/units";
+import { makeDirectories } from "../../../make-directories.js";
 import { isProtected } from "../protection.js";
 import { routeName } from "../route-table.js";
 
@@ -128,6 +129,6 @@ function byFirstField(names: readonly string[]): Map<string, string> {
 
 /** Creates a directory that Caddy's user can list, whatever the umask is. */
 export async function makeReadable(directory: string): Promise<void> {
-  await mkdir(directory, { recursive: true });
+  await makeDirectories(directory);
   await chmod(directory, 0o755);
 }

@@ -1,7 +1,8 @@
 import { existsSync } from "node:fs";
-import { mkdir, rename, rm, stat, statfs, writeFile } from "node:fs/promises";
+import { rename, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { syncPath } from "@flotilla/internal/node";
+import { makeDirectories } from "../../../make-directories.js";
 import { conflict } from "../context.js";
 import { runProgram } from "../run-program.js";
 import { growthOf } from "./pool-size.js";
@@ -71,7 +72,7 @@ export class PoolFile {
 
   /** Mounts the file, unless it is mounted. The loop device is released with the last mount. */
   async mount(): Promise<void> {
-    await mkdir(this.#directory, { recursive: true });
+    await makeDirectories(this.#directory);
     if (!(await this.#isMounted())) {
       await this.#run("mount", "-t", "btrfs", "-o", MOUNT_OPTIONS, this.#file, this.#directory);
     }

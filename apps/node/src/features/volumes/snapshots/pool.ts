@@ -1,8 +1,9 @@
 import { existsSync, readFileSync } from "node:fs";
-import { lstat, mkdir } from "node:fs/promises";
+import { lstat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { messageOf, sleep } from "@flotilla/internal";
 import { findProgram } from "../../../find-program.js";
+import { makeDirectories } from "../../../make-directories.js";
 import { conflict } from "../context.js";
 import { type CopyName, isCopyName } from "../copies.js";
 import { entriesOf, ifMissing } from "../files.js";
@@ -110,7 +111,7 @@ export class SnapshotPool {
   async directoryOf(name: string, group: string): Promise<string> {
     await this.open();
     const directory = dirname(this.pathOf({ name, group, id: "0".repeat(16) }));
-    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await makeDirectories(directory, 0o700);
     return directory;
   }
 
@@ -175,11 +176,11 @@ export class SnapshotPool {
     if (this.#isOpen) return;
     const volumes = dirname(this.directory);
     try {
-      await mkdir(volumes, { recursive: true });
+      await makeDirectories(volumes);
       if (!this.#file.exists && !(await isBtrfs(volumes))) await this.#file.create();
       if (this.#file.exists) await this.#file.mount();
       for (const name of ["live", "scratch"]) {
-        await mkdir(join(this.directory, name), { recursive: true });
+        await makeDirectories(join(this.directory, name));
       }
     } catch (error) {
       throw conflict(
