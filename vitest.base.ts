@@ -82,8 +82,25 @@ export function clusterTests(defaultPatience = 1): TestOptions {
  */
 const LONG_FILES = [
   "applications/",
-  ...["soak/", "failover/", "fleet/adoption", "openstack/", "pools/", "updates/", "compose/"],
-  ...["compatibility/", "engine.", "demo/", "docs/getting-started", "autoscaling/", "durability/"],
+  "compose/versus-docker/",
+  "ssh-setup/",
+  "migrate/",
+  "simulation/seeds",
+  "comparison/seeds",
+  "planned/",
+  "soak/",
+  "failover/",
+  "fleet/adoption",
+  "openstack/",
+  "pools/",
+  "updates/",
+  "compose/",
+  "compatibility/",
+  "engine.",
+  "demo/",
+  "docs/getting-started",
+  "autoscaling/",
+  "durability/",
 ]
   .map((path) => `/harness/test/${path}`)
   .concat("/conformance/systemd.", "/conformance/backend.");
