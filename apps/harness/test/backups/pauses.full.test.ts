@@ -212,8 +212,11 @@ describe.runIf(canBackUp && hasServers)("the pause of a capture", { timeout: 600
     await backUp();
     expect(await cluster.ok("backup", "dump", `${name}_data`)).toBe("rows\n");
     expect(await change({ before: "echo cannot flush; exit 3" })).toBe("freeze");
-    const failure = `the before command in ${name}-db@1.service exited with status 3: cannot flush`;
-    for (const capture of ["backup run", "compose up --checkpoint"]) {
+    for (const [capture, container] of [
+      ["backup run", `${name}-db@1.service`],
+      ["compose up --checkpoint", `${name}-db-1`],
+    ]) {
+      const failure = `the before command in ${container} exited with status 3: cannot flush`;
       const result = await project.run(`flotilla ${capture}`);
       expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining(failure) });
     }
