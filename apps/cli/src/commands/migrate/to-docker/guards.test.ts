@@ -9,7 +9,7 @@ Volume=${mount}
 Project=shop
 Service=db
 `;
-  const unit = { name: "shop-db@1.service", machine: placement.scheduledOn };
+  const unit = { name: "shop-db@1.service", target: placement.scheduledOn };
   return { unit, content, state: placement.runsOn && { machine: placement.runsOn } };
 }
 

@@ -23,7 +23,7 @@ export async function refuseRemotePaths(
   containers: readonly Detailed[],
 ): Promise<void> {
   const remoteFiles = containers
-    .filter(({ state, unit }) => (state?.machine ?? unit.machine ?? machine) !== machine)
+    .filter(({ state, unit }) => (state?.machine ?? unit.target ?? machine) !== machine)
     .map(({ unit, content }) => ({ unit: unit.name, content }));
   const remoteVolumes = (await api.volumes.list())
     .filter((volume) => projectOfBindVolume(volume.name) === name)
