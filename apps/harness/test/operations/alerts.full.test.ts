@@ -101,7 +101,7 @@ describe("alerts", { timeout: 300_000 }, () => {
     await doctorClears(n1.api, "alert-failing");
     const metrics = await (await fetchOverSocket(`${n3.data}/api.sock`, "/metrics", {})).text();
     expect(metrics).toMatch(/^flotilla_finding\{id="unit-failed:bad.service",.*cause=""\} 1$/m);
-    expect(metrics).toMatch(/^flotilla_findings\{severity="warning"\} [1-9]/m);
+    expect(metrics).toMatch(/^flotilla_findings\{severity="error"\} [1-9]/m);
   });
 
   it("continues on another manager when the sender dies, without repeating an alert", async () => {
