@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
-import { mkdir, realpath } from "node:fs/promises";
+import { realpath } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { Cgroups } from "./cgroup/cgroups.js";
 import type { DockerEngineOptions } from "./engine/types.js";
@@ -86,7 +87,7 @@ export interface RuntimeOptions {
  */
 export async function createRuntime(options: RuntimeOptions): Promise<LocalRuntime> {
   warnOfUnknownOptions("createRuntime", options, RUNTIME_OPTIONS);
-  await mkdir(options.directory, { recursive: true, mode: 0o755 });
+  await makeDirectories(options.directory, 0o755);
   const directory = await realpath(options.directory);
   const parent = options.cgroupParent ?? defaultParent(directory);
   checkParent(parent);

@@ -3,6 +3,7 @@ import { open, stat } from "node:fs/promises";
 
 export { anonymousName } from "./anonymous-name.js";
 export { chunksOf, freeChunk, freeingChunks, writeChunk } from "./chunks.js";
+export { makeDirectories } from "./make-directories.js";
 export { type MountTable, readMountTable } from "./mount-table.js";
 
 /** Flushes a file's content or a directory's entries to disk. */

@@ -1,5 +1,5 @@
-import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import { readKeptUnits } from "./adoption/handover-state.js";
 import { systemClock } from "./clock.js";
 import { Journal } from "./journal/journal.js";
@@ -31,7 +31,7 @@ const UNLOADED_JOURNALS_MAX = 256;
  */
 export async function createSupervisor(options: SupervisorOptions): Promise<LocalSupervisor> {
   const directory = join(options.directory, "journal");
-  await mkdir(directory, { recursive: true });
+  await makeDirectories(directory);
   const clock = options.clock ?? systemClock;
   const limits = {
     segmentBytesMax: options.journal?.segmentBytesMax ?? DEFAULT_RETENTION.segmentBytesMax,

@@ -1,5 +1,5 @@
 // Turns an installed package into the archive that `npm run package -- --with-node` builds.
-import { copyFile, mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
@@ -7,6 +7,7 @@ import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { createGunzip, createGzip } from "node:zlib";
 import { packPath, TarReader } from "@flotilla/image/build/context";
+import { makeDirectories } from "@flotilla/internal/node";
 
 /** The files of Node's own archive, and their names beside the package. */
 const NODE_FILES = new Map([
@@ -31,7 +32,7 @@ export async function buildArchive(root: string, node: Buffer | undefined): Prom
   const stage = await mkdtemp(join(tmpdir(), "flotilla-archive-"));
   try {
     const library = join(stage, "lib/flotilla");
-    for (const path of [library, join(stage, "bin")]) await mkdir(path, { recursive: true });
+    for (const path of [library, join(stage, "bin")]) await makeDirectories(path);
     for (const name of ["flotilla", "flotillad"]) {
       await writeFile(join(stage, "bin", name), command(name), { mode: 0o755 });
     }

@@ -14,6 +14,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { messageOf } from "@flotilla/internal";
+import { makeDirectories } from "@flotilla/internal/node";
 import { parseCloudConfig } from "../config/parse.js";
 import {
   type CallOptions,
@@ -85,7 +86,7 @@ class LocalProvider implements Provider {
         const message = `the subnet ${subnet} overlaps the route ${taken.trim()}`;
         throw new ProviderError("invalid", message, { hint: "give another --subnet" });
       }
-      await mkdir(directory, { recursive: true, mode: 0o700 });
+      await makeDirectories(directory, 0o700);
       return { cpus, memoryBytes };
     });
   }

@@ -1,5 +1,6 @@
 import { chmod, mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import { readCounters } from "../cgroup/usage.js";
 import { deferred } from "../deferred.js";
 import { type Step, stepsCommand } from "../oci/steps.js";
@@ -165,13 +166,13 @@ function topFirst({ layers }: ContainerRoot): string[] {
 async function prepareDirectories({ layers, upper, work }: ContainerRoot): Promise<void> {
   await Promise.all(layers.map((layer) => stat(layer).catch(failing(`cannot use layer ${layer}`))));
   const prepareUpper = async (): Promise<void> => {
-    await mkdir(upper, { recursive: true, mode: 0o700 });
+    await makeDirectories(upper, 0o700);
     // The container's root directory takes its mode from here.
     if ((await readdir(upper)).length === 0) await chmod(upper, 0o755);
   };
   const prepareWork = async (name: string): Promise<void> => {
     const path = join(work, name);
-    const created = await mkdir(path, { recursive: true, mode: 0o700 });
+    const created = await makeDirectories(path, 0o700);
     if (created !== undefined) return;
     await rm(path, { recursive: true });
     await mkdir(path, { mode: 0o700 });

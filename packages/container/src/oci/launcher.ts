@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
-import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
+import { readdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import type { Helper } from "../helper/client.js";
 import type { Launch, Launcher } from "../process/sandbox.js";
 import { processSettings } from "../process/settings.js";
@@ -57,7 +58,7 @@ export async function openOciHost(
 ): Promise<OciHost> {
   const directory = join(state.directory, "oci");
   const root = join(directory, "state");
-  await mkdir(root, { recursive: true, mode: 0o700 });
+  await makeDirectories(root, 0o700);
   const global = globalArguments(runtime, directory);
   const commands = new RuntimeCommands({ path: runtime.path, global, detachMounts, helper });
   const host = { runtime, directory, detachMounts, commands, ...program };
@@ -66,7 +67,7 @@ export async function openOciHost(
   const ids = (await readdir(root)).filter((name) => !name.startsWith("."));
   for (const id of ids) await commands.run(["delete", "-f", id]);
   await rm(directory, { recursive: true, force: true });
-  await mkdir(root, { recursive: true, mode: 0o700 });
+  await makeDirectories(root, 0o700);
   return host;
 }
 
@@ -125,7 +126,7 @@ export class OciLauncher implements Launcher {
     }
     const container = `f-${this.#key}-${this.#next++}`;
     const bundle = join(this.#host.directory, this.#key, container);
-    await mkdir(bundle, { recursive: true, mode: 0o700 });
+    await makeDirectories(bundle, 0o700);
     await makeFolders(this.#root, MOUNT_POINTS);
     const config = bundleConfig({
       process: spec,

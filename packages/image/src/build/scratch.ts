@@ -1,7 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, renameSync } from "node:fs";
-import { lstat, mkdir, readdir, rm } from "node:fs/promises";
+import { lstat, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import type { ImageStore } from "../api/image-store.js";
 import { ignoreMissing } from "../system/failures.js";
 import { isCacheMountInUse } from "./cache-mounts.js";
@@ -66,7 +67,7 @@ export async function withScratch<T>(
   const directory = join(buildDirectories(store).scratch, randomUUID());
   active.add(directory);
   try {
-    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await makeDirectories(directory, 0o700);
     return await action(directory);
   } finally {
     await removeTree(directory).finally(() => active.delete(directory));

@@ -1,7 +1,8 @@
 import { randomUUID } from "node:crypto";
-import { mkdir, open, readFile, realpath, rename, rm } from "node:fs/promises";
+import { open, readFile, realpath, rename, rm } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import * as v from "valibot";
 import { ImageError } from "../errors.js";
 import {
@@ -69,7 +70,7 @@ async function readConfig(path: string): Promise<DockerConfig> {
 
 async function writeConfig(link: string, config: DockerConfig): Promise<void> {
   const path = await realpath(link).catch(() => link);
-  await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+  await makeDirectories(dirname(path), 0o700);
   const temporary = `${path}.${randomUUID()}`;
   try {
     const file = await open(temporary, "wx", 0o600);

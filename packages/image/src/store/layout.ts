@@ -1,6 +1,6 @@
-import { chmod, mkdir } from "node:fs/promises";
+import { chmod } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { syncPath } from "@flotilla/internal/node";
+import { makeDirectories, syncPath } from "@flotilla/internal/node";
 
 /** The directories of a store. Nothing outside `temporary` and `ingest` is ever incomplete. */
 export interface Layout {
@@ -24,7 +24,7 @@ export const ALGORITHMS: readonly string[] = ["sha256", "sha512"];
 
 /** Creates a directory that only its owner can enter, and makes its name durable. */
 export async function createPrivateDirectory(path: string): Promise<void> {
-  const created = await mkdir(path, { recursive: true, mode: 0o700 });
+  const created = await makeDirectories(path, 0o700);
   await chmod(path, 0o700);
   if (created !== undefined) await syncPath(dirname(path));
 }
@@ -41,7 +41,7 @@ export async function createLayout(root: string): Promise<Layout> {
   for (const path of [blobs, ...algorithms, ingest, snapshots, records, temporary]) {
     await createPrivateDirectory(path);
   }
-  await mkdir(emptyRoot, { recursive: true });
+  await makeDirectories(emptyRoot);
   await chmod(emptyRoot, 0o755);
   await syncPath(dirname(root));
   return { root, blobs, ingest, snapshots, emptyRoot, records, temporary };

@@ -1,5 +1,6 @@
-import { mkdir, readdir } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import type { ImageStore } from "../api/image-store.js";
 import type { ImageLimits, ImageStoreOptions } from "../api/options.js";
 import { Semaphore } from "../concurrency/semaphore.js";
@@ -85,7 +86,7 @@ export async function openImageStore(options: ImageStoreOptions): Promise<ImageS
   let lock: Awaited<ReturnType<typeof lockDirectory>> | undefined;
   const unlock = async (): Promise<void> => lock?.close();
   try {
-    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await makeDirectories(directory, 0o700);
     lock = await lockDirectory(directory);
     return createStore(await createContext(directory, options), unlock);
   } catch (error) {

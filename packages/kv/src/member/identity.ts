@@ -1,7 +1,8 @@
 import { randomUUID } from "node:crypto";
-import { mkdir, open, readFile } from "node:fs/promises";
+import { open, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
+import { makeDirectories } from "@flotilla/internal/node";
 import { KvError } from "@flotilla/kv-client";
 import { renameSynced } from "@flotilla/kv-client/internal";
 import { clusterIdOf, initialMemberId } from "../server/member-record.js";
@@ -141,7 +142,7 @@ export async function saveIdentity(directory: string, identity: Identity): Promi
   const exact = (_: string, value: unknown) => (typeof value === "bigint" ? `${value}` : value);
   const text = JSON.stringify({ version: VERSION, ...identity }, exact, 2);
   try {
-    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await makeDirectories(directory, 0o700);
     const handle = await open(`${file}.tmp`, "w", 0o600);
     try {
       await handle.writeFile(`${text}\n`);

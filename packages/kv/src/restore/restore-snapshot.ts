@@ -1,5 +1,6 @@
-import { mkdir, readdir, rm, symlink } from "node:fs/promises";
+import { readdir, rm, symlink } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { RESTORE_SNAPSHOT_OPTIONS } from "../known-options.js";
 import { decideStart } from "../member/decide-start.js";
@@ -66,7 +67,7 @@ async function existsEmpty(folder: string): Promise<boolean> {
 
 async function linkLog(directory: string, logDirectory: string): Promise<void> {
   for (const folder of [directory, logDirectory]) {
-    await mkdir(folder, { recursive: true, mode: 0o700 });
+    await makeDirectories(folder, 0o700);
   }
   await symlink(resolve(logDirectory), join(directory, "log"));
 }

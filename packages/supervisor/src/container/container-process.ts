@@ -9,7 +9,7 @@ import type {
 } from "../preparation/hook.js";
 import type { ContainerMount, ContainerSpec, ProcessSpec, Sandbox } from "../runtime.js";
 import { credentialsDirectory } from "../service/credentials.js";
-import { makeDirectories } from "../service/directories.js";
+import { makeUnitDirectories } from "../service/directories.js";
 import { execSettings } from "../service/exec-settings.js";
 import type { CommandContext } from "../service/process-spec.js";
 import { standardStreams, usesSocket } from "../service/standard-streams.js";
@@ -30,7 +30,7 @@ export async function containerProcess(
   const { service, settings } = context;
   const { config } = image;
   // Volume= may name a StateDirectory= or a RuntimeDirectory=.
-  await makeDirectories(settings, undefined);
+  await makeUnitDirectories(settings, undefined);
   const variables = await containerVariables(
     service,
     container,

@@ -1,7 +1,7 @@
 import type { ExecCommand, PodSection } from "@flotilla/units";
 import type { Prepared } from "../preparation/hook.js";
 import type { PodSpec, ProcessSpec } from "../runtime.js";
-import { makeDirectories } from "../service/directories.js";
+import { makeUnitDirectories } from "../service/directories.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
 import { volumeMount } from "./container-process.js";
 import { bindMount } from "./container-spec.js";
@@ -35,7 +35,7 @@ export async function podProcess(
   { network, volumes = [], requiresUserNamespace }: Prepared = {},
 ): Promise<ProcessSpec> {
   // Volume= may name a StateDirectory= or a RuntimeDirectory=.
-  await makeDirectories(settings, undefined);
+  await makeUnitDirectories(settings, undefined);
   const { hostName, shmBytes } = pod;
   const userNamespace = requiresUserNamespace ? "auto" : pod.userNamespace;
   const plain: PodSpec = {

@@ -1,5 +1,6 @@
 import { constants } from "node:fs";
-import { type FileHandle, mkdir, open, rm } from "node:fs/promises";
+import { type FileHandle, open, rm } from "node:fs/promises";
+import { makeDirectories } from "@flotilla/internal/node";
 import type { Clock } from "../clock.js";
 import { decodeEntry, encodeEntries, type Origin, WARNING, withCursor } from "./entry.js";
 import type { Retention } from "./retention.js";
@@ -247,7 +248,7 @@ export class JournalWriter {
     const isOld = now - this.#since >= this.#limits.segmentMsMax;
     const isFull = isOld || this.#size >= (this.retention ?? this.#limits).segmentBytesMax;
     if (this.#file && !isFull) return this.#file;
-    await mkdir(this.#directory, { recursive: true });
+    await makeDirectories(this.#directory);
     const next = await open(
       segmentPath(this.#directory, this.#nextCursor),
       constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC,

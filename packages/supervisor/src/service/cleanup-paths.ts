@@ -1,5 +1,6 @@
-import { lstat, mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { lstat, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import { bootId } from "../boot-id.js";
 import { removeBelow } from "./folders.js";
 
@@ -38,7 +39,7 @@ export class CleanupPaths {
     if (paths.length === 0) return;
     const record: CleanupRecord = { boot: bootId(), leavings: paths };
     try {
-      await mkdir(join(this.#file, ".."), { recursive: true });
+      await makeDirectories(join(this.#file, ".."));
       await writeFile(this.#file, JSON.stringify(record));
     } catch (error) {
       this.#log(`Failed to record cleanup paths: ${(error as Error).message}`);

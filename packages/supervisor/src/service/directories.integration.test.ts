@@ -19,7 +19,7 @@ import { parseUnitFile, parseUnitName } from "@flotilla/units";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { UnitSettings } from "../settings/unit-settings.js";
 import { CleanupPaths } from "./cleanup-paths.js";
-import { directoryPaths, makeDirectories, runtimeCleanupPaths } from "./directories.js";
+import { directoryPaths, makeUnitDirectories, runtimeCleanupPaths } from "./directories.js";
 import { removeBelow } from "./folders.js";
 
 function settings(...lines: readonly string[]): UnitSettings {
@@ -86,7 +86,7 @@ describe.skipIf(!canChangeUser)("directories that are made", () => {
     const before = process.umask(0o077);
     onTestFinished(() => void process.umask(before));
     const make = (mode: string): Promise<void> =>
-      makeDirectories(
+      makeUnitDirectories(
         settings(`RuntimeDirectory=${name}/b`, `RuntimeDirectoryMode=${mode}`),
         undefined,
       );
@@ -100,12 +100,12 @@ describe.skipIf(!canChangeUser)("directories that are made", () => {
     onTestFinished(() => rm(top, { recursive: true, force: true }));
     const given = settings(`RuntimeDirectory=${name}/a ${name}/a:${name}/x/b ${name}/a:${name}/c`);
     expect(directoryPaths(given)).toEqual([`${top}/a`]);
-    await makeDirectories(given, undefined);
-    await makeDirectories(given, undefined);
+    await makeUnitDirectories(given, undefined);
+    await makeUnitDirectories(given, undefined);
     expect([readlinkSync(`${top}/x/b`), readlinkSync(`${top}/c`)]).toEqual(["../a", "a"]);
     unlinkSync(`${top}/c`);
     mkdirSync(`${top}/c/kept`, { recursive: true });
-    await expect(makeDirectories(given, undefined)).rejects.toThrow(
+    await expect(makeUnitDirectories(given, undefined)).rejects.toThrow(
       `RuntimeDirectory= ${top}/c: EEXIST`,
     );
     const cleanupPaths = new CleanupPaths(top, "notes", expect.fail);
@@ -123,7 +123,7 @@ describe.skipIf(!canChangeUser)("directories that are made", () => {
     }
     const uids = (folder: string): Set<number> =>
       new Set(names.map((name) => lstatSync(join(top, folder, name)).uid));
-    const made = makeDirectories(settings(`RuntimeDirectory=${name}/own`), {
+    const made = makeUnitDirectories(settings(`RuntimeDirectory=${name}/own`), {
       uid: 12345,
       gid: 12345,
     });

@@ -1,5 +1,6 @@
-import { lstat, mkdir, readlink, rename, symlink } from "node:fs/promises";
+import { lstat, readlink, rename, symlink } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import { makeDirectory } from "../make-directory.js";
 import type { MountRule } from "../runtime.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
@@ -63,7 +64,7 @@ export function privateRoots(settings: UnitSettings): readonly string[] {
  * Creates the directories with their modes, and sets their owner if given. Configuration
  * directories stay owned by root.
  */
-export async function makeDirectories(
+export async function makeUnitDirectories(
   settings: UnitSettings,
   owner: Owner | undefined,
 ): Promise<void> {
@@ -74,7 +75,7 @@ export async function makeDirectories(
         const place = isPrivate(kind, settings) ? await hide(kind, path) : path;
         // The parents must be searchable by the directory's users.
         await makeDirectory(dirname(place), 0o755);
-        const isNew = (await mkdir(place, { recursive: true, mode })) !== undefined;
+        const isNew = (await makeDirectories(place, mode)) !== undefined;
         // As in systemd, an existing configuration directory is left to the administrator.
         if (kind.owned || isNew) await settle(place, mode, kind.owned ? owner : undefined);
       } catch (error) {
@@ -137,7 +138,7 @@ function hidden({ root }: Kind, path: string): string {
 
 async function hide(kind: Kind, path: string): Promise<string> {
   const place = hidden(kind, path);
-  await mkdir(join(kind.root, PRIVATE), { recursive: true, mode: 0o700 });
+  await makeDirectories(join(kind.root, PRIVATE), 0o700);
   await makeDirectory(dirname(place), 0o755);
   await makeDirectory(dirname(path), 0o755);
   const found = await lstat(path).catch(() => undefined);

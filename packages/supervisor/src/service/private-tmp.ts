@@ -1,5 +1,6 @@
-import { chmod, mkdir } from "node:fs/promises";
+import { chmod } from "node:fs/promises";
 import { join } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import type { MountRule } from "../runtime.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
 import type { CleanupPath } from "./cleanup-paths.js";
@@ -25,8 +26,8 @@ export class PrivateTmp {
     for (const place of PLACES) {
       const inner = join(place, this.#name, "tmp");
       // The outer directory is root-only, to protect the world-writable inner one.
-      await mkdir(join(place, this.#name), { recursive: true, mode: 0o700 });
-      await mkdir(inner, { recursive: true });
+      await makeDirectories(join(place, this.#name), 0o700);
+      await makeDirectories(inner);
       await chmod(inner, 0o1777);
     }
     return PLACES.map((path) => ({ kind: "bind", source: join(path, this.#name, "tmp"), path }));

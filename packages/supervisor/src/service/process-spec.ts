@@ -11,7 +11,7 @@ import {
   boundDirectories,
   directoryPaths,
   directoryVariables,
-  makeDirectories,
+  makeUnitDirectories,
 } from "./directories.js";
 import { buildEnvironment } from "./environment.js";
 import { execSettings } from "./exec-settings.js";
@@ -68,7 +68,7 @@ export async function processSpec(
   const credentials = hookCredentials ?? ownCredentials;
   // Create nothing for an unknown user: the process will fail to start anyway.
   if (owner !== "unknown") {
-    await makeDirectories(settings, owner);
+    await makeUnitDirectories(settings, owner);
     if (ownCredentials !== undefined) await context.credentials.write(owner?.uid ?? 0);
   }
   const isSocketUsed = usesSocket(settings);

@@ -1,15 +1,7 @@
-import {
-  mkdir,
-  readdir,
-  readFile,
-  readlink,
-  rename,
-  rm,
-  symlink,
-  writeFile,
-} from "node:fs/promises";
+import { readdir, readFile, readlink, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { abortable } from "@flotilla/internal";
+import { makeDirectories } from "@flotilla/internal/node";
 import type { MachineSpecifiers } from "@flotilla/units";
 import { SupervisorError, stillInUse } from "../errors.js";
 import { inverseOf, type Relation, STOPPED_WITH } from "../jobs/relations.js";
@@ -106,8 +98,8 @@ class SystemdSupervisor implements LocalSupervisor {
       (signal) => this.#take(signal),
       (error) => this.#jobs.close(error),
     );
-    await mkdir(this.#file(""), { recursive: true });
-    await mkdir(join(this.#root, RUNTIME_UNITS), { recursive: true });
+    await makeDirectories(this.#file(""));
+    await makeDirectories(join(this.#root, RUNTIME_UNITS));
     for (const name of await readdir(this.#file(""))) {
       await this.#register(name, await readFile(this.#file(name), "utf8"));
     }
@@ -120,7 +112,7 @@ class SystemdSupervisor implements LocalSupervisor {
       const message = `${name} is a container unit, which systemd cannot run; use a cluster or Podman's Quadlet`;
       throw new SupervisorError("unsupported", message);
     }
-    await mkdir(this.#file(""), { recursive: true });
+    await makeDirectories(this.#file(""));
     await this.#link(name);
     // systemd ignores dotfiles, so it never sees a partial file.
     await writeFile(this.#file(`.${name}`), content);

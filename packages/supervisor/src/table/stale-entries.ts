@@ -1,7 +1,8 @@
 import { execFile } from "node:child_process";
-import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { makeDirectories } from "@flotilla/internal/node";
 import { bootId } from "../boot-id.js";
 import type { Clock } from "../clock.js";
 import { UMOUNT } from "../mount/commands.js";
@@ -21,7 +22,7 @@ interface EntryRecord {
 /** Records a mount or swap before it is made, so that a successor can undo it after a crash. */
 export async function recordEntry(directory: string, unit: string, where: string): Promise<void> {
   const note: EntryRecord = { boot: bootId(), where };
-  await mkdir(join(directory, FOLDER), { recursive: true });
+  await makeDirectories(join(directory, FOLDER));
   await writeFile(join(directory, FOLDER, unit), JSON.stringify(note));
 }
 

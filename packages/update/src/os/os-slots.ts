@@ -11,7 +11,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import * as fs from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import { syncPath } from "@flotilla/internal/node";
+import { makeDirectories, syncPath } from "@flotilla/internal/node";
 import { UpdateError } from "../errors.js";
 import type { OpenRelease } from "../releases/release-file.js";
 import { replaceFile } from "../replace-file.js";
@@ -109,7 +109,7 @@ export class OsSlots implements Slots {
     const directory = slotDirectory(boot, this.#other);
     try {
       await fs.rm(scratch, { recursive: true, force: true });
-      await fs.mkdir(scratch, { recursive: true });
+      await makeDirectories(scratch);
       await unpack(payload, scratch, signal);
       await checkPayload(scratch, partitions[this.#other]);
       // The boot loader must not find a slot that is partly written.
@@ -141,7 +141,7 @@ export class OsSlots implements Slots {
       `softdog.soft_active_on_boot=1 softdog.soft_margin=${BOOT_SECONDS}`,
       ...(await optionsIn(slotDirectory(boot, entry.slot))),
     ];
-    await fs.mkdir(runtime, { recursive: true });
+    await makeDirectories(runtime);
     await fs.writeFile(this.#runtime("activated"), "");
     await this.#removePassiveEntries();
     await replaceFile(entryPath(boot, entry, BOOT_ATTEMPTS), entryText({ ...entry, options }));

@@ -5,7 +5,7 @@ import * as fs from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { messageOf } from "@flotilla/internal";
-import { syncPath } from "@flotilla/internal/node";
+import { makeDirectories, syncPath } from "@flotilla/internal/node";
 import { replaceFile } from "../replace-file.js";
 import type { SlotRelease } from "../slots/slots.js";
 import { entryPath, entryText, type SlotName } from "./boot-entries.js";
@@ -52,7 +52,7 @@ export async function writeBootFiles(
   directory: string,
   { id, version, format }: SlotRelease,
 ): Promise<void> {
-  await fs.mkdir(directory, { recursive: true });
+  await makeDirectories(directory);
   for (const name of BOOT_FILES) {
     await fs.writeFile(join(directory, name), await fs.readFile(join(payload, name)));
     await syncPath(join(directory, name));
@@ -77,7 +77,7 @@ export async function installFirstSlot(
   const entry = { generation: 1, slot: "a", version: release.version } as const;
   await writeBootFiles(payload, slotDirectory(boot, entry.slot), release);
   for (const directory of ["loader/entries", "flotilla/failed"]) {
-    await fs.mkdir(join(boot, directory), { recursive: true });
+    await makeDirectories(join(boot, directory));
   }
   const options = await optionsIn(payload);
   await replaceFile(entryPath(boot, entry), entryText({ ...entry, options }));

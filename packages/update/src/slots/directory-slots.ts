@@ -13,7 +13,7 @@ import * as fs from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import { syncPath } from "@flotilla/internal/node";
+import { makeDirectories, syncPath } from "@flotilla/internal/node";
 import { UpdateError } from "../errors.js";
 import type { OpenRelease } from "../releases/release-file.js";
 import { replaceFile } from "../replace-file.js";
@@ -79,7 +79,7 @@ export class DirectorySlots implements Slots {
     const slot = this.#path(otherSlot(this.#options.slot));
     try {
       await clearSlot(slot);
-      await fs.mkdir(join(slot, "tree"), { recursive: true });
+      await makeDirectories(join(slot, "tree"));
       await unpack(payload, join(slot, "tree"), signal);
       await fs.access(join(slot, "tree", PROGRAM), constants.X_OK).catch(() => {
         throw new Error(`it has no ${PROGRAM} that can be executed`);
@@ -150,7 +150,7 @@ export async function installLauncher(
   directory: string,
   installed: Omit<SlotRelease, "id"> & { readonly tree: string },
 ): Promise<string> {
-  await fs.mkdir(directory, { recursive: true });
+  await makeDirectories(directory);
   const slot = join(directory, "a");
   if (!(await fs.readdir(directory)).includes("current")) {
     await clearSlot(slot);

@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
-import { lstat, mkdir, readFile, writeFile } from "node:fs/promises";
+import { lstat, readFile, writeFile } from "node:fs/promises";
 import { delimiter, isAbsolute, join, resolve } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
 import type { Verb } from "./shared.js";
@@ -30,7 +31,7 @@ export const link: Verb = async ({ context: { output }, command, environment }, 
       throw new CliError(`cannot write ${path}: it exists`, { hint });
     }
   }
-  await mkdir(directory, { recursive: true });
+  await makeDirectories(directory);
   for (const [path, script] of missing) await writeFile(path, script, { flag: "wx", mode: 0o755 });
   await output.write(
     `docker and docker-compose are in ${directory}. To use them in this shell:\n` +

@@ -1,5 +1,6 @@
-import { mkdir, realpath, stat } from "node:fs/promises";
+import { realpath, stat } from "node:fs/promises";
 import { posix, resolve } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import { isDockerSocket } from "@flotilla/units";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
@@ -142,6 +143,6 @@ export function refuseMissing(path: string): never {
 }
 
 async function createDirectory(path: string): ReturnType<typeof stat> {
-  await mkdir(path, { recursive: true });
+  await makeDirectories(path);
   return stat(path);
 }

@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from "node:crypto";
-import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { type Client, ClientError, type ImageInfo, type PostBuild } from "@flotilla/client";
@@ -8,6 +8,7 @@ import {
   packChanges,
   type UploadedContext,
 } from "@flotilla/image/build/context";
+import { makeDirectories } from "@flotilla/internal/node";
 import type { Environment } from "../../global-options.js";
 import { requireUpdated } from "../../require-updated.js";
 import type { TransferProgress } from "./progress.js";
@@ -82,7 +83,7 @@ async function readRecord(file: string): Promise<UploadedContext | undefined> {
 async function writeRecord(file: string, record: UploadedContext): Promise<void> {
   const directory = dirname(file);
   const temporary = join(directory, randomUUID());
-  await mkdir(directory, { recursive: true, mode: 0o700 });
+  await makeDirectories(directory, 0o700);
   await writeFile(temporary, JSON.stringify(record));
   await rename(temporary, file);
   for (const name of await readdir(directory)) {

@@ -1,10 +1,11 @@
 import { createPublicKey } from "node:crypto";
 import { existsSync } from "node:fs";
-import { mkdir, readFile, writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { UpdateStatus } from "@flotilla/client";
 import { contextsPath } from "@flotilla/client/context";
 import { messageOf } from "@flotilla/internal";
+import { makeDirectories } from "@flotilla/internal/node";
 import { createSigningKey, type PublicKey, parsePublicKey } from "@flotilla/update";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
@@ -30,7 +31,7 @@ export async function trustedKey(
     );
   if (given === undefined && !existsSync(file)) {
     if (keys.length > 0) throw needsOther(`and ${file} does not exist`);
-    await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+    await makeDirectories(dirname(file), 0o700);
     await writeFile(file, createSigningKey().privateKey, { flag: "wx", mode: 0o600, flush: true });
   }
   const { privateKey, publicKey } = await readKey(file);

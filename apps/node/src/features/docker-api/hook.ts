@@ -4,6 +4,7 @@ import type { Server } from "node:http";
 import { basename, join, resolve } from "node:path";
 import { dockerId } from "@flotilla/client/docker";
 import { messageOf } from "@flotilla/internal";
+import { makeDirectories } from "@flotilla/internal/node";
 import type {
   LocalSupervisor,
   PreparationHook,
@@ -13,7 +14,6 @@ import type {
 import type { UnitModel } from "@flotilla/units";
 import { unitStatus } from "../../agent/unit-status.js";
 import { NodeError } from "../../errors.js";
-import { makeDirectories } from "../../make-directories.js";
 import { unitHash } from "../../state/registry.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { FeatureContext } from "../feature.js";

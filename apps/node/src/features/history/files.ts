@@ -1,6 +1,6 @@
 import { appendFile, readdir, readFile, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { makeDirectories } from "../../make-directories.js";
+import { makeDirectories } from "@flotilla/internal/node";
 import { RETENTION_MS, type Sample, type Subject } from "./sample.js";
 
 /** The disk space of all files. The oldest are deleted first. */

@@ -1,7 +1,7 @@
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { PathEdit } from "@flotilla/client";
-import { makeDirectories } from "../../make-directories.js";
+import { makeDirectories } from "@flotilla/internal/node";
 import { type MountInPlace, sourceOf } from "./in-place.js";
 import { type PathVersion, versionOf } from "./path-version.js";
 

@@ -1,8 +1,8 @@
 import { rmdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
+import { makeDirectories } from "@flotilla/internal/node";
 import type { ContainerVolume } from "@flotilla/units";
-import { makeDirectories } from "../../make-directories.js";
 import { conflict } from "./context.js";
 import { entriesOf } from "./files.js";
 import { runProgram } from "./run-program.js";

@@ -1,7 +1,6 @@
 import { lstat, mkdir, rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { syncPath } from "@flotilla/internal/node";
-import { makeDirectories } from "../../make-directories.js";
+import { makeDirectories, syncPath } from "@flotilla/internal/node";
 import { ifMissing } from "./files.js";
 import { runProgram } from "./run-program.js";
 import { FILE_ENTRY } from "./volume-disk.js";

@@ -13,9 +13,8 @@ import {
 } from "node:fs/promises";
 import { dirname, join, relative, resolve } from "node:path";
 import type { ImportDirectory } from "@flotilla/client";
-import { syncPath } from "@flotilla/internal/node";
+import { makeDirectories, syncPath } from "@flotilla/internal/node";
 import { NodeError } from "../../errors.js";
-import { makeDirectories } from "../../make-directories.js";
 import { type CopyName, isCopyName } from "./copies.js";
 import { entriesOf, ifMissing } from "./files.js";
 import { runProgram } from "./run-program.js";

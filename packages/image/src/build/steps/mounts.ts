@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, rename, utimes } from "node:fs/promises";
+import { mkdtemp, rename, utimes } from "node:fs/promises";
 import { dirname, join, posix } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import { ImageError } from "../../errors.js";
 import { toBytes } from "../../system/bytes.js";
 import type { CacheClaim } from "../cache-mounts.js";
@@ -130,7 +131,7 @@ async function planCache(step: StepContext, options: Options): Promise<PlannedMo
         const listing: Listing = origin
           ? await listSource(step, options, origin, permissions)
           : [[DATA, { ...newDirectory(ROOT, nowOf(step)), ...permissions }]];
-        await mkdir(dirname(directory), { recursive: true, mode: 0o700 });
+        await makeDirectories(dirname(directory), 0o700);
         await rename(await writeOut(step, listing, scratch), directory).catch((error: unknown) => {
           // Another build may have created the shared cache in the meantime.
           if (!existsSync(directory)) throw error;

@@ -1,6 +1,7 @@
 import * as fs from "node:fs";
 import { createServer } from "node:net";
 import { dirname, resolve } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import { type Disk, type DiskFile, errorCode } from "./disk.js";
 
 const FLAGS = { existing: "r+", create: "wx+", read: "r" } as const;
@@ -15,7 +16,7 @@ const FLAGS = { existing: "r+", create: "wx+", read: "r" } as const;
  */
 export class NodeDisk implements Disk {
   async makeDirectory(path: string): Promise<void> {
-    const first = await fs.promises.mkdir(path, { recursive: true });
+    const first = await makeDirectories(path);
     if (first === undefined) return;
     // Each new directory is durable only once its parent is synced.
     for (let made = resolve(path); made.length >= first.length; made = dirname(made)) {

@@ -1,8 +1,9 @@
 // Writes the files of a source into a folder. Another user may have chosen their paths.
 import type { Stats } from "node:fs";
-import { lstat, mkdir, open, readFile, rename, stat } from "node:fs/promises";
+import { lstat, open, readFile, rename, stat } from "node:fs/promises";
 import { dirname, join, posix, sep } from "node:path";
 import type { ProjectSource } from "@flotilla/client";
+import { makeDirectories } from "@flotilla/internal/node";
 import { CliError } from "../../../errors.js";
 import { pathInProject } from "./paths.js";
 
@@ -39,8 +40,8 @@ export async function writeSource(source: ProjectSource, folder: string): Promis
   }
 
   // The original directory may have been all that protected its files.
-  await mkdir(dirname(folder), { recursive: true });
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await makeDirectories(dirname(folder));
+  await makeDirectories(folder, 0o700);
   // After a restore, root writes into a user's folder. That user must be able to edit the files.
   const owner = process.getuid?.() === 0 ? await stat(folder) : undefined;
 
@@ -101,7 +102,7 @@ async function moveAside(folder: string, path: string): Promise<string | undefin
 
 /** Creates and syncs a file. It fails if the name exists, so it follows no link. */
 async function createFile(file: string, bytes: Buffer, mode: number, owner?: Stats): Promise<void> {
-  await mkdir(dirname(file), { recursive: true });
+  await makeDirectories(dirname(file));
   await using handle = await open(file, "wx", mode);
   // A file server may not let root give files away.
   if (owner) await handle.chown(owner.uid, owner.gid).catch(() => undefined);

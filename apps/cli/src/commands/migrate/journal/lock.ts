@@ -1,12 +1,12 @@
 import { spawnSync } from "node:child_process";
-import { chmod, mkdir, open } from "node:fs/promises";
+import { chmod, open } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { syncPath } from "@flotilla/internal/node";
+import { makeDirectories, syncPath } from "@flotilla/internal/node";
 import { CliError } from "../../../errors.js";
 
 /** Creates the journal's directory, and locks it until the result is disposed or the process ends. */
 export async function lockDirectory(directory: string): Promise<AsyncDisposable> {
-  if (await mkdir(directory, { recursive: true })) {
+  if (await makeDirectories(directory)) {
     // Other users read the remembered options of their projects.
     await chmod(directory, 0o755);
     await syncPath(dirname(directory));

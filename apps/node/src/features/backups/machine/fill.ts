@@ -1,7 +1,7 @@
 import { chmod, lstat, mkdtemp, realpath, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import { NodeError } from "../../../errors.js";
-import { makeDirectories } from "../../../make-directories.js";
 import { below, mountsWithin, moveContents, resolvePath } from "../../data/index.js";
 import { FILE_ENTRY, RESERVE_BYTES, runProgram, type SnapshotPool } from "../../volumes/index.js";
 import type { Layer } from "../layers.js";

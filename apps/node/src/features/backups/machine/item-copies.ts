@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { makeDirectories } from "../../../make-directories.js";
+import { makeDirectories } from "@flotilla/internal/node";
 import {
   type CaptureSource,
   type Copy,

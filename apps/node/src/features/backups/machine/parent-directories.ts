@@ -2,7 +2,7 @@
 // are no part of its snapshot, so the tag `parents` describes them.
 import { chmod, chown, stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { makeDirectories } from "../../../make-directories.js";
+import { makeDirectories } from "@flotilla/internal/node";
 import { resolvePath } from "../../data/index.js";
 import { isMissing } from "./host-paths.js";
 

@@ -1,9 +1,8 @@
 import { createHash } from "node:crypto";
 import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { syncPath } from "@flotilla/internal/node";
+import { makeDirectories, syncPath } from "@flotilla/internal/node";
 import * as v from "valibot";
-import { makeDirectories } from "../../../make-directories.js";
 import { erase } from "../../data/index.js";
 import { ifMissing } from "../../volumes/index.js";
 import { workDirectory } from "../credentials.js";

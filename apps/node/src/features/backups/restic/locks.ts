@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { makeDirectories } from "../../../make-directories.js";
+import { makeDirectories } from "@flotilla/internal/node";
 
 /** After this long, any restic removes a lock that was not refreshed. */
 const STALE_MS = 30 * 60_000;

@@ -7,7 +7,7 @@ import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { text } from "node:stream/consumers";
 import type { BackupRepository } from "@flotilla/client";
-import { makeDirectories } from "../../../make-directories.js";
+import { makeDirectories } from "@flotilla/internal/node";
 import { workloadOomScore } from "../../../oom-score.js";
 import { backendEnvironment, sftpOptions } from "./backend.js";
 import { isHopeless, ResticError, resticError } from "./errors.js";

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { mkdir, realpath, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import { NodeError } from "../../../errors.js";
-import { makeDirectories } from "../../../make-directories.js";
 import {
   canCopyLive,
   diskUsage,

@@ -1,7 +1,7 @@
 import { chmod, chown, lstat, mkdir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import { NodeError } from "../../../errors.js";
-import { makeDirectories } from "../../../make-directories.js";
 import { diskUsage, FILE_ENTRY, freeBytes } from "../../volumes/index.js";
 import { isWithin } from "../places.js";
 import { namesIn } from "./file-names.js";

@@ -1,6 +1,6 @@
 import { lstat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { makeDirectories } from "../../../make-directories.js";
+import { makeDirectories } from "@flotilla/internal/node";
 import { ifMissing } from "../../volumes/index.js";
 import type { Journal } from "./capture/journals.js";
 import { copyFiles, erase, syncAll, tryMove, typeOf } from "./files.js";

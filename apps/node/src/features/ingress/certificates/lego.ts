@@ -5,9 +5,9 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { AcmeDnsSettings } from "@flotilla/client";
+import { makeDirectories } from "@flotilla/internal/node";
 import { parseEnvironmentFile } from "@flotilla/units";
 import { findProgram } from "../../../find-program.js";
-import { makeDirectories } from "../../../make-directories.js";
 import type { AcmeServer } from "./acme/task.js";
 import type { KeyPair } from "./key-pair.js";
 

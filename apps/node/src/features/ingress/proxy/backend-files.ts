@@ -2,8 +2,8 @@ import { createHash } from "node:crypto";
 import { chmod, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { join } from "node:path";
+import { makeDirectories } from "@flotilla/internal/node";
 import type { IngressForwardAuth, IngressRule } from "@flotilla/units";
-import { makeDirectories } from "../../../make-directories.js";
 import { isProtected } from "../protection.js";
 import { routeName } from "../route-table.js";
 

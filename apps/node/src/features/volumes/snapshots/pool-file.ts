@@ -1,8 +1,7 @@
 import { existsSync } from "node:fs";
 import { rename, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
-import { syncPath } from "@flotilla/internal/node";
-import { makeDirectories } from "../../../make-directories.js";
+import { makeDirectories, syncPath } from "@flotilla/internal/node";
 import { conflict } from "../context.js";
 import { runProgram } from "../run-program.js";
 import { growthOf } from "./pool-size.js";
