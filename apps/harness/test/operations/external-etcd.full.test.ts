@@ -9,14 +9,15 @@ describe.skipIf(!has(DEBIAN_ETCD) || !has(ETCDCTL))("on Debian's etcd", () => {
   it("places units within lower limits, compacts, and reports NOSPACE", async () => {
     const limits = [
       "--max-txn-ops=16",
-      "--max-request-bytes=2500",
+      "--max-request-bytes=4096",
       "--quota-backend-bytes=2000000",
     ];
     const { etcd, kv } = await startEtcd(limits);
     const machine = await startMachine(etcd, LONG_LEASES, "--store-keep-revisions=100");
     const { api } = machine;
     const id = await machine.machineId();
-    const names = Array.from({ length: 40 }, (_, i) => `many@${i}.service`);
+    // With such long names, a full transaction of placements exceeds the request limit.
+    const names = Array.from({ length: 40 }, (_, i) => `many@${"x".repeat(150)}${i}.service`);
     await api.setAvailability(id, { availability: "cordoned" });
     await Promise.all(names.map((name) => api.put(name, { content: SLEEP, desired: "loaded" })));
     await api.setAvailability(id, { availability: "active" });
@@ -50,6 +51,25 @@ describe.skipIf(!has(DEBIAN_ETCD) || !has(ETCDCTL))("on Debian's etcd", () => {
     for (const alarm of await kv.maintenance.alarms()) await kv.maintenance.disarm(alarm);
     await activeState(api, "web.service");
     await doctorClears(api, "store-no-space", "placement-stalled", "store-write-refused");
+  });
+
+  it("publishes all states again within a lower request limit, after a lost lease", async () => {
+    const { etcd, kv } = await startEtcd(["--max-request-bytes=4096"]);
+    const { api } = await startMachine(etcd);
+    const states = () => kv.range("/flotilla/states/", { prefix: true });
+    const untilStates = (count: number) =>
+      waitFor(`${count} states`, async () => (await states()).count === count);
+    const units = 30;
+    for (let i = 1; i <= units; i++) {
+      await api.put(`many@${i}.service`, { content: SLEEP, desired: "loaded" });
+      await untilStates(i);
+    }
+
+    const [{ lease }] = (await states()).kvs;
+    await kv.leaseRevoke(lease);
+
+    await untilStates(units);
+    expect((await states()).kvs.map((state) => state.lease)).not.toContain(lease);
   });
 
   it("reports discovery writes that etcd refuses", async () => {

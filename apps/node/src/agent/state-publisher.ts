@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { sleep } from "@flotilla/internal";
-import type { Compare, KeyValue } from "@flotilla/kv";
+import { type Compare, type KeyValue, KvError } from "@flotilla/kv";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { Logger } from "pino";
 import { backgroundTask } from "../background-task.js";
@@ -183,12 +183,13 @@ export class StatePublisher implements AsyncDisposable {
     // that it ends in.
     await Promise.resolve();
     const retry = new RetryDelay(RETRY_MS);
+    let batchSize = AT_ONCE;
     while (this.#dirty.size > 0 && !signal.aborted) {
       const lease = this.#options.presence.lease;
       // Nothing can be written without a lease. Registering wakes this loop again.
       if (lease === undefined) return this.#showOffline();
       const { writes } = guardedLimits(txnOpsMax(this.#options.store));
-      const names = [...this.#dirty].slice(0, Math.min(AT_ONCE, writes));
+      const names = [...this.#dirty].slice(0, Math.min(batchSize, writes));
       for (const name of names) this.#dirty.delete(name);
       const task = backgroundTask(this.#options.log, "publish unit states");
       try {
@@ -202,6 +203,10 @@ export class StatePublisher implements AsyncDisposable {
         if (signal.aborted) return;
         for (const name of names) this.#dirty.add(name);
         task.failed(error);
+        // An external etcd may have a low --max-request-bytes, which no API reports.
+        if (KvError.is(error) && error.code === "request-too-large") {
+          batchSize = Math.ceil(names.length / 2);
+        }
       }
       await sleep(retry.next((this.#options.presence.ttlSeconds * 1_000) / 4), signal);
     }
