@@ -14,7 +14,15 @@ import { promisify } from "node:util";
 import { root as REPOSITORY } from "./run.mjs";
 
 /** The releases' commits, oldest first. Their programs and data must keep working. */
-export const RELEASES = ["5fda3de3", "0a7e35ad", "b23d775c", "05786415", "bf76287f", "4d61a1c0"];
+export const RELEASES = [
+  "5fda3de3",
+  "0a7e35ad",
+  "b23d775c",
+  "05786415",
+  "bf76287f",
+  "4d61a1c0",
+  "fdec1d889",
+];
 
 const exec = promisify(execFile);
 /** Source maps and Rollup's pass take most of a build's time, and change no behaviour. */
