@@ -69,6 +69,8 @@ export const CheckpointSchema = fields({
   at: v.number(),
   pausedMs: v.number(),
   parts: v.array(PartSchema),
+  /** The volumes and paths that it lacks on purpose. Its rollback does not capture them either. */
+  leftOut: v.exactOptional(v.array(v.string())),
   /** The units that were launched at that instant. The data has the results of the completed ones. */
   units: v.exactOptional(v.record(v.string(), v.picklist(["launched", "completed"]))),
   /** When the completed jobs among them ended. */

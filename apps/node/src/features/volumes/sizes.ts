@@ -118,9 +118,15 @@ export async function withSizes(
 }
 
 /** Returns the space that a file or a tree takes on its file system, in bytes. It is NaN if there is none. */
-export async function diskUsage(path: string, signal: AbortSignal): Promise<number> {
+export async function diskUsage(
+  path: string,
+  signal: AbortSignal,
+  excluded: readonly string[] = [],
+): Promise<number> {
+  const patterns = excluded.map((inner) => `--exclude=${inner.replace(/[\\*?[\]]/g, "\\$&")}`);
+  const command = ["nice", "du", "-sxD", "--block-size=1", ...patterns, "--", path];
   // du fails if a file disappears meanwhile, and still prints the sum.
-  const du = startProgram(["nice", "du", "-sxD", "--block-size=1", "--", path], signal, [0, 1]);
+  const du = startProgram(command, signal, [0, 1]);
   du.stdin.end();
   const [output] = await Promise.all([du.stdout.toArray(), du.done]);
   return Number.parseInt(output.join(""), 10);

@@ -22,7 +22,10 @@ export interface CoordinatorOptions
 
 /** A checkpoint to take, and volumes or paths to fill from it or from an earlier one. */
 export interface CaptureJob
-  extends Pick<CheckpointRecord, "project" | "revision" | "parts" | "units" | "workers"> {
+  extends Pick<
+    CheckpointRecord,
+    "project" | "revision" | "parts" | "leftOut" | "units" | "workers"
+  > {
   /** Follows "cannot" in the message of a failure. */
   readonly verb: string;
   /** The images, secrets and config files of the revision. They are kept with its checkpoint. */
@@ -99,20 +102,23 @@ export class Coordinator implements Controller {
   }
 
   /**
-   * Throws NodeError if a machine lacks a job's data, or the room for it. Any manager can call it. If the
-   * machines need more than {@link CHECK_MS} to measure their data, it resolves without their answer.
+   * Throws NodeError if a machine lacks a job's data, or the room for it. Any manager can call it. Returns
+   * the bytes that the machines have measured, or undefined if they need more than {@link CHECK_MS}.
    */
-  async check(job: CaptureJob): Promise<void> {
+  async check(job: CaptureJob): Promise<number | undefined> {
     const id = newCopyId();
     const record = this.#recordOf(id, job, NO_ORIGIN);
-    await withLimit(new AbortController().signal, CHECK_MS, async (limit) => {
+    return withLimit(new AbortController().signal, CHECK_MS, async (limit) => {
       using machines = new Lockstep(this.#options, id, record, limit);
-      await machines.all("check").catch((error: unknown) => {
-        if (limit.aborted) return;
+      const reports = await machines.all("check").catch((error: unknown) => {
+        if (limit.aborted) return undefined;
         const { message, hint } = toJobError(error);
         const text = `cannot ${job.verb}: ${message}`;
         throw new NodeError("project-conflict", text, hint ? { hint } : {});
       });
+      if (reports === undefined) return undefined;
+      const sizes = [...reports.values()].flatMap((report) => Object.values(report.sizes ?? {}));
+      return sizes.reduce((sum, bytes) => sum + bytes, 0);
     });
   }
 

@@ -95,7 +95,7 @@ export class CheckpointDisk {
       const { path } = await this.#liveFilesOf(part);
       await this.#checkPlace(part, path);
       if (part.method !== "copy") continue;
-      const isLinked = isReplaced(part, targets) && (await this.#canLink(path));
+      const isLinked = isReplaced(part, targets) && (await this.#canLink(part, path));
       if (!isLinked) await room.add(path, checkpoints, await sizeOf(part));
     }
   }
@@ -110,7 +110,7 @@ export class CheckpointDisk {
       const bytes = await sizeOf(part);
 
       // The rollback first captures the data that it replaces.
-      if (!(await this.#canLink(path))) await room.add(path, checkpoints, bytes, ROLLBACK);
+      if (!(await this.#canLink(part, path))) await room.add(path, checkpoints, bytes, ROLLBACK);
 
       // It then stages the checkpoint's data, as a new volume copy or at the path.
       const destination = part.path === undefined ? volumes : path;
@@ -182,7 +182,7 @@ export class CheckpointDisk {
   ): Promise<Copy | undefined> {
     const { path } = await this.#liveFilesOf(part);
     if (isReplaced(part, targets) || !(await canCopyLive(path))) return undefined;
-    const excluded = (part.excluded ?? []).map((inner) => join(path, inner));
+    const excluded = excludedPaths(part, path);
     const target = this.#capturedPathOf(id, part);
     await makeDirectories(target);
     return new LiveCopy(path, target, excluded, signal);
@@ -205,7 +205,17 @@ export class CheckpointDisk {
     const directory = this.#capturedPathOf(id, part);
     const to = isFile ? join(directory, FILE_ENTRY) : directory;
     await makeDirectories(directory);
-    if (isReplaced(part, targets) && (await this.#canLink(path))) {
+
+    // `cp` cannot leave paths out. A live copy is exact on any file system if all of it is made in the pause.
+    const excluded = excludedPaths(part, path);
+    if (excluded.length > 0 && !isFile && process.getuid?.() === 0) {
+      await using copy = new LiveCopy(path, directory, excluded, signal);
+      await copy.copyLast();
+      await copy.finish();
+      return;
+    }
+
+    if (isReplaced(part, targets) && (await this.#canLink(part, path))) {
       try {
         return await linkFiles(path, to, signal);
       } catch {
@@ -358,18 +368,21 @@ export class CheckpointDisk {
   }
 
   /** Tells whether hard links can stand for a copy. A single file is overwritten, which its link would see. */
-  async #canLink(path: string): Promise<boolean> {
+  async #canLink(part: Part, path: string): Promise<boolean> {
+    if (part.excluded?.length) return false;
     const directory = await realpath(this.#directoryOf(""));
     const [from, to] = await Promise.all([stat(path), stat(directory)]);
     return from.isDirectory() && from.dev === to.dev && (await isSameMount(path, directory));
   }
 
   async #sizeOf(part: Part, signal: AbortSignal): Promise<number> {
-    return diskUsage((await this.#liveFilesOf(part)).path, signal);
+    const { path } = await this.#liveFilesOf(part);
+    return diskUsage(path, signal, excludedPaths(part, path));
   }
 
   /** Throws if a part could not be captured whole, or could not be rolled back. */
-  async #checkPlace({ name, id = "", method, path: own }: Part, path: string): Promise<void> {
+  async #checkPlace(part: Part, path: string): Promise<void> {
+    const { name, id = "", method, path: own } = part;
     const { pool } = this.#local.disk;
     let reason: string | undefined;
     if (method === "snapshot") {
@@ -378,7 +391,10 @@ export class CheckpointDisk {
     } else if (own !== undefined) {
       const data = await realpath(this.#dataDirectory);
       const isFile = !(await stat(path)).isDirectory();
-      const mount = (await mountsWithin(path)).find((point) => isFile || point !== path);
+      const excluded = excludedPaths(part, path);
+      const isKept = (point: string): boolean => !excluded.some((inner) => isWithin(point, inner));
+      const mounts = (await mountsWithin(path)).filter(isKept);
+      const mount = mounts.find((point) => isFile || point !== path);
       if (mount !== undefined) reason = `${mount} is a mount point`;
       if (isWithin(data, path)) reason = "it contains flotillad's data directory";
     }
@@ -427,6 +443,11 @@ async function copySubpath(
   const type = await typeOf(path);
   if (type === "missing") return;
   await copyFiles(path, type === "file" ? join(directory, FILE_ENTRY) : directory, signal);
+}
+
+/** Returns the real paths that a part leaves out. `path` has its live files. */
+function excludedPaths({ excluded = [] }: Part, path: string): string[] {
+  return excluded.map((inner) => join(path, inner));
 }
 
 function hashOf(name: string): string {

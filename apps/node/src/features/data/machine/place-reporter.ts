@@ -29,6 +29,8 @@ interface Container {
   readonly mounts: readonly DeclaredMount[];
 }
 
+/** How many links stay in the report after their last container has gone. */
+const UNMOUNTED_LINKS_MAX = 200;
 /** The report of a machine that has no record. */
 const NOTHING: Required<Report> = { links: {}, moved: [], databaseFiles: [], redis: [] };
 
@@ -147,6 +149,11 @@ export class PlaceReporter {
         if (path !== undefined) report.moved.push({ unit, destination: mount.destination, path });
       }
     }
+
+    // A project that is down has no container here, but its declaration still names its links.
+    const known = Object.keys(view.records.dataPlaces.get(machineId)?.value.links ?? {});
+    const unmounted = known.filter((path) => !realPaths.has(path));
+    for (const path of unmounted.slice(0, UNMOUNTED_LINKS_MAX)) await resolve(path);
     return report;
   }
 

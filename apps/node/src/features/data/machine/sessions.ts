@@ -74,8 +74,7 @@ export class Sessions {
   ): Promise<Report> {
     const record = this.#ownShare(whole);
     if (operation === "check") {
-      await this.#options.disk.check(record.parts, record.staged, signal);
-      return {};
+      return { sizes: await this.#options.disk.check(record.parts, record.staged, signal) };
     }
     if (operation === "estimate") {
       return { pausedMs: await this.#options.disk.estimatePause(record.parts, signal) };
