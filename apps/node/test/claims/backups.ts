@@ -45,6 +45,8 @@ export async function withBackups(world) {
       });
       return restoreSnapshots(
         directorFor(onTask, ask),
+        // Only the restore of a single file reads the repository here.
+        undefined,
         snapshots,
         { project: "shop" },
         async () => {},

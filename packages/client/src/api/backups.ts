@@ -225,7 +225,10 @@ export interface BackupRoutes {
     gives: BackupFile;
     stream: "application/x-ndjson";
   };
-  /** Streams the content of one file of a backup, by its path. The connection is cut if it is incomplete. */
+  /**
+   * Streams the content of one file of a backup, by its path. The connection is cut if it is incomplete. If the
+   * backup has journals of the file, the header `Flotilla-Journals` lists their suffixes, such as `-wal`.
+   */
   "GET /flotilla/v1/backup-files/:name": {
     role: "deploy";
     query: BackupDumpQuery;

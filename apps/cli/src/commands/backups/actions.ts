@@ -125,11 +125,19 @@ export async function files(
 
 /** `flotilla backup cat`. */
 export async function cat(
-  { api }: Context,
+  { api, warn }: Context,
   path: string,
   { backup }: { readonly backup?: string },
 ): Promise<void> {
-  await print(await api.backups.file(path, backup === undefined ? {} : { backup }), path);
+  const response = await api.backups.file(path, backup === undefined ? {} : { backup });
+  for (const suffix of response.headers["flotilla-journals"]?.toString().split(" ") ?? []) {
+    const journal = printable(path + suffix);
+    warn(`warning: this database is incomplete without its journal ${journal}`);
+    warn(
+      `  hint: print that too, and give it the name of your copy with ${printable(suffix)} appended`,
+    );
+  }
+  await print(response, path);
 }
 
 async function print(content: Readable, what: string): Promise<void> {

@@ -4,6 +4,7 @@ import { NodeError } from "../../errors.js";
 import { below, DataMap, isWithin, relationOf, subpathIn } from "../data/index.js";
 import { FILE_ENTRY } from "../volumes/index.js";
 import type { Known } from "./items.js";
+import { findDatabase, suffixesInEffect } from "./journals.js";
 import { excludesOf, hasFiles, newestWith, placeOfSource, type Source } from "./layers.js";
 import { findFile, walkFiles } from "./restic/files.js";
 import type { Restic } from "./restic/restic.js";
@@ -73,17 +74,28 @@ export async function listFiles(
   }
 }
 
-/** Returns the snapshot and the name in it of a regular file. Throws if the path is anything else. */
+/** A regular file in a snapshot. */
+interface LocatedFile {
+  readonly snapshot: string;
+  readonly name: string;
+  /** The suffixes of the journals beside it that may have changes which it lacks. */
+  readonly journals: readonly string[];
+}
+
+/** Finds a regular file. Throws if the path is anything else. */
 export async function locateFile(
   restic: Restic,
   [branch]: readonly Branch[],
   given: string,
   signal: AbortSignal,
-): Promise<{ readonly snapshot: string; readonly name: string }> {
+): Promise<LocatedFile> {
   const file = branch && (await findFile(restic, branch.snapshot.id, innerPath(branch), signal));
   if (branch === undefined || file === undefined) throw missing(given);
   if (file.type === "file") {
-    return { snapshot: branch.snapshot.id, name: below(ROOT, innerPath(branch)) };
+    const [snapshot, subpath] = [branch.snapshot.id, innerPath(branch)];
+    const database = await findDatabase(restic, snapshot, subpath, signal);
+    const journals = database?.name === posix.basename(subpath) ? suffixesInEffect(database) : [];
+    return { snapshot, name: below(ROOT, subpath), journals };
   }
   throw new NodeError("bad-request", `cannot print ${given}: it is not a regular file`, {
     hint: "flotilla backup files lists a directory, and flotilla backup restore brings it back",

@@ -172,6 +172,8 @@ export function backupRoutes(router: Router, director: Director): void {
         await using restic = await open(signal);
         const all = await restorable(director, restic, query.get("backup") ?? undefined, signal);
         const file = await locateFile(restic, branchesOf(director, all, name), name, signal);
+        if (file.journals.length > 0)
+          response.setHeader("flotilla-journals", file.journals.join(" "));
         response.writeHead(200, { "content-type": "application/octet-stream" });
         const send = (output: AsyncIterable<Buffer>) => pipeline(output, response, { end: false });
         await readStream(restic, file.snapshot, file.name, send, signal);

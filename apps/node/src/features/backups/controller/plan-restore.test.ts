@@ -113,6 +113,30 @@ describe("the restore of a project", () => {
     expect(plan(cluster, snapshots, { volume: "custom" }).places).toEqual(["custom m2"]);
   });
 
+  it("leaves a local path as it is, apart from what the project writes to", async () => {
+    const cluster = await startBackupState();
+    await cluster.put("owner", "unit/shop-web", { project: "shop" });
+    await cluster.put("owner", "volume/folder", { project: "shop" });
+    async function planWith(mounts, request = { project: "shop" }) {
+      await cluster.unit("shop-web", mounts);
+      await cluster.put("volumeCopy", "folder@0123456789abcdef/m2", { path: "/home/me/shop" });
+      return planRestore(cluster, listItems(cluster), await backUp(cluster), request);
+    }
+
+    const readOnly = "Volume=folder:/app:ro";
+    await expect(planWith(readOnly)).rejects.toMatchObject({
+      hint: "to restore all of it: flotilla backup restore /home/me/shop",
+    });
+    expect((await planWith(readOnly, { volume: "/home/me/shop" })).steps).toHaveLength(1);
+    expect(await planWith(`${readOnly}\nVolume=/srv/a:/a`)).toMatchObject({
+      steps: [{ name: "/srv/a" }],
+      warnings: [expect.stringContaining("project shop only reads /home/me/shop;")],
+    });
+    const inner = "Mount=type=volume,source=folder,target=/data,subpath=var/data";
+    expect((await planWith(`${readOnly}\n${inner}`)).steps[0].only).toEqual(["var/data"]);
+    expect((await planWith("Volume=folder:/app")).steps[0].only).toBeUndefined();
+  });
+
   it("brings a deleted volume back on the machine of the project's other data", async () => {
     const cluster = await twoProjects();
     const snapshots = await backUp(cluster);

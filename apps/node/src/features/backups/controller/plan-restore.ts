@@ -8,6 +8,7 @@ import type { BackupContext } from "../context.js";
 import { type Item, unplacedPaths } from "../items.js";
 import { type Layer, layersOf, narrowed, type Source } from "../layers.js";
 import { requireCapable } from "../machine/tasks.js";
+import { withoutReadOnly } from "./restore-read-only.js";
 import { resolveName, type Selected, select } from "./select-restore.js";
 
 /** The files that a restored volume or path gets. Paths are relative to it. */
@@ -17,6 +18,8 @@ interface Content {
   readonly spared: readonly string[];
   /** The paths that are replaced, unless that is all of it. */
   readonly only?: readonly string[];
+  /** The file or directory inside it that the request names. */
+  readonly named?: string;
 }
 
 /** One volume or path, and the machine that it is restored on. `snapshot` is the outermost one. */
@@ -96,10 +99,18 @@ export function planRestore<S extends Source>(
         `name all of ${name} instead`,
       );
     }
-    const content = { layers, spared, ...(only && { only }) };
+    const content = {
+      layers,
+      spared,
+      ...(only && { only }),
+      ...(place.named && { named: place.named }),
+    };
     return { type, name, snapshot, machine, item, ...content, ...owner };
   };
-  const steps = places.map(stepOf);
+  let steps = places.map(stepOf);
+  if (request.project !== undefined && request.as === undefined) {
+    steps = withoutReadOnly(known, steps, request, warnings);
+  }
   // A sticky unit that leaves a lost machine would start at once, without the rest of its data.
   const leaving = new Set(places.filter(isLost).flatMap(({ item }) => item?.users ?? []));
   for (const unit of leaving) {
@@ -216,7 +227,8 @@ function withContent<S extends Source>(
       const path = below(first.part ?? "", only);
       if (spared.some((one) => isWithin(path, one))) throw missing(below(first.name, path));
       const inside = spared.filter((one) => isWithin(one, path));
-      return { ...first, layers: narrowed(layers, path), spared: inside, only: [path] };
+      const part = narrowed(layers, path);
+      return { ...first, layers: part, spared: inside, only: [path], named: path };
     }
     const isWhole =
       parts[0] === "" && !parts.some((part) => spared.some((one) => isWithin(part, one)));

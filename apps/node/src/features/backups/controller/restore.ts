@@ -40,6 +40,7 @@ import { requireSettings } from "../settings.js";
 import { type Director, incompleteSnapshots } from "./director.js";
 import type { Operation } from "./operations.js";
 import { isInPlace, planRestore, type Step, unitsOf } from "./plan-restore.js";
+import { withJournals } from "./restore-journals.js";
 import { isNamed, isOfProject, resolveName } from "./select-restore.js";
 
 /** Returns the newest good snapshot of each item of this cluster, or those as of a backup. */
@@ -72,7 +73,7 @@ export async function restore(
   const snapshots = await restorable(director, restic, request.backup, closing);
   await director.data.places.refresh();
   const sources = await withEnclosed(director, restic, snapshots, request);
-  return await restoreSnapshots(director, sources, request, report);
+  return await restoreSnapshots(director, restic, sources, request, report);
 }
 
 /** Gives the requested items the files that were saved with data around them, as by an earlier release. */
@@ -100,6 +101,7 @@ async function withEnclosed(
 /** Restores those of the snapshots that a request names. */
 export async function restoreSnapshots(
   director: Director,
+  restic: Restic,
   snapshots: readonly Chosen[],
   request: PostBackupRestore,
   report: Report,
@@ -108,7 +110,9 @@ export async function restoreSnapshots(
   const { credentials } = requireSettings(view);
   const plan = planRestore(director, listItems(director), snapshots, request);
   const machines = [...new Set(plan.steps.map(({ machine }) => machine))];
-  const { steps } = plan;
+  const steps = await Promise.all(
+    plan.steps.map((step) => withJournals(restic, step, plan.warnings, director.closing)),
+  );
 
   const map = new DataMap(director);
   const project = request.project === undefined ? undefined : (request.as ?? request.project);
@@ -272,7 +276,8 @@ function describe(
 ): RestoredData {
   const { type, name, machine, item, snapshot, only = [] } = step;
   const { backup, time } = snapshot;
-  const shown = only.length === 1 && isInPlace(step) ? below(name, only[0]) : name;
+  const part = step.named ?? (only.length === 1 ? only[0] : "");
+  const shown = isInPlace(step) ? below(name, part) : name;
   const restored = {
     type,
     name: shown,

@@ -1,14 +1,14 @@
 import { chmod, lstat, mkdtemp, realpath, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { makeDirectories } from "@flotilla/internal/node";
 import { NodeError } from "../../../errors.js";
-import { below, mountsWithin, moveContents, resolvePath } from "../../data/index.js";
+import { below, mountsWithin, resolvePath } from "../../data/index.js";
 import { FILE_ENTRY, RESERVE_BYTES, runProgram, type SnapshotPool } from "../../volumes/index.js";
 import type { Layer } from "../layers.js";
 import { walkFiles } from "../restic/files.js";
 import type { Restic } from "../restic/restic.js";
 import { restoreSparse } from "../restic/sparse.js";
 import { escapePattern, ROOT, restoreFiles } from "../restic/transfer.js";
+import { graft, keepingTimes } from "./graft.js";
 
 /** The limits on the space that a restore takes. */
 export interface Space {
@@ -47,20 +47,13 @@ async function addLayer(
   signal: AbortSignal,
   reserve: (bytes: number) => Promise<void>,
 ): Promise<void> {
-  const erase = (path: string): Promise<unknown> =>
-    runProgram(["rm", "-rf", "--one-file-system", "--", path], signal);
-  const scratch = await mkdtemp(join(directory, ".flotilla-layer-"));
+  const scratch = await keepingTimes(directory, () => mkdtemp(join(directory, ".flotilla-layer-")));
   if (from === undefined) await restoreSparse(restic, id, scratch, signal, reserve);
   else await restorePart(restic, id, from, scratch, signal, reserve);
   const source = below(scratch, from ?? (file ? FILE_ENTRY : ""));
   const target = below(directory, to === "" && file ? FILE_ENTRY : to);
   await Promise.all([source, target].map((path) => requireNoLink(dirname(path))));
-  if (target !== directory) {
-    await erase(target);
-    await makeDirectories(dirname(target));
-  }
-  await moveContents(source, target, signal);
-  await erase(scratch);
+  await graft({ root: scratch, path: source }, { root: directory, path: target }, signal);
 }
 
 async function restorePart(

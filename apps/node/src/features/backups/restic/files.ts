@@ -31,6 +31,17 @@ export function walkFiles(
   return list(restic, ["--recursive", snapshot], subpath, visit, signal);
 }
 
+/** Calls `visit` for a directory of a snapshot, whose path is empty, and for each of its entries. */
+export function listDirectory(
+  restic: Restic,
+  snapshot: string,
+  subpath: string,
+  visit: (file: BackupFile) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  return list(restic, [snapshot], subpath, visit, signal);
+}
+
 /** Describes one relative path of a snapshot, or resolves to undefined if it lacks that. */
 export async function findFile(
   restic: Restic,
