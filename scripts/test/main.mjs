@@ -1,19 +1,27 @@
 // `main.mjs MODE [ARGUMENT…]` is `npm test` and the commands of the other tiers. It runs tests and prints a summary.
 // turbo runs and caches the quick tier, one task for each workspace. The other tiers depend on the machine's programs,
-// which no cache key covers. They run in one vitest, as does a selection of files.
+// which no cache key covers. They run in one vitest, as does a selection of files. Every tier adds to the record.
+import { join } from "node:path";
 import { hasRelease, RELEASES, releasedBuild } from "../releases.mjs";
 import { root } from "../run.mjs";
 import { failedSteps, step, turbo } from "../steps.mjs";
+import { takeOptions } from "./options.mjs";
+import { describeProgress, progressOf } from "./progress.mjs";
+import { readRecord, recordResults, trimRecord } from "./record.mjs";
 import { readReports, removeReports } from "./reports.mjs";
-import { selectTests } from "./selection.mjs";
+import { listTests, selectTests } from "./selection.mjs";
+import { announceRun, describeRun } from "./settings.mjs";
 import { requiredButMissing } from "./skipped.mjs";
+import { readSource } from "./source.mjs";
 import { printSummary } from "./summary.mjs";
 
 const TURBO_OPTION = /^(--filter|-F|--affected|--force)(=|$)/;
 /** The releases that the tests of each mode run. */
 const RELEASES_OF = { cluster: RELEASES.slice(0, 1), full: RELEASES };
 
-const [mode, ...args] = process.argv.slice(2);
+const [mode, ...allArgs] = process.argv.slice(2);
+const { options, others: args, problems: optionProblems } = takeOptions(allArgs, mode);
+if (optionProblems.length > 0) refuse(optionProblems);
 const isQuick = mode === "test";
 const isFull = mode === "full";
 const turboOption = args.find((argument) => TURBO_OPTION.test(argument));
@@ -24,23 +32,19 @@ if (turboOption !== undefined && !isQuick) {
 const { files, notRun, problems } = selectTests(isForTurbo ? [] : args, mode);
 if (problems.length > 0) refuse(problems);
 
-removeReports();
-await (isForTurbo ? runInTurbo() : runInVitest());
-
-const { passed, failed, skipped } = printSummary(readReports(), notRun);
-const missing = skipped > 0 && !isQuick ? requiredButMissing(root, isFull) : [];
-if (missing.length > 0) {
-  console.log(
-    `FAILED: tests were skipped, and these could not be installed: ${missing.join(", ")}`,
-  );
-  console.log("hint: the step `test programs` above has the cause");
+const run = describeRun(options);
+const isRecorded = run.whyUnrecorded === undefined;
+if (options.resume && !isRecorded) {
+  refuse([`cannot resume, because ${run.whyUnrecorded}\nhint: run the tests without --resume`]);
 }
-if (failedSteps.length > 0) console.log(`Failed steps, see above: ${failedSteps.join("; ")}`);
-// turbo may rightly find that no workspace is affected.
-const lacksTests = passed + failed === 0 && turboOption === undefined;
-if (lacksTests) console.log("FAILED: no test ran");
-console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
-process.exit(failedSteps.length + missing.length + failed > 0 || lacksTests ? 1 : 0);
+Object.assign(process.env, { TEST_DEPTH: run.depth, TEST_SEED: String(run.seed) });
+
+removeReports();
+if (isRecorded) trimRecord();
+if (isForTurbo) await runInTurbo();
+else if (isFull) await runFullTier();
+else await runInVitest([...files, ...args]);
+process.exit(summarize() ? 0 : 1);
 
 function refuse(reasons) {
   for (const reason of reasons) console.error(`error: ${reason}`);
@@ -49,9 +53,27 @@ function refuse(reasons) {
 
 async function runInTurbo() {
   await step("build and tests", turbo("test", "--continue=dependencies-successful", ...args));
+  // The reports also cover the workspaces that came from turbo's cache.
+  if (isRecorded) recordResults(readReports().files, run);
 }
 
-async function runInVitest() {
+async function runFullTier() {
+  announceRun(run);
+  const { paths, others, hasLines } = listTests(args);
+  const remaining = options.resume ? withoutPassed(paths) : paths;
+  // Without a file, vitest would run all.
+  if (remaining.length === 0 && !hasLines) return;
+  await runInVitest([...remaining.map((path) => join(root, path)), ...others]);
+}
+
+function withoutPassed(paths) {
+  const progress = progressOf(paths, readRecord(), run);
+  const remaining = progress.filter(({ outcome }) => outcome !== "passed");
+  console.log(`… resuming: ${remaining.length} of ${paths.length} files have not passed yet`);
+  return remaining.map(({ path }) => path);
+}
+
+async function runInVitest(vitestArgs) {
   // Of the quick tests, only the harness's run built programs. Only the full tier reads declarations.
   const needsBuild = !isQuick || files.length === 0 || files.some((f) => f.includes("/harness/"));
   const builds = isFull ? ["build:js", "build:types"] : ["build:js"];
@@ -66,6 +88,40 @@ async function runInVitest() {
       Promise.all(RELEASES_OF[mode].map((release) => releasedBuild(release))),
     );
   }
-  const reporters = ["--reporter=default", "--reporter=./scripts/test/reporter.mjs"];
-  await step("tests", ["vitest", "run", ...files, `--mode=${mode}`, ...reporters, ...args]);
+  const reporter = `./scripts/test/${isRecorded ? "recorder" : "reporter"}.mjs`;
+  const reporters = ["--reporter=default", `--reporter=${reporter}`];
+  await step("tests", ["vitest", "run", `--mode=${mode}`, ...reporters, ...vitestArgs]);
+}
+
+/** Prints the summary, and returns whether this run has succeeded. */
+function summarize() {
+  const progress = isFull && isRecorded ? progressOfAllFiles() : undefined;
+  const timed = progress?.filter(({ seconds }) => seconds !== undefined);
+  const { passed, failed, skipped } = printSummary(readReports(), notRun, timed);
+  if (progress !== undefined) printProgress(progress);
+
+  const missing = skipped > 0 && !isQuick ? requiredButMissing(root, isFull) : [];
+  if (missing.length > 0) {
+    console.log(
+      `FAILED: tests were skipped, and these could not be installed: ${missing.join(", ")}`,
+    );
+    console.log("hint: the step `test programs` above has the cause");
+  }
+  if (failedSteps.length > 0) console.log(`Failed steps, see above: ${failedSteps.join("; ")}`);
+  // turbo may rightly find that no workspace is affected, and a resumed run that nothing is left.
+  const lacksTests = passed + failed === 0 && turboOption === undefined && !options.resume;
+  if (lacksTests) console.log("FAILED: no test ran");
+  console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
+  return failedSteps.length + missing.length + failed === 0 && !lacksTests;
+}
+
+function progressOfAllFiles() {
+  return progressOf(listTests([]).paths, readRecord(), run);
+}
+
+function printProgress(progress) {
+  for (const line of describeProgress(progress, run)) console.log(line);
+  if (readSource().hash !== run.source.hash) {
+    console.log("warning: the source has changed during this run, so these results are outdated");
+  }
 }

@@ -1,15 +1,13 @@
 // The rules that keep `npm test` quick.
-import { existsSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { root } from "../run.mjs";
+import { importsOf } from "./imports.mjs";
 import { DEMO_TEST, SUFFIXES, tierOf } from "./tiers.mjs";
 
 /** A share of the CPU time depends neither on the machine's speed nor on its load. */
 const CPU_SHARE_MAX = 0.05;
 /** Each real daemon or store of the harness is started by one of these. */
 const CLUSTER_FIXTURE = /\/src\/(cluster\/\w+-cluster|process\/real-process)\.ts$/;
-/** A relative import or re-export. One of only types runs no code. */
-const IMPORT = /^(?:import|export) (?!type )[^;"]*from "(\.[^"]*)\.js"/gm;
 
 const isLimited = (path) => tierOf(path) === "quick" && path !== DEMO_TEST;
 
@@ -31,17 +29,4 @@ export function slownessProblems(files) {
         `${path} took ${Math.round(cpuSeconds)} of the quick tier's ${Math.round(total)} CPU seconds, ` +
         `more than ${CPU_SHARE_MAX * 100}%\nhint: rename it to *${SUFFIXES.integration}`,
     );
-}
-
-/** Returns a file and those whose code it imports by relative paths, directly or not. */
-export function importsOf(file) {
-  const files = new Set([file]);
-  // A Set's iterator also visits the entries that are added meanwhile.
-  for (const each of files) {
-    for (const [, path] of readFileSync(each, "utf8").matchAll(IMPORT)) {
-      const imported = join(dirname(each), `${path}.ts`);
-      if (existsSync(imported)) files.add(imported);
-    }
-  }
-  return [...files];
 }

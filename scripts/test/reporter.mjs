@@ -12,10 +12,10 @@ const RUNNER_FRAME = /^\s+at (.*\/node_modules\/@vitest\/|new Promise \(<anonymo
  */
 export default class TestReporter {
   #failures = new Map();
-  #namePattern;
+  #vitest;
 
-  onInit({ config }) {
-    this.#namePattern = config.testNamePattern;
+  onInit(vitest) {
+    this.#vitest = vitest;
   }
 
   onTestCaseResult(test) {
@@ -32,28 +32,48 @@ export default class TestReporter {
   }
 
   onTestRunEnd(modules, unhandledErrors) {
-    const files = modules.map((module) => {
-      const { collectDuration, duration } = module.diagnostic();
-      const tests = [...module.children.allTests()];
-      const named = (state) =>
-        tests.filter((test) => test.result().state === state).map(({ fullName }) => fullName);
-      return {
-        path: pathOf(module),
-        seconds: (collectDuration + duration) / 1_000,
-        cpuSeconds: module.meta().cpuSeconds ?? 0,
-        passed: named("passed").length,
-        skipped: named("skipped").filter((name) => this.#isSelected(name)),
-        failures: this.#failures.get(module.id) ?? [],
-        retried: tests.filter((test) => test.meta().retries).map(({ fullName }) => fullName),
-      };
-    });
+    const files = modules.map((module) => this.resultOf(module));
     mkdirSync(dirname(REPORT), { recursive: true });
     writeFileSync(REPORT, JSON.stringify({ files, unhandled: unhandledErrors.map(describe) }));
   }
 
+  /** Returns the result of one test file. */
+  resultOf(module) {
+    const { collectDuration, duration } = module.diagnostic();
+    const tests = [...module.children.allTests()];
+    const named = (state) =>
+      tests.filter((test) => test.result().state === state).map(({ fullName }) => fullName);
+    const wasRetried = (test) => test.meta().retries || test.diagnostic()?.flaky;
+    return {
+      path: pathOf(module),
+      outcome: this.#outcomeOf(module, tests),
+      endedAt: new Date().toISOString(),
+      seconds: (collectDuration + duration) / 1_000,
+      cpuSeconds: module.meta().cpuSeconds ?? 0,
+      passed: named("passed").length,
+      skipped: named("skipped").filter((name) => this.#isSelected(name)),
+      failures: this.#failures.get(module.id) ?? [],
+      retried: tests.filter(wasRetried).map(({ fullName }) => fullName),
+    };
+  }
+
+  /** Returns "failed", "passed" if all tests have passed, or "skipped". A file that ran only in part has no outcome. */
+  #outcomeOf(module, tests) {
+    const unhandled = this.#vitest.state.getUnhandledErrors();
+    const hasUnhandled = unhandled.some((error) => error.VITEST_TEST_PATH === module.moduleId);
+    if (module.state() === "failed" || hasUnhandled) return "failed";
+
+    const hasEnded = ["passed", "skipped"].includes(module.state());
+    const isWhole = tests.every(({ fullName }) => this.#isSelected(fullName));
+    if (!hasEnded || !isWhole) return undefined;
+    const states = tests.map((test) => test.result().state);
+    if (states.includes("skipped")) return "skipped";
+    return states.every((state) => state === "passed") ? "passed" : undefined;
+  }
+
   /** vitest also calls a test skipped if `-t` left it out. It matches the titles joined by spaces. */
   #isSelected(fullName) {
-    return this.#namePattern?.test(fullName.replaceAll(" > ", " ")) ?? true;
+    return this.#vitest.config.testNamePattern?.test(fullName.replaceAll(" > ", " ")) ?? true;
   }
 
   #fail(module, name, errors) {

@@ -39,6 +39,32 @@ export function selectTests(args, mode) {
   };
 }
 
+/**
+ * Returns the files that the arguments select in the full tier, and the arguments that remain for vitest. A shard is
+ * taken here, so that it has the same files when a run resumes.
+ */
+export function listTests(args) {
+  const { filter: areas, options } = parseCLI(["vitest", "run", ...args]);
+  const all = allTestFiles().sort();
+  const tiers = tiersToRun("full", areas);
+  const wholeAreas = areas.filter((area) => !LINE.test(area));
+  const matched = areas.length === 0 ? all : wholeAreas.flatMap((area) => matching(area, all));
+  const paths = [...new Set(matched)].filter((path) => tiers.includes(tierOf(path)));
+  const [shard, shardCount] = (options.shard ?? "1/1").split("/").map(Number);
+
+  const isShardOption = (argument, index) =>
+    /^--shard(=|$)/.test(argument) || args[index - 1] === "--shard";
+  const others = args.filter((argument, index) => !isShardOption(argument, index));
+  // The first of two equal words may be an option's value, as in `-t volumes volumes`.
+  for (const area of wholeAreas) others.splice(others.lastIndexOf(area), 1);
+  return {
+    paths: paths.filter((_, index) => index % shardCount === shard - 1),
+    others,
+    hasAreas: areas.length > 0,
+    hasLines: wholeAreas.length < areas.length,
+  };
+}
+
 function matching(area, paths) {
   const part = (isAbsolute(area) ? relative(root, area) : normalize(area)).replace(LINE, "");
   return paths.filter((path) => path.toLowerCase().includes(part.toLowerCase()));

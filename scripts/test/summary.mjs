@@ -2,8 +2,10 @@
 import { root, workspaces } from "../run.mjs";
 import { describeOtherTiers, describeSkipped } from "./skipped.mjs";
 
-/** Prints results by workspace, what did not run, the slowest files and each failure. Returns the totals. */
-export function printSummary({ files, unhandled }, notRun) {
+/**
+ * Prints results by workspace, what did not run, the slowest of the `timed` files and each failure. Returns the totals.
+ */
+export function printSummary({ files, unhandled }, notRun, timed = files) {
   const failures = [
     ...files.flatMap((file) => file.failures),
     ...unhandled.map((error) => `outside any test\n${error}`),
@@ -13,7 +15,7 @@ export function printSummary({ files, unhandled }, notRun) {
     ...describeSkipped(root, files),
     ...describeOtherTiers(notRun),
     ...files.flatMap(({ retried }) => retried).map((name) => `Retried: ${name}`),
-    ...describeSlowest(files),
+    ...describeSlowest(timed),
     // Last, so that they are found at the end of a long log.
     ...failures.map((failure) => `\nFAILED ${failure.split("\n").slice(0, 13).join("\n")}`),
   ];
@@ -38,7 +40,7 @@ function describeSlowest(files) {
   if (files.length === 0) return [];
   const slowest = files.toSorted((a, b) => b.seconds - a.seconds).slice(0, 10);
   return [
-    "Slowest files (all are in each reports/tests.json):",
+    "Slowest files (all are in the folders `reports`):",
     ...slowest.map(
       ({ path, seconds, cpuSeconds }) =>
         `  ${path}: ${Math.round(seconds)} s, ${Math.round(cpuSeconds)} s of CPU time`,

@@ -11,7 +11,7 @@ import {
 import { join, relative } from "node:path";
 import { describe, expect, it } from "vitest";
 import { workspaces } from "../../../scripts/run.mjs";
-import { importsOf } from "../../../scripts/test/quick-tier.mjs";
+import { importsOf } from "../../../scripts/test/imports.mjs";
 import { requiredButMissing } from "../../../scripts/test/skipped.mjs";
 import { buildsOf, PROGRAMS } from "../../../scripts/tested-programs.mjs";
 import { REPOSITORY } from "../src/cluster/executables.js";

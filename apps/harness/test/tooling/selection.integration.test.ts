@@ -2,20 +2,20 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { describe, expect, it } from "vitest";
-import { clusterProblems, slownessProblems } from "../../../scripts/test/quick-tier.mjs";
-import { allTestFiles, selectTests } from "../../../scripts/test/selection.mjs";
-import { REPOSITORY } from "../src/cluster/executables.js";
-import { temporaryDirectory } from "./support.js";
+import { clusterProblems, slownessProblems } from "../../../../scripts/test/quick-tier.mjs";
+import { allTestFiles, selectTests } from "../../../../scripts/test/selection.mjs";
+import { REPOSITORY } from "../../src/cluster/executables.js";
+import { temporaryDirectory } from "../support.js";
 
-const THIS_FILE = "apps/harness/test/test-selection.integration.test.ts";
+const THIS_FILE = "apps/harness/test/tooling/selection.integration.test.ts";
 const selected = (args, mode = "integration") =>
   selectTests(args, mode).files.map((path) => relative(REPOSITORY, path));
 
 describe("the arguments of a test command", () => {
   it.each([
     "harness",
-    "harness/test/test-sel",
-    "Test-Selection",
+    "harness/test/tooling/sel",
+    "Tooling/Selection",
     "./apps/harness/",
     join(REPOSITORY, THIS_FILE),
   ])("select a file by any part of its path: %s", (area) => {
