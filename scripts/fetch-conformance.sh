@@ -1,18 +1,26 @@
 #!/bin/sh
 # `npm run conformance:fetch` copies other projects' test data from pinned commits into .cache/conformance.
-# It does nothing if ../shared/conformance exists beside the checkout. --path only prints the directory that tests read.
+# It leaves out each folder that ../shared/conformance beside the checkout has.
+# `--path FOLDER` only prints the directory in which tests find a folder. --missing only prints the folders that neither has.
 set -eu
 repository=$(cd "$(dirname "$0")/.." && pwd)
 beside=$(dirname "$repository")/shared/conformance
 target=$repository/.cache/conformance
-if [ "${1:-}" = --path ]; then
-  if [ -d "$beside" ]; then echo "$beside"; else echo "$target"; fi
-  exit 0
-fi
-if [ -d "$beside" ]; then
-  echo "nothing to fetch: the tests use $beside"
-  exit 0
-fi
+
+path_of() { if [ -d "$beside/$1" ]; then echo "$beside/$1"; else echo "$target/$1"; fi; }
+
+case ${1:-} in
+  "") ;;
+  --path)
+    path_of "${2:?--path needs the name of a folder, such as raft}"
+    exit 0
+    ;;
+  --missing)
+    for folder in raft seccomp compose entrypoints quadlet; do [ -d "$(path_of $folder)" ] || echo $folder; done
+    exit 0
+    ;;
+  *) echo "unknown option $1" >&2 && exit 2 ;;
+esac
 
 mkdir -p "$target"
 work=$(mktemp -d "$target.XXXXXX")
@@ -22,6 +30,7 @@ trap 'rm -rf "$work"' EXIT
 fetch() {
   folder=$1 source=$2 commit=$3 directory=$4
   shift 4
+  [ ! -d "$beside/${folder%%/*}" ] || return 0
   [ ! -d "$target/$folder" ] || return 0
   echo "fetching $folder from $source"
   clone=$work/$commit.git

@@ -8,7 +8,7 @@ umask 022
 recipes=$(cd "$(dirname "$0")" && pwd)
 scripts=$(dirname "$recipes")
 repository=$(dirname "$scripts")
-entrypoints=$(sh "$scripts/fetch-conformance.sh" --path)/entrypoints
+entrypoints=$(sh "$scripts/fetch-conformance.sh" --path entrypoints)
 target=$repository/.cache/application-images
 keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 path=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { commandOf, tierOf } from "./tiers.mjs";
 
 /** The argument of skipIf, runIf or skip, which may contain one level of parentheses. */
@@ -51,11 +51,12 @@ function describeMachine(root) {
   const output = (script, option) =>
     spawnSync("sh", [`${root}/scripts/${script}`, option], { encoding: "utf8" }).stdout.trim();
   const missing = output("install-test-tools.sh", "--list");
+  const missingData = output("fetch-conformance.sh", "--missing").replaceAll("\n", ", ");
   return [
     spawnSync("unshare", ["--mount", "true"]).status !== 0 &&
       "Tests of containers, networks and mounts need root with the right to create namespaces.",
     missing !== "" && `Debian packages that tests need are missing: ${missing}`,
-    !existsSync(output("fetch-conformance.sh", "--path")) &&
-      "Third-party test data is missing: run `npm run conformance:fetch`.",
+    missingData !== "" &&
+      `Third-party test data is missing (${missingData}): run \`npm run conformance:fetch\`.`,
   ].filter(Boolean);
 }

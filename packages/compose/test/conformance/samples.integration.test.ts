@@ -1,11 +1,11 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { CONFORMANCE, NO_CONFORMANCE_DATA } from "@flotilla/test-support/conformance";
+import { conformanceFolder, NO_CONFORMANCE_DATA } from "@flotilla/test-support/conformance";
 import { expect, it } from "vitest";
 import { formatProject, loadProject } from "../../src/index.js";
 import { dockerConfig, NO_ORACLE } from "../support/oracle.js";
 
-const SAMPLES = join(CONFORMANCE, "compose");
+const SAMPLES = conformanceFolder("compose");
 
 it("prints the same JSON as Docker Compose for the awesome-compose samples", async ({ skip }) => {
   if (NO_ORACLE) skip(NO_ORACLE);

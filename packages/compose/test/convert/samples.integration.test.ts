@@ -1,11 +1,11 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { CONFORMANCE } from "@flotilla/test-support/conformance";
+import { conformanceFolder } from "@flotilla/test-support/conformance";
 import { expect, it } from "vitest";
 import { convertProject, type LocalFiles } from "../../src/convert/index.js";
 import { loadProject } from "../../src/index.js";
 
-const SAMPLES = join(CONFORMANCE, "compose");
+const SAMPLES = conformanceFolder("compose");
 
 /** The samples come without their other files. A name with an extension stands for a file. */
 const files: LocalFiles = {

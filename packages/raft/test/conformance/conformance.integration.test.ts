@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
-import { CONFORMANCE, NO_CONFORMANCE_DATA } from "@flotilla/test-support/conformance";
+import { join } from "node:path";
+import { conformanceFolder, NO_CONFORMANCE_DATA } from "@flotilla/test-support/conformance";
 import { describe, expect, it } from "vitest";
 import { findScripts, runScript, scriptName } from "./runner.js";
 
@@ -15,7 +15,7 @@ function runAll(folder: string): void {
 }
 
 describe("transcripts of etcd-io/raft", () => {
-  const folder = resolve(CONFORMANCE, "raft");
+  const folder = conformanceFolder("raft");
   if (existsSync(folder)) runAll(folder);
   else it.skip(NO_CONFORMANCE_DATA);
 });

@@ -1,12 +1,12 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { CONFORMANCE } from "@flotilla/test-support/conformance";
+import { conformanceFolder } from "@flotilla/test-support/conformance";
 import { findScripts, runScript, scriptName } from "./runner.js";
 
 // `npm run conformance -- [DIR]`: DIR, or a single script, is relative to where npm was called.
 const from = process.env["INIT_CWD"] ?? process.cwd();
 const [argument] = process.argv.slice(2);
-const folder = argument === undefined ? resolve(CONFORMANCE, "raft") : resolve(from, argument);
+const folder = argument === undefined ? conformanceFolder("raft") : resolve(from, argument);
 
 const found = existsSync(folder);
 if (!found) console.error(`there is no ${folder}`);

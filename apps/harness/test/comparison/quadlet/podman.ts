@@ -1,5 +1,5 @@
 import { readFileSync, realpathSync } from "node:fs";
-import { CONFORMANCE } from "@flotilla/test-support/conformance";
+import { conformanceFolder } from "@flotilla/test-support/conformance";
 import { type Facts, mountFact, networkFact, sorted } from "./facts.js";
 import { generate, type PodmanCommand } from "./generator.js";
 
@@ -16,7 +16,7 @@ export function podmanFacts(directory: string): Map<string, Facts> {
 
 function factsOf(command: PodmanCommand, find: Find): Facts {
   const { operand, all } = command;
-  const isLocal = (path: string) => path.startsWith(realpathSync(CONFORMANCE));
+  const isLocal = (path: string) => path.startsWith(realpathSync(conformanceFolder("quadlet")));
   const assignments = [
     ...all("--env-file").filter(isLocal).flatMap(linesOf),
     ...all("--env", "-e"),

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { CONFORMANCE } from "@flotilla/test-support/conformance";
+import { conformanceFolder } from "@flotilla/test-support/conformance";
 import { beforeAll, describe, expect, it, vi } from "vitest";
 import { main } from "../../../../cli/src/main.js";
 import { OneMember } from "../../units/one-member.js";
@@ -12,8 +12,9 @@ import { podmanFacts } from "./podman.js";
 
 // Public applications are only planned: nothing of them is pulled or run.
 
+const FOLDER = conformanceFolder("quadlet");
 // The generator resolves symbolic links.
-const ROOT = join(existsSync(CONFORMANCE) ? realpathSync(CONFORMANCE) : CONFORMANCE, "quadlet");
+const ROOT = existsSync(FOLDER) ? realpathSync(FOLDER) : FOLDER;
 const canRun = existsSync(ROOT) && existsSync(GENERATOR);
 if (!canRun) {
   console.warn(
