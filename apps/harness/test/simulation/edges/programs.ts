@@ -115,13 +115,47 @@ const sh: Program = (call) => {
   if (script.includes("cgroup.freeze")) return freezer(call, words);
   if (script.includes("--reflink=always")) return 1;
   if (script.includes("lsattr")) return 0;
+  if (script.startsWith('exec "$@"')) return runRest(call, words);
   throw unsupported(call, "sh");
+};
+
+const isEqual = (one, other) => JSON.stringify(pack(one)) === JSON.stringify(pack(other));
+
+/** No file is open for writing, so all that equal their copy are spare. */
+function dropSpare(disk, path: string, pathOfCopy: string): void {
+  const node = disk.find(path, false);
+  const copy = disk.find(pathOfCopy, false);
+  if (node === undefined || node.type !== copy?.type) return;
+  for (const name of [...node.entries.keys()]) {
+    dropSpare(disk, `${path}/${name}`, `${pathOfCopy}/${name}`);
+  }
+  const isSpare = node.type === "directory" ? node.entries.size === 0 : isEqual(node, copy);
+  if (isSpare) disk.remove(path);
+}
+
+function overwrite(disk, path: string, pathOfNew: string, pathOfKept?: string): string {
+  const file = disk.get(path);
+  const known = [pathOfNew, pathOfKept].filter(Boolean);
+  if (!known.some((other) => isEqual(file, disk.get(other)))) return "unkept";
+  const { data, ballast } = disk.get(pathOfNew);
+  Object.assign(file, { data, ballast });
+  return "written";
+}
+
+/** Recognizes the daemon's Perl programs by their usage. */
+const perl: Program = (call) => {
+  const [, script, ...words] = call.args;
+  const { disk } = call.process.host;
+  if (script.includes("ARCHITECTURE PATH COPY")) return dropSpare(disk, words[1], words[2]);
+  if (!script.includes("FILE NEW [KEPT]")) throw unsupported(call, "perl");
+  call.stdout.write(overwrite(disk, ...words));
 };
 
 export const UNIX_PROGRAMS: Record<string, Program> = {
   tar,
   find,
   sh,
+  perl,
   sync: ({ process }) => process.sleep(20),
   nice: (call) => runRest(call, call.args),
   mkfifo: ({ args, process }) => void process.host.disk.create(args.at(-1), "fifo"),

@@ -89,6 +89,7 @@ export {
   type Origin,
   type Prepared,
 } from "./controller/coordinator.js";
+export { awaitsFiles, keptFileWarnings } from "./controller/kept-files.js";
 export { choiceOf, type Entry, entriesOf, hasChoice, splitName } from "./entries.js";
 export { isBatchOrOneOff, runningJobs } from "./jobs.js";
 export { Capture, type CaptureSource } from "./machine/capture/capture.js";

@@ -43,9 +43,9 @@ export interface Report {
   readonly pausedMs?: number;
   /** The jobs that use the data now. */
   readonly jobs?: readonly string[];
-  /** The paths that keep the files which a restore has replaced, by the target's name. */
+  /** The paths that keep the replaced files which no checkpoint has, by the target's name. */
   readonly earlier?: Readonly<Record<string, readonly string[]>>;
-  /** The directory to which a restore has moved the SQLite journals of containers, by the target's name. */
+  /** The directory to which the SQLite journals of containers were moved, by the target's name. */
   readonly journals?: Readonly<Record<string, string>>;
 }
 

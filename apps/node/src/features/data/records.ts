@@ -54,6 +54,15 @@ const TargetSchema = fields({
   subpath: v.exactOptional(v.string()),
 });
 
+const KeptSchema = fields({
+  /** The volume or path that had the files. */
+  name: v.string(),
+  machine: v.string(),
+  paths: v.array(v.string()),
+  /** The number of further paths, which only the machine's log names. */
+  more: v.exactOptional(v.number()),
+});
+
 /** The stored form of a checkpoint, which machines also get with each request. */
 export const CheckpointSchema = fields({
   project: v.string(),
@@ -95,6 +104,8 @@ export const CheckpointSchema = fields({
       stops: v.exactOptional(v.array(v.string())),
     }),
   ),
+  /** The places where a rollback has left replaced files that its checkpoint lacks. Nothing deletes them. */
+  kept: v.exactOptional(v.array(KeptSchema)),
   /** Data that is prepared for other volumes or paths. Each target is removed once it is settled. */
   staged: v.exactOptional(
     fields({
@@ -113,6 +124,8 @@ export type BeforeCommand = v.InferOutput<typeof BeforeSchema>;
 export type Part = v.InferOutput<typeof PartSchema>;
 /** A volume or host path that gets the data of a part. */
 export type Target = v.InferOutput<typeof TargetSchema>;
+/** The files of one volume or path that a rollback has moved aside. */
+export type Kept = v.InferOutput<typeof KeptSchema>;
 /** A checkpoint, and the data that its deployment restores or copies. */
 export type CheckpointRecord = v.InferOutput<typeof CheckpointSchema>;
 /** A checkpoint that can be restored. */

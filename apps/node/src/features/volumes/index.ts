@@ -80,7 +80,7 @@ export {
   unchangedVolumes,
 } from "./routes/volume-changes.js";
 export { volumeName } from "./routes/volume-routes.js";
-export { runProgram, startProgram } from "./run-program.js";
+export { type Program, runProgram, startProgram } from "./run-program.js";
 export { diskUsage } from "./sizes.js";
 export { cgroupOf } from "./snapshots/freezer.js";
 export { SNAPSHOT_CAPABILITY, type Snapshot, type SnapshotPool } from "./snapshots/pool.js";

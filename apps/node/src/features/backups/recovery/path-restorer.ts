@@ -65,7 +65,7 @@ export class PathRestorer {
     if (await this.#isRestored(path)) return [];
 
     const spared = await this.#sparedPaths(item, path);
-    const place = new InPlace({ path, earlier: "keep", spared }, id, new AbortController().signal);
+    const place = new InPlace({ path, spared }, id, new AbortController().signal);
     // Staging again after the installation has begun would mix restored files with the kept ones.
     if (!this.#progress.isStaged(id)) {
       await place.drop();

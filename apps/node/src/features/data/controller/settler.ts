@@ -3,6 +3,7 @@ import { claimsOn, operationsOf } from "../../../state/claims.js";
 import { downMachines } from "../../../state/roster.js";
 import { type CheckpointRecord, isOfLiveProject, machinesOf } from "../records.js";
 import type { CheckpointWriter } from "./checkpoint-writer.js";
+import { withKeptFiles } from "./kept-files.js";
 import { askMachine, type LockstepOptions } from "./lockstep.js";
 
 const RETRY_MS = 5_000;
@@ -131,14 +132,15 @@ export class Settler {
     if (sent === undefined) return;
 
     // A machine that was removed from the cluster never answers.
-    if (view.machines.has(machine)) {
-      await askMachine(this.#options, machine, "settle", id, sent, new AbortController().signal);
-    }
+    const { signal } = new AbortController();
+    const report = view.machines.has(machine)
+      ? await askMachine(this.#options, machine, "settle", id, sent, signal)
+      : {};
 
     // The record may have been discarded since. The machine has then not deleted its parts yet.
     const arePartsDeleted = sent.state === "discarded";
     await this.#writer.update(id, term, (record) =>
-      withoutWorkOf(machine, record, arePartsDeleted),
+      withoutWorkOf(machine, withKeptFiles(record, machine, report), arePartsDeleted),
     );
   }
 }

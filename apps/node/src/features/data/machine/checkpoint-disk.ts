@@ -16,13 +16,13 @@ import { below, isWithin } from "../places.js";
 import type { CheckpointRecord, Part, Target } from "../records.js";
 import { type Copy, estimatePause } from "./capture/copy.js";
 import type { Journal } from "./capture/journals.js";
-import { copyFiles, erase, linkFiles, resolvePath, syncAll, typeOf } from "./files.js";
+import { copyFiles, copyRemaining, erase, resolvePath, syncAll, typeOf } from "./files.js";
 import { InPlace, type Source } from "./in-place.js";
 import { isSameMount, mountsWithin } from "./mounts.js";
 import { moveJournalsAside } from "./replaced-journals.js";
 import { Room } from "./room.js";
 
-/** The facts of a record that decide what happens to the files which a target replaces. */
+/** The facts of a record that is filled from a backup. */
 type Restore = CheckpointRecord["restore"];
 type Staged = CheckpointRecord["staged"];
 /** Bytes, by the name of a part. */
@@ -193,7 +193,8 @@ export class CheckpointDisk {
    *
    * If one of `targets` replaces the part, the files are not duplicated: they get a second name in the
    * checkpoint, and lose their first when the target is installed. That is a rename in two steps, of which
-   * the first can be dropped. No writer may start until the attempt is committed or discarded.
+   * the first can be dropped. No writer may start until the attempt is committed or discarded. Files that
+   * another program renames meanwhile may be missed, because the installation keeps what the part lacks.
    */
   async copy(
     id: string,
@@ -215,16 +216,18 @@ export class CheckpointDisk {
       return;
     }
 
-    if (isReplaced(part, targets) && (await this.#canLink(part, path))) {
+    if (!isReplaced(part, targets)) return copyFiles(path, to, signal);
+
+    if (await this.#canLink(part, path)) {
       try {
-        return await linkFiles(path, to, signal);
+        return await copyRemaining(path, to, ["--link"], signal);
       } catch {
         // Some file systems have no hard links.
         await erase(directory, signal);
         await mkdir(directory);
       }
     }
-    await copyFiles(path, to, signal);
+    await copyRemaining(path, to, [], signal);
   }
 
   /** Syncs the parts that {@link CheckpointDisk.copy} has captured. */
@@ -294,7 +297,9 @@ export class CheckpointDisk {
     const { inPlace } = target;
     const replacement =
       inPlace && (await this.#openReplacement(id, inPlace, restore, signal, target));
-    const places = { file: await replacement?.keepFile(), directory: this.#journalsOf(id, target) };
+    // The file that a rollback replaces stays only in the checkpoint, so nothing can be kept beside it.
+    const file = restore && (await replacement?.keepFile());
+    const places = { file, directory: this.#journalsOf(id, target) };
     await moveJournalsAside(journals, places, signal);
   }
 
@@ -306,13 +311,15 @@ export class CheckpointDisk {
 
   /**
    * Makes a committed target usable: it reports the new volume copy, or puts the files in place. No unit
-   * may use the target meanwhile. It can be repeated. Returns the paths that keep replaced files.
+   * may use the target meanwhile. It can be repeated. Returns the paths that keep replaced files, apart
+   * from those that `captured` has: the part of this attempt's checkpoint with the replaced data.
    */
   async install(
     id: string,
     target: Target,
     signal: AbortSignal,
     restore?: Restore,
+    captured?: Part,
   ): Promise<string[]> {
     const { name, owner, inPlace } = target;
     if (inPlace === undefined) {
@@ -326,7 +333,8 @@ export class CheckpointDisk {
     }
 
     const replacement = await this.#openReplacement(id, inPlace, restore, signal, target);
-    return replacement.install();
+    const kept = await replacement.install();
+    return captured ? replacement.dropSpare(this.#capturedPathOf(id, captured)) : kept;
   }
 
   /** Deletes a target that was not committed, however far it was staged. It can be repeated. */
@@ -338,7 +346,7 @@ export class CheckpointDisk {
     await replacement.drop();
   }
 
-  /** Opens the replacement of a place. A rollback deletes the earlier files, because its checkpoint has them. */
+  /** Opens the replacement of a place. */
   async #openReplacement(
     id: string,
     place: Part,
@@ -357,13 +365,7 @@ export class CheckpointDisk {
       ...(await Promise.all(absolute.map(resolvePath))),
       ...inner.filter((subpath) => !isAbsolute(subpath)).map((subpath) => below(path, subpath)),
     ];
-    const earlier = restore ? "keep" : "delete";
-    const options = {
-      path,
-      spared,
-      earlier,
-      only: only?.map((subpath) => below(path, subpath)),
-    } as const;
+    const options = { path, spared, only: only?.map((subpath) => below(path, subpath)) };
     return new InPlace(options, id, signal);
   }
 

@@ -2,8 +2,9 @@
 // and then not find the file. Here, each such byte is a lone surrogate in a string, as in Python's PEP 383.
 import { isUtf8 } from "node:buffer";
 import { readdir } from "node:fs/promises";
-import { ifMissing, runProgram, startProgram } from "../../volumes/index.js";
+import { ifMissing, type Program, startProgram } from "../../volumes/index.js";
 
+const XARGS_COMMAND_FAILED = 123;
 const ESCAPE_BASE = 0xdc00;
 const ESCAPED = /[\udc80-\udcff]/u;
 
@@ -30,15 +31,28 @@ export async function runOnPaths(
   paths: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
+  const { stdout, done } = startOnPaths(command, paths, signal);
+  stdout.resume();
+  await done;
+}
+
+/** Like {@link runOnPaths}, but the caller reads the output. With `mayFail`, the status 1 is no error. */
+export function startOnPaths(
+  command: readonly string[],
+  paths: readonly string[],
+  signal: AbortSignal,
+  { mayFail = false } = {},
+): Omit<Program, "stdin"> {
   if (!paths.some((path) => ESCAPED.test(path))) {
-    await runProgram([...command, ...paths], signal);
-    return;
+    const program = startProgram([...command, ...paths], signal, mayFail ? [0, 1] : [0]);
+    program.stdin.end();
+    return program;
   }
   // Node can pass only UTF-8 as an argument.
-  const { stdin, stdout, done } = startProgram(["xargs", "-0", ...command], signal);
-  stdout.resume();
-  stdin.end(bytesOf(paths.map((path) => `${path}\0`).join("")));
-  await done;
+  const accepted = mayFail ? [0, XARGS_COMMAND_FAILED] : [0];
+  const program = startProgram(["xargs", "-0", ...command], signal, accepted);
+  program.stdin.end(bytesOf(paths.map((path) => `${path}\0`).join("")));
+  return program;
 }
 
 function bytesOf(text: string): Buffer {

@@ -1,33 +1,41 @@
-import { lstat, readlink, realpath, rename, statfs } from "node:fs/promises";
+import { link, lstat, readlink, realpath, rename, statfs, unlink } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
+import { createInterface } from "node:readline";
+import { NodeError } from "../../../errors.js";
 import { ifMissing, runProgram } from "../../volumes/index.js";
-import { namesIn, runOnPaths, systemPath } from "./file-names.js";
+import { namesIn, runOnPaths, startOnPaths, systemPath } from "./file-names.js";
 
 /** The type that `statfs` reports for every FUSE file system. */
 const FUSE = 0x65735546;
-/** The paths that one `rm` or `cp` gets. */
-const ARGUMENTS_MAX = 500;
 
 /** Copies a file, or the contents and attributes of a directory, with reflinks if possible. */
 export async function copyFiles(from: string, to: string, signal: AbortSignal): Promise<void> {
   await runOnPaths(["cp", "--archive", "--reflink=auto", "-T", "--"], [from, to], signal);
 }
 
-/** Gives a tree's files a second name, which takes no space. Nothing may write to them afterwards. */
-export async function linkFiles(from: string, to: string, signal: AbortSignal): Promise<void> {
-  await runProgram(["cp", "--archive", "--link", "-T", "--", from, to], signal);
-}
+/** Like {@link copyFiles} with more options of `cp`, but it skips the files that vanish meanwhile. */
+export async function copyRemaining(
+  from: string,
+  to: string,
+  options: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const copy = ["cp", "--archive", "--reflink=auto", ...options, "-T", "--"];
+  const withErrors = ["sh", "-c", 'exec "$@" 2>&1', "sh", ...copy];
+  const { stdout, done } = startOnPaths(withErrors, [from, to], signal, { mayFail: true });
 
-/** Deletes a file or a tree, if it exists. */
-export function erase(path: string, signal: AbortSignal): Promise<void> {
-  return eraseAll([path], signal);
-}
-
-/** Like {@link erase}, for any number of paths. */
-export async function eraseAll(paths: readonly string[], signal: AbortSignal): Promise<void> {
-  for (const batch of batchesOf(paths)) {
-    await runOnPaths(["rm", "-rf", "--one-file-system", "--"], batch, signal);
+  // cp has the same status for every error, so only its messages tell them apart.
+  let failure: string | undefined;
+  for await (const line of createInterface({ input: stdout })) {
+    if (!line.endsWith(": No such file or directory")) failure ??= line;
   }
+  await done;
+  if (failure !== undefined) throw new NodeError("failed", failure);
+}
+
+/** Deletes a file or a tree, if it exists. It is only for files that Flotilla has made itself. */
+export function erase(path: string, signal: AbortSignal): Promise<void> {
+  return runOnPaths(["rm", "-rf", "--one-file-system", "--"], [path], signal);
 }
 
 /** Renames a file or a tree within one mount. */
@@ -51,26 +59,41 @@ export async function tryMove(from: string, to: string): Promise<boolean> {
 }
 
 /**
- * Moves files and trees into a directory. Those that cannot be renamed are copied, and deleted once the
- * copies are synced. After a crash, a call with the paths that remain completes the move.
+ * Like {@link tryMove}, but it replaces no file: the result is `taken` if another has the name `to`. Nothing
+ * else may use `from`. It can be repeated after a crash.
  */
-export async function moveAll(
-  paths: readonly string[],
-  directory: string,
-  signal: AbortSignal,
-): Promise<void> {
-  const unmoved: string[] = [];
-  for (const path of paths) {
-    const target = join(directory, basename(path));
-    const isBegun = (await typeOf(target)) !== "missing";
-    if (isBegun || !(await tryMove(path, target))) unmoved.push(path);
+export async function moveIfFree(
+  from: string,
+  to: string,
+): Promise<"moved" | "taken" | "needs-copy"> {
+  // A rename would replace a file that has just appeared, and a new link cannot.
+  const isLinked = await link(systemPath(from), systemPath(to)).then(
+    () => true,
+    () => isSameFile(from, to),
+  );
+  if (isLinked) {
+    await unlink(systemPath(from));
+    return "moved";
   }
-  if (unmoved.length === 0) return;
-  for (const batch of batchesOf(unmoved)) {
-    await runOnPaths(["cp", "--archive", "--reflink=auto", "--"], [...batch, directory], signal);
+
+  // This is a directory, which can replace only an empty one, or the file system has no links.
+  if ((await typeOf(to)) !== "missing") return "taken";
+  try {
+    return (await tryMove(from, to)) ? "moved" : "needs-copy";
+  } catch (error) {
+    if ((await typeOf(to)) === "missing") throw error;
+    return "taken";
   }
-  await syncAll(directory, signal);
-  await eraseAll(unmoved, signal);
+}
+
+/** Tells whether two paths exist, and are names of one file that is no directory. */
+export async function isSameFile(path: string, other: string): Promise<boolean> {
+  const statOf = (name: string) =>
+    lstat(systemPath(name), { bigint: true }).catch(ifMissing(undefined));
+  const one = await statOf(path);
+  const two = await statOf(other);
+  if (one === undefined || two === undefined || one.isDirectory()) return false;
+  return one.dev === two.dev && one.ino === two.ino;
 }
 
 /** Renames a file or a tree. If `to` is a directory that has `from` in it, it gets the entries and attributes. */
@@ -105,10 +128,4 @@ export async function resolvePath(path: string): Promise<string> {
   const parent = await resolvePath(dirname(path));
   const target = await readlink(path).catch(() => undefined);
   return target === undefined ? join(parent, basename(path)) : resolvePath(resolve(parent, target));
-}
-
-function* batchesOf(paths: readonly string[]): Generator<string[]> {
-  for (let start = 0; start < paths.length; start += ARGUMENTS_MAX) {
-    yield paths.slice(start, start + ARGUMENTS_MAX);
-  }
 }

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { closeSync, existsSync, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { canMount } from "@flotilla/test-support/abilities";
@@ -22,9 +22,9 @@ function setUp() {
   return { sh, list, path: join(root, "pool/media") };
 }
 
-it.runIf(hasMergerfs).for(["keep", "delete"])(
-  "replaces a directory that spans the disks of a mergerfs pool, and can %s the earlier files",
-  async (earlier) => {
+it.runIf(hasMergerfs)(
+  "replaces a directory that spans the disks of a mergerfs pool, and keeps the earlier files",
+  async () => {
     const { sh, list, path } = setUp();
     sh(`for disk in a b; do
         mkdir -p $disk/media/series $disk/media/only-$disk
@@ -33,12 +33,13 @@ it.runIf(hasMergerfs).for(["keep", "delete"])(
       mkdir -p saved/series; echo saved | tee saved/a saved/series/first
       cp -a pool/media before`);
 
-    const place = new InPlace({ path, earlier }, "id", new AbortController().signal);
+    const place = new InPlace({ path }, "id", new AbortController().signal);
     await place.stage({ isFile: false, fill: async (to) => void sh(`cp -aT saved ${to}`) });
     const kept = await place.install();
 
     expect(list(path)).toBe(list("saved"));
-    expect(kept.map(list)).toEqual(earlier === "keep" ? [list("before")] : []);
+    expect(kept.map(list)).toEqual([list("before")]);
+    expect(await place.dropSpare(join(path, "../../before"))).toEqual([]);
   },
 );
 
@@ -50,6 +51,21 @@ it.runIf(hasMergerfs)("installs every share of a staged directory that spans dis
       echo $disk >$disk/media.flotilla-rollback-id/series/$disk
     done
     cp -a pool/media.flotilla-rollback-id saved`);
-  await new InPlace({ path, earlier: "keep" }, "id", new AbortController().signal).install();
+  await new InPlace({ path }, "id", new AbortController().signal).install();
   expect(list(path)).toBe(list("saved"));
+});
+
+it.runIf(hasMergerfs)("keeps an open file that cannot be renamed to the others", async () => {
+  const { sh, path } = setUp();
+  sh("mkdir a/media b/media; echo a >a/media/a; echo b >b/media/b");
+  const files = ["a", "b"].map((name) => openSync(join(path, name), "a"));
+  const place = new InPlace({ path }, "id", new AbortController().signal);
+  await place.stage({ isFile: false, fill: async () => {} });
+  const kept = await place.install();
+  for (const file of files) {
+    writeSync(file, "late\n");
+    closeSync(file);
+  }
+  expect(sh(`grep -rh late ${kept.join(" ")}`)).toBe("late\nlate\n");
+  expect(sh("ls pool/media")).toBe("");
 });

@@ -7,7 +7,7 @@ import { namesIn } from "./file-names.js";
 import { copyFiles } from "./files.js";
 import { InPlace } from "./in-place.js";
 
-const STAGED = "data/.flotilla-rollback-id";
+const STAGED = "data.flotilla-rollback-id";
 
 function setUp() {
   const root = mkdtempSync(join(tmpdir(), "flotilla-in-place-"));
@@ -20,7 +20,7 @@ function setUp() {
   const list = (name: string) =>
     sh(`cd ${name}; find . -printf '%p %m %y %l\\n' | sort; grep -r . | sort`);
   const at = (name: string, more = {}) => {
-    const options = { path: join(root, name), earlier: "delete", ...more };
+    const options = { path: join(root, name), ...more };
     return new InPlace(options, "id", new AbortController().signal);
   };
   const kept = (isFile = false) => ({ isFile, fill: async (to) => void sh(`cp -aT kept ${to}`) });
@@ -30,6 +30,11 @@ function setUp() {
 it.for([
   ["it began", ":"],
   ["it had deleted some files", "rm -r data/sub"],
+  ["an earlier release had staged them inside", `mv ${STAGED} data/.flotilla-rollback-id`],
+  [
+    "it had linked a new file",
+    `rm -r data/* data/.added; mv ${STAGED} ${STAGED}.moving; ln ${STAGED}.moving/both data`,
+  ],
   [
     "it had moved some files",
     `rm -r data/* data/.added; mv ${STAGED} ${STAGED}.moving; mv ${STAGED}.moving/sub data`,
@@ -41,6 +46,7 @@ it.for([
   sh(crash);
   await at("data").install();
   await at("data").install();
+  sh("rm -rf data/.before-restore-id");
   expect(list("data")).toBe(list("kept"));
   expect([statSync(join(root, "data")).ino, sh("cat outside/file")]).toEqual([ino, "safe\n"]);
 });
@@ -53,7 +59,7 @@ it("drops staged files, and replaces a single file", { timeout: 60_000 }, async 
   expect(list("data")).toBe(before);
   await at("data/both").stage(kept(true));
   await at("data/both").install();
-  expect(sh("cat data/both; ls data")).toBe("old\nboth\nlink\nsub\n");
+  expect(sh("cat data/both; ls data")).toBe("old\nboth\nboth.before-restore-id\nlink\nsub\n");
 });
 
 it.for([
@@ -62,18 +68,10 @@ it.for([
     "it had put some files aside",
     "mkdir data.before-restore-id; mv data/sub data.before-restore-id",
   ],
-  [
-    "it had copied some files aside",
-    "cp -a data data.before-restore-id; : >data.before-restore-id/sub/added",
-  ],
-  [
-    "it had deleted some files that it had copied",
-    "cp -a data data.before-restore-id; rm data/sub/*",
-  ],
 ])("keeps the earlier files after a crash when %s", { timeout: 60_000 }, async ([, crash]) => {
   const { root, sh, list, at, kept } = setUp();
   const [before, { ino }] = [list("data"), statSync(join(root, "data"))];
-  const place = at("data", { earlier: "keep" });
+  const place = at("data");
   await place.stage(kept());
   expect(list("data")).toBe(before);
   sh(crash);
@@ -85,11 +83,11 @@ it.for([
 
 it("creates a missing path, and spares a repository inside one", { timeout: 60_000 }, async () => {
   const { root, sh, list, at, kept } = setUp();
-  const missing = at("gone/data", { earlier: "keep" });
+  const missing = at("gone/data");
   await missing.stage(kept());
   expect([await missing.install(), list("gone/data")]).toEqual([[], list("kept")]);
   sh("mkdir data/sub/repository; echo pack >data/sub/repository/pack");
-  const place = at("data", { earlier: "keep", spared: [join(root, "data/sub/repository")] });
+  const place = at("data", { spared: [join(root, "data/sub/repository")] });
   await place.stage(kept());
   await place.install();
   expect(sh("cd data/sub; cat repository/pack file .before-restore-id/added")).toBe(
@@ -101,19 +99,16 @@ it("creates a missing path, and spares a repository inside one", { timeout: 60_0
 const LATIN_1 = `e=$(printf '\\351'); mkdir "data/caf$e" "kept/caf$e"
   echo new | tee "data/caf$e/$e" "data/new$e"; echo old | tee "kept/caf$e/$e" "kept/old$e" kept/é😀`;
 
-it.for(["keep", "delete"])(
-  "replaces files whose names are not UTF-8, and can %s the earlier ones",
-  { timeout: 60_000 },
-  async (earlier) => {
-    const { sh, at, kept } = setUp();
-    sh(`${LATIN_1}; cp -a data before`);
-    const place = at("data", { earlier });
-    await place.stage(kept());
-    await place.install();
-    sh("diff -r --no-dereference kept data");
-    if (earlier === "keep") sh("diff -r --no-dereference before data.before-restore-id");
-  },
-);
+it("replaces files whose names are not UTF-8", { timeout: 60_000 }, async () => {
+  const { root, sh, at, kept } = setUp();
+  sh(`${LATIN_1}; cp -a data before`);
+  const place = at("data");
+  await place.stage(kept());
+  await place.install();
+  sh("diff -r --no-dereference kept data");
+  sh("diff -r --no-dereference before data.before-restore-id");
+  expect(await place.dropSpare(join(root, "before"))).toEqual([]);
+});
 
 it("copies a file whose name is not UTF-8, as for another mount", async () => {
   const { root, sh } = setUp();
@@ -132,6 +127,7 @@ it("replaces only some paths, and lets the innermost choice decide", {
   const replace = async (options: object) => {
     await at("data", options).stage(kept());
     await at("data", options).install();
+    sh("find . -name '*.before-restore-id' -prune -exec rm -r {} +");
     return sh("cd data; stat -c %a .; grep -r . | sort").trim().split("\n");
   };
   const mode = sh("stat -c %a data").trim();
@@ -152,24 +148,22 @@ it("replaces only some paths, and lets the innermost choice decide", {
 });
 
 it.for([
-  ["delete", "it began", ":"],
-  ["delete", "it had truncated the file", ": >data/both"],
-  ["keep", "it began", ":"],
-  ["keep", "it had begun to copy the file", ": >data/both.before-restore-id.draft"],
-  ["keep", "it had truncated the file", "cp data/both data/both.before-restore-id; : >data/both"],
+  ["it began", ":"],
+  ["it had begun to copy the file", ": >data/both.before-restore-id.draft"],
+  ["it had truncated the file", "cp data/both data/both.before-restore-id; : >data/both"],
 ])(
-  "keeps a single file's inode, and can %s its content after a crash when %s",
+  "keeps a single file's inode and its earlier content after a crash when %s",
   { timeout: 60_000 },
-  async ([earlier, , crash]) => {
+  async ([, crash]) => {
     const { sh, at, kept } = setUp();
     sh("ln data/both second-name; chmod 640 kept/content");
-    const place = at("data/both", { earlier });
+    const place = at("data/both");
     await place.stage(kept(true));
     sh(crash);
     await place.install();
     const copies = await place.install();
     expect(sh("cat second-name; stat -c '%a %h' data/both")).toBe("old\n640 2\n");
-    expect(copies.map((path) => sh(`cat ${path}`))).toEqual(earlier === "keep" ? ["new\n"] : []);
+    expect(copies.map((path) => sh(`cat ${path}`))).toEqual(["new\n"]);
   },
 );
 
@@ -179,7 +173,7 @@ it("keeps no copy of an equal file, or of an empty directory in its place", {
   const { sh, at, kept } = setUp();
   sh("echo old >equal; mkdir empty");
   for (const name of ["equal", "empty"]) {
-    const place = at(name, { earlier: "keep" });
+    const place = at(name);
     await place.stage(kept(true));
     expect([await place.install(), sh(`cat ${name}`)]).toEqual([[], "old\n"]);
   }

@@ -1,21 +1,34 @@
-import { chmod, chown, lstat, mkdir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
-import { dirname, join, relative } from "node:path";
+import {
+  access,
+  chmod,
+  chown,
+  constants,
+  lstat,
+  mkdir,
+  rename,
+  rm,
+  rmdir,
+  stat,
+  writeFile,
+} from "node:fs/promises";
+import { basename, dirname, join, relative } from "node:path";
 import { makeDirectories } from "@flotilla/internal/node";
 import { NodeError } from "../../../errors.js";
-import { diskUsage, FILE_ENTRY, freeBytes } from "../../volumes/index.js";
+import { diskUsage, FILE_ENTRY, freeBytes, ifMissing } from "../../volumes/index.js";
 import { isWithin } from "../places.js";
-import { namesIn } from "./file-names.js";
-import { copyFiles, erase, eraseAll, move, moveAll, syncAll, tryMove, typeOf } from "./files.js";
-import { EARLIER, STAGED, UNFINISHED } from "./marks.js";
+import { namesIn, systemPath } from "./file-names.js";
+import { copyFiles, erase, isSameFile, move, moveIfFree, syncAll, typeOf } from "./files.js";
+import { dropSpare, freeName, type Keep, keepBelow, moveOut, takenNames } from "./kept-files.js";
+import { DRAFT, EARLIER, STAGED, UNFINISHED } from "./marks.js";
 import { mountsWithin } from "./mounts.js";
-import { hasSameContent, overwriteFile, requireRoomToOverwrite } from "./single-file.js";
+import { keepCopy, requireRoomToOverwrite, tryOverwrite } from "./single-file.js";
 
 /** The mount point of an ext4 file system keeps its own. */
 const LOST_AND_FOUND = "lost+found";
 /** The suffix of the staged directory once the earlier files are out of the way. */
 const MOVING = ".moving";
-/** The suffix of the directory in which a single file is prepared. */
-const DRAFT = ".draft";
+/** How often a name is cleared that another program keeps taking. The installation is then repeated later. */
+const CLEARINGS_MAX = 20;
 
 /** The files that replace others. */
 export interface Source {
@@ -29,8 +42,6 @@ export interface Source {
 export interface InPlaceOptions {
   /** A real path. It may be missing. */
   readonly path: string;
-  /** The fate of the files that are there now. */
-  readonly earlier: "keep" | "delete";
   /** Real paths that stay as they are if they lie inside `path`. */
   readonly spared?: readonly string[];
   /** The only real paths that are replaced, at or inside `path`. The innermost of these and `spared` decides. */
@@ -40,7 +51,10 @@ export interface InPlaceOptions {
 /**
  * Replaces the files of a directory, or a single file. The directory itself stays, because it may be a
  * mount point or a user's working directory. So do the mount points inside it. A single file keeps its
- * inode, so that whatever has it open, mounted or linked sees the new content.
+ * inode, so that whatever reads, mounts or links it sees the new content, unless a program is writing to it.
+ *
+ * Other programs may add, change and rename files at any moment. So the files at the path are only ever
+ * moved, and a new file never replaces one that has taken its name. Only staged files are erased.
  *
  * `stage` changes nothing that units use, and `drop` undoes it. No unit may use the path during `install`.
  * Both `install` and `drop` can be repeated after a crash at any point, by another instance.
@@ -66,8 +80,8 @@ export class InPlace {
     if (source.isFile) {
       await rename(join(directory, FILE_ENTRY), staged);
       await erase(directory, this.#signal);
-      const { path, earlier } = this.#options;
-      if (await isRegularFile(path)) await requireRoomToOverwrite(staged, path, earlier === "keep");
+      const { path } = this.#options;
+      if (await isRegularFile(path)) await requireRoomToOverwrite(staged, path);
     } else if ((await typeOf(this.#options.path)) === "directory") {
       await this.#movable(this.#options.path, await this.#fixed());
       await this.#requireRoom(staged);
@@ -100,7 +114,24 @@ export class InPlace {
       }
       if ((await typeOf(staged + MOVING)) !== "missing") await this.#finish(staged + MOVING);
     }
-    return this.#options.earlier === "keep" ? this.#keptPaths() : [];
+    return this.#keptPaths();
+  }
+
+  /**
+   * After `install`, deletes the earlier files that a synced copy of the path provably has too. That copy is
+   * a directory, as for {@link Source.fill}. Returns the paths that keep the others.
+   */
+  async dropSpare(copy: string): Promise<string[]> {
+    const { path } = this.#options;
+    for (const kept of await this.#keptPaths()) {
+      if (kept === this.#beside(EARLIER)) {
+        const isFile = (await typeOf(kept)) === "file";
+        await dropSpare(kept, isFile ? join(copy, FILE_ENTRY) : copy, this.#signal);
+      } else if (basename(kept) === EARLIER + this.#id) {
+        await dropSpare(kept, join(copy, relative(path, dirname(kept))), this.#signal);
+      }
+    }
+    return this.#keptPaths();
   }
 
   /**
@@ -108,18 +139,13 @@ export class InPlace {
    * undefined if this replacement keeps no single file.
    */
   async keepFile(): Promise<string | undefined> {
-    const { path, earlier } = this.#options;
+    const { path } = this.#options;
     const isOverwritten =
       (await isRegularFile(path)) && (await isRegularFile(this.#beside(STAGED)));
-    if (earlier !== "keep" || !isOverwritten) return undefined;
+    if (!isOverwritten) return undefined;
 
     const kept = this.#beside(EARLIER);
-    if ((await typeOf(kept)) === "missing") {
-      await copyFiles(path, kept + DRAFT, this.#signal);
-      await syncAll(dirname(path), this.#signal);
-      await rename(kept + DRAFT, kept);
-      await syncAll(dirname(path), this.#signal);
-    }
+    if ((await typeOf(kept)) === "missing") await keepCopy(path, kept, this.#signal);
     return kept;
   }
 
@@ -181,15 +207,16 @@ export class InPlace {
     return [this.#beside(STAGED), ...inside];
   }
 
-  /** Chooses where to stage. The units of a restore still run, so its files wait outside if they can. */
+  /** Chooses where to stage. Units and other programs still use the path, so the files wait outside if they can. */
   async #chooseStage({ isFile }: Source): Promise<string> {
-    const { path, earlier } = this.#options;
+    const { path } = this.#options;
     const hasMounts = (await mountsWithin(path)).length > 0;
     const isDirectory = (await typeOf(path)) === "directory";
     if (isFile && isDirectory && (hasMounts || (await this.#fixed()).length > 0)) {
       throw new NodeError("failed", `the new data is a file, but ${path} cannot be renamed`);
     }
-    if (isFile || !isDirectory || (earlier === "keep" && !hasMounts)) return this.#beside(STAGED);
+    if (isFile || !isDirectory) return this.#beside(STAGED);
+    if (!hasMounts && (await canRenameToParent(path))) return this.#beside(STAGED);
     let roomiest = { root: path, bytes: -1 };
     for (const root of await this.#roots()) {
       const bytes = await freeBytes(root);
@@ -226,15 +253,13 @@ export class InPlace {
 
   /** Returns the earlier entries that can be renamed, by their directories. */
   async #movable(directory: string, fixed: readonly string[]): Promise<Map<string, string[]>> {
-    const { earlier } = this.#options;
     const own: string[] = [];
     const found = new Map<string, string[]>();
     for (const name of await namesIn(directory)) {
       const path = join(directory, name);
       const isOurs = name === STAGED + this.#id || name === UNFINISHED;
       // The second kind is from an inner path of the same restore.
-      const isKept =
-        earlier === "keep" && (name.startsWith(EARLIER) || name.endsWith(EARLIER + this.#id));
+      const isKept = name.startsWith(EARLIER) || name.includes(EARLIER + this.#id);
       const isOnTheWay = this.#leadsToReplaced(path);
       if (isOurs || isKept || name === LOST_AND_FOUND || (this.#stays(path) && !isOnTheWay))
         continue;
@@ -253,25 +278,27 @@ export class InPlace {
 
   /** Takes the earlier files out of the directory. */
   async #clear(staged: string): Promise<void> {
-    const { path, earlier } = this.#options;
-    for (const [directory, names] of await this.#movable(path, await this.#fixed())) {
+    for (const [directory, names] of await this.#movable(this.#options.path, await this.#fixed())) {
       const paths = names.map((name) => join(directory, name));
-      if (earlier === "delete") {
-        await eraseAll(paths, this.#signal);
-        continue;
-      }
-      const isBeside = directory === path && staged === this.#beside(STAGED);
-      const kept = isBeside ? this.#beside(EARLIER) : join(directory, EARLIER + this.#id);
-      await makeDirectories(kept, 0o700);
-      if (isBeside) await copyOwnerAndMode(path, kept);
-      await moveAll(paths, kept, this.#signal);
+      await moveOut(paths, await this.#openKeep(directory, staged), this.#signal);
     }
+  }
+
+  /** Creates the place for the entries that leave a directory. */
+  async #openKeep(directory: string, staged: string): Promise<Keep> {
+    const { path } = this.#options;
+    const inside = join(directory, EARLIER + this.#id);
+    const isBeside = directory === path && !isWithin(staged, path);
+    const kept = isBeside ? this.#beside(EARLIER) : inside;
+    await makeDirectories(kept, 0o700);
+    if (isBeside) await copyOwnerAndMode(path, kept);
+    return { directory: kept, busyPrefix: `${inside}.` };
   }
 
   /** Moves the new files into the emptied directory. */
   async #finish(moving: string): Promise<void> {
     const { path } = this.#options;
-    await this.#moveIn(moving, path, await this.#fixed());
+    await this.#moveIn(moving, path, await this.#fixed(), () => this.#openKeep(path, moving));
     await this.#sync();
     await rm(join(path, UNFINISHED), { force: true });
     // The staged directory is empty now, so this copies only its owner, mode and attributes.
@@ -281,62 +308,79 @@ export class InPlace {
     await this.#sync();
   }
 
-  /** Moves the entries of `from` into `to`. It descends into the directories that must stay. */
-  async #moveIn(from: string, to: string, fixed: readonly string[]): Promise<void> {
+  /**
+   * Moves the entries of `from` into `to`. It descends into the directories that are there: those that must
+   * stay, and those that have appeared since `to` was emptied. Any other entry in the way goes to `openKeep`.
+   */
+  async #moveIn(
+    from: string,
+    to: string,
+    fixed: readonly string[],
+    openKeep: () => Promise<Keep>,
+  ): Promise<void> {
     const signal = this.#signal;
-    const trash = `${STAGED}${this.#id}.copied`;
-    await erase(join(from, trash), signal);
+    const trash = join(from, `${STAGED}${this.#id}.copied`);
+    const draft = join(to, STAGED + this.#id + DRAFT);
+    for (const leftover of [trash, draft]) {
+      if ((await typeOf(leftover)) !== "missing") await erase(leftover, signal);
+    }
     for (const name of await namesIn(from)) {
       const [source, target] = [join(from, name), join(to, name)];
       const exists = (await typeOf(target)) !== "missing";
       const isOnTheWay = this.#leadsToReplaced(target);
       const isFixed = exists && (isOnTheWay || fixed.some((inner) => isWithin(inner, target)));
-      const isUnwanted =
-        (name === LOST_AND_FOUND && exists) || (this.#stays(target) && !isOnTheWay);
+      const isNoData = name === LOST_AND_FOUND || name.startsWith(EARLIER);
+      const isUnwanted = (isNoData && exists) || (this.#stays(target) && !isOnTheWay);
       if (isUnwanted || (isFixed && (await typeOf(source)) === "file")) {
         await erase(source, signal);
-      } else if (isFixed) {
-        await this.#moveIn(source, target, fixed);
-        if (!this.#stays(target)) await copyFiles(source, target, signal);
-        await rmdir(source);
-      } else if (!(await tryMove(source, target))) {
-        // A directory may already have the share that one disk of a pool could rename.
-        if ((await typeOf(target)) === "file") await erase(target, signal);
-        await copyFiles(source, target, signal);
-        await syncAll(to, signal);
-        // A source that was half deleted would replace the whole copy after a crash.
-        await move(source, join(from, trash));
-        await erase(join(from, trash), signal);
+        continue;
       }
+
+      const openInnerKeep = isFixed
+        ? () => this.#openKeep(target, from)
+        : async () => keepBelow(await openKeep(), name);
+      const merge = async (directory: string): Promise<void> => {
+        await this.#moveIn(directory, target, fixed, openInnerKeep);
+        if (!this.#stays(target)) await copyFiles(directory, target, signal);
+        await rmdir(systemPath(directory));
+      };
+      const clear = async (): Promise<void> => moveOut([target], await openKeep(), signal);
+      if (await place(source, target, { clear, merge })) continue;
+
+      // The copy is made under another name, because cp would write into a file that has taken this one.
+      await copyFiles(source, draft, signal);
+      await this.#sync();
+      if (!(await place(draft, target, { clear, merge }))) throw cannotRename(draft, target);
+      await this.#sync();
+      // A source that was half deleted would replace the whole copy after a crash.
+      await move(source, trash);
+      await erase(trash, signal);
     }
   }
 
   /** Writes the staged file into the present one. It is deleted last, so a crash only repeats the write. */
   async #overwrite(staged: string): Promise<void> {
-    const { path, earlier } = this.#options;
+    const { path } = this.#options;
     const signal = this.#signal;
-    if (earlier === "keep" && !(await hasSameContent(staged, path))) await this.keepFile();
+    // A crash may have interrupted the swap.
+    const isWritten =
+      !(await isSameFile(staged, path)) &&
+      (await tryOverwrite(staged, path, this.#beside(EARLIER), signal));
+    if (!isWritten) return this.#swap(staged);
 
-    await overwriteFile(staged, path, signal);
     await erase(staged, signal);
     await syncAll(dirname(path), signal);
   }
 
-  /** Renames the staged files to a path that is missing, or is of another type. */
+  /** Renames the staged files to a path that is missing, is of another type, or is being written. */
   async #swap(staged: string): Promise<void> {
-    const { path, earlier } = this.#options;
-    const kept = this.#beside(EARLIER);
-
-    // The mount of a missing file creates an empty directory, which is not worth keeping.
-    const isDirectory = (await typeOf(path)) === "directory";
-    if (isDirectory && (await namesIn(path)).length === 0) await rmdir(path);
-
-    const isUnkept = (await typeOf(path)) !== "missing" && (await typeOf(kept)) === "missing";
-    if (earlier === "keep" && isUnkept) {
-      await rename(path, kept);
-      await syncAll(dirname(path), this.#signal);
-    }
-    await rename(staged, path);
+    const { path } = this.#options;
+    const clear = async (): Promise<void> => {
+      // The mount of a missing file creates an empty directory, which is not worth keeping.
+      await rmdir(path).catch(() => undefined);
+      await move(path, await freeName(this.#beside(EARLIER))).catch(ifMissing(undefined));
+    };
+    if (!(await place(staged, path, { clear }))) throw cannotRename(staged, path);
     await syncAll(dirname(path), this.#signal);
   }
 
@@ -347,10 +391,11 @@ export class InPlace {
     for (const fixed of [...(await this.#fixed()), ...only]) {
       for (let inner = fixed; inner !== path; inner = dirname(inner)) directories.add(inner);
     }
-    const inside = [...directories].map((directory) => join(directory, EARLIER + this.#id));
-    const kept: string[] = [];
-    for (const candidate of [this.#beside(EARLIER), ...inside]) {
-      if ((await typeOf(candidate)) !== "missing") kept.push(candidate);
+    const kept = await takenNames(this.#beside(EARLIER));
+    for (const directory of directories) {
+      const names = await namesIn(directory);
+      const own = names.filter((name) => name.startsWith(EARLIER + this.#id));
+      kept.push(...own.map((name) => join(directory, name)));
     }
     return kept;
   }
@@ -358,6 +403,47 @@ export class InPlace {
   async #sync(): Promise<void> {
     for (const root of await this.#roots()) await syncAll(root, this.#signal);
   }
+}
+
+/** The ways to deal with an entry that has the name of a new one. */
+interface Obstacles {
+  /** Moves the entry away. */
+  clear(): Promise<void>;
+  /** Moves the new entries from this directory into the one that is there. */
+  merge?(directory: string): Promise<void>;
+}
+
+/** Renames a new file or tree to `to`, and replaces nothing. Resolves to false if it must be copied. */
+async function place(from: string, to: string, { clear, merge }: Obstacles): Promise<boolean> {
+  for (let clearings = 0; clearings < CLEARINGS_MAX; clearings++) {
+    const outcome = await moveIfFree(from, to);
+    if (outcome !== "taken") return outcome === "moved";
+
+    const areDirectories =
+      (await typeOf(from)) === "directory" && (await typeOf(to)) === "directory";
+    if (merge && areDirectories) {
+      await merge(from);
+      return true;
+    }
+    await clear();
+  }
+  throw new NodeError("failed", `another program keeps creating ${to}`, {
+    hint: "stop that program until the data is in place",
+  });
+}
+
+function cannotRename(from: string, to: string): NodeError {
+  return new NodeError("failed", `cannot rename ${from} to ${to}: they are on different disks`);
+}
+
+/** Tells whether entries can leave a directory for its parent without a copy. Those of a subvolume cannot. */
+async function canRenameToParent(path: string): Promise<boolean> {
+  const parent = dirname(path);
+  if ((await stat(path)).dev !== (await stat(parent)).dev) return false;
+  return access(parent, constants.W_OK).then(
+    () => true,
+    () => false,
+  );
 }
 
 async function copyOwnerAndMode(from: string, to: string): Promise<void> {

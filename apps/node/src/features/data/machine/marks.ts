@@ -7,8 +7,10 @@ import { shellWord } from "../../../shell-word.js";
 
 /** With the attempt's ID, it names the new files: inside the directory, or as a suffix of its name. */
 export const STAGED = ".flotilla-rollback-";
-/** With the attempt's ID, it names the files that a restore has replaced, in the same two places. */
+/** With the attempt's ID, it names the files that were replaced, in the same two places. */
 export const EARLIER = ".before-restore-";
+/** The suffix of a name under which a copy is made, until it is complete. */
+export const DRAFT = ".draft";
 /** A directory has this file while its files are neither the earlier nor the new ones. */
 export const UNFINISHED = ".flotilla-restoring";
 

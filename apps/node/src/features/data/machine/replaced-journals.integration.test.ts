@@ -38,7 +38,7 @@ async function commit(content: string, more = {}) {
   };
   await cluster.put("checkpoint", ID, record);
 
-  const log = { warn: vi.fn() };
+  const log = { info: vi.fn(), warn: vi.fn() };
   const sessions = new Sessions({
     ...cluster,
     log,

@@ -211,7 +211,7 @@ export class Sessions {
 
   /** Installs committed targets or drops the others, and deletes the parts of a discarded checkpoint. */
   async #settle(id: string, { state, parts, staged, restore }: CheckpointRecord): Promise<Report> {
-    const { disk, closing } = this.#options;
+    const { disk, log, closing } = this.#options;
 
     // End all work on the record.
     this.#settled = [...this.#settled.slice(-SETTLED_MAX), id];
@@ -221,8 +221,8 @@ export class Sessions {
       await work;
     }
 
-    // A restore takes inner paths first: their staged files would be moved away with the outer one.
-    const depth = ({ inPlace }: Target): number => (restore ? (inPlace?.path?.length ?? 0) : 0);
+    // Inner paths come first: their staged files would be moved away with the outer one.
+    const depth = ({ inPlace }: Target): number => inPlace?.path?.length ?? 0;
     const targets = (staged?.targets ?? []).toSorted((a, b) => depth(b) - depth(a));
     const earlier: Record<string, readonly string[]> = {};
     const journals: Record<string, string> = {};
@@ -230,14 +230,18 @@ export class Sessions {
       if (staged?.committed) {
         const kept = await this.#keepJournals(id, target, restore);
         if (kept !== undefined) journals[target.name] = kept;
-        earlier[target.name] = await disk.install(id, target, closing, restore);
+        // A checkpoint that is being deleted accounts for no file.
+        const captured = parts.find(({ name }) => state === "ready" && name === target.name);
+        const paths = await disk.install(id, target, closing, restore, captured);
+        if (paths.length > 0) log.info({ data: target.name, paths }, "kept replaced files");
+        earlier[target.name] = paths;
       } else {
         await disk.drop(id, target, closing, restore);
       }
     }
 
     if (state === "discarded") await disk.delete(id, parts, closing);
-    return restore ? { earlier, journals } : {};
+    return { earlier, journals };
   }
 
   /** Moves a target's stale journals aside. Returns their directory, also if an earlier request has moved them. */
@@ -251,7 +255,6 @@ export class Sessions {
     if (journals.length > 0) await disk.keepJournals(id, target, journals, closing, restore);
 
     const path = await disk.findKeptJournals(id, target);
-    // No command waits for the report of a rollback.
     if (path) log.warn({ data: target.name, path }, "kept the SQLite journals of replaced data");
     return path;
   }

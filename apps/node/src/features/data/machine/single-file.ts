@@ -1,43 +1,57 @@
-import { readFile, stat } from "node:fs/promises";
+import { rename, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { NodeError } from "../../../errors.js";
 import { freeBytes, runProgram } from "../../volumes/index.js";
-import { syncAll } from "./files.js";
+import { copyFiles, erase, syncAll } from "./files.js";
+import { freeName, takenNames } from "./kept-files.js";
+import { DRAFT } from "./marks.js";
+import OVERWRITE from "./overwrite.pl?raw";
 
-/** Larger files are not compared, because that would happen on the daemon's thread. */
-const COMPARED_BYTES_MAX = 1 << 20;
+/** How often a file that keeps changing is copied, before it is renamed instead. */
+const COPIES_MAX = 2;
 
 /**
- * Gives a file the content and attributes of another, and syncs it. It keeps its inode, unless it cannot be
- * opened for writing, like a program that is running.
+ * Gives a file the content and attributes of another, and syncs it. It keeps its inode, and a different
+ * content is first copied to `kept`. Resolves to false, and leaves the file as it is, if another program
+ * may be writing to it or is running it. It can be repeated after a crash.
  */
-export async function overwriteFile(from: string, to: string, signal: AbortSignal): Promise<void> {
-  // While it preserves links, cp replaces a destination that has several names.
-  const options = ["--archive", "--no-preserve=links", "--force", "--reflink=auto", "-T"];
-  await runProgram(["cp", ...options, "--", from, to], signal);
-  await syncAll(to, signal);
-}
-
-/** Throws unless the disk has room for {@link overwriteFile}, and with `keepsCopy` for the earlier content. */
-export async function requireRoomToOverwrite(
+export async function tryOverwrite(
   from: string,
   to: string,
-  keepsCopy: boolean,
-): Promise<void> {
+  kept: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  for (let copies = 0; ; copies++) {
+    const newest = (await takenNames(kept)).slice(-1);
+    const outcome = await runProgram(["perl", "-e", OVERWRITE, to, from, ...newest], signal);
+    if (outcome === "written") break;
+    if (outcome === "busy" || copies === COPIES_MAX) return false;
+    await keepCopy(to, kept, signal);
+  }
+
+  // While it preserves links, cp replaces a destination that has several names.
+  const options = ["--archive", "--no-preserve=links", "--attributes-only", "-T"];
+  await runProgram(["cp", ...options, "--", from, to], signal);
+  await syncAll(to, signal);
+  return true;
+}
+
+/** Copies a file to `kept`, or to a numbered name if that is taken, and syncs it. */
+export async function keepCopy(path: string, kept: string, signal: AbortSignal): Promise<void> {
+  await erase(kept + DRAFT, signal);
+  await copyFiles(path, kept + DRAFT, signal);
+  await syncAll(dirname(kept), signal);
+  await rename(kept + DRAFT, await freeName(kept));
+  await syncAll(dirname(kept), signal);
+}
+
+/** Throws unless the disk has room for {@link tryOverwrite}. */
+export async function requireRoomToOverwrite(from: string, to: string): Promise<void> {
   const usageOf = async (path: string): Promise<number> => (await stat(path)).blocks * 512;
-  const [newBytes, oldBytes] = await Promise.all([usageOf(from), usageOf(to)]);
-  const needed = keepsCopy ? Math.max(newBytes, oldBytes) : newBytes - oldBytes;
+  const needed = Math.max(await usageOf(from), await usageOf(to));
   const free = await freeBytes(dirname(to));
   if (needed > free) {
     const message = `it needs ${Math.ceil((needed - free) / 2 ** 20)} MiB more at ${to}`;
     throw new NodeError("failed", message, { hint: "free some space" });
   }
-}
-
-/** Tells whether two files are small and have the same content. */
-export async function hasSameContent(path: string, other: string): Promise<boolean> {
-  const { size } = await stat(path);
-  if (size > COMPARED_BYTES_MAX || size !== (await stat(other)).size) return false;
-  const content = await readFile(path);
-  return content.equals(await readFile(other));
 }

@@ -1,5 +1,6 @@
 import type { ProjectRevision } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
+import { keptFileWarnings } from "../../data/index.js";
 import type { Projects } from "../../projects/index.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectReader } from "../plan/project-reader.js";
@@ -44,6 +45,7 @@ export async function finishDeployment(
   const isConcluded = await concludeDeclaration(stored, phase === "done", leadership, options);
   if (!isConcluded) return;
   const warnings = await recordRevision(stored, tasks, outcome, revisions);
+  warnings.push(...keptFileWarnings(options.view, `${project}/${id}`));
   if (deploysFiles) {
     if (record.revision === undefined) await revisions.restate(project);
     await sources.prune(project, stored.modRevision);

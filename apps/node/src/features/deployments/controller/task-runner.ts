@@ -1,6 +1,7 @@
 import type { DeploymentFailure } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
+import { awaitsFiles } from "../../data/index.js";
 import { refuseUnconfined } from "../accept/admission.js";
 import { usesStaged } from "../accept/staged-images.js";
 import { isWrite, type Program, type Task } from "../plan/program.js";
@@ -77,12 +78,21 @@ export class TaskRunner {
     const givesWay = pass.crashing.size > 0 && queue.list(stored.project).length > 0;
     const tasks = givesWay ? afterGivingWay(pass.tasks, pass.crashing) : pass.tasks;
 
-    if (tasks.every(hasEnded)) {
+    if (tasks.every(hasEnded) && !this.#awaitsFiles(stored, tasks)) {
       await finishDeployment(pass.stored, this.#program, tasks, this.#leadership, this.#options);
     } else if (tasks !== pass.stored.record.tasks) {
       await this.#writer.write(pass.stored, { tasks });
     }
     return pass.waitMs;
+  }
+
+  /**
+   * Tells whether a rollback that has succeeded so far has yet to learn which replaced files were kept.
+   * Its tasks do not wait for that if they start no container on those files.
+   */
+  #awaitsFiles({ project, id }: StoredDeployment, tasks: readonly TaskRecord[]): boolean {
+    const hasFailed = tasks.some(({ failure }) => failure);
+    return !hasFailed && awaitsFiles(this.#options.view, `${project}/${id}`);
   }
 
   /** Returns a task as it was planned, or with the steps of its revert if that is due. */
