@@ -60,14 +60,17 @@ export async function startCheckpointWorld() {
       },
       async install(id, { name, inPlace, link, owner }) {
         const key = `${name}@${id}`;
-        if (!inPlace)
-          return put("volumeCopy", `${key}/${machineId}`, {
+        if (!inPlace) {
+          await put("volumeCopy", `${key}/${machineId}`, {
             ...(name.endsWith("db") && { snapshots: true }),
             ...(link && { path: link }),
             ...owner,
           });
+          return [];
+        }
         if (files.has(key)) files.set(placeOf(inPlace), files.get(key));
         files.delete(key);
+        return [];
       },
       drop: async (id, { name }) => void files.delete(`${name}@${id}`),
       async delete(id) {
