@@ -6,10 +6,11 @@ import { hasRelease, RELEASES, releasedBuild } from "../releases.mjs";
 import { root } from "../run.mjs";
 import { failedSteps, step, turbo } from "../steps.mjs";
 import { takeOptions } from "./options.mjs";
+import { planRun } from "./plan.mjs";
 import { describeProgress, progressOf } from "./progress.mjs";
 import { readRecord, recordResults, trimRecord } from "./record.mjs";
 import { readReports, removeReports } from "./reports.mjs";
-import { listTests, selectTests } from "./selection.mjs";
+import { selectTests } from "./selection.mjs";
 import { announceRun, describeRun } from "./settings.mjs";
 import { requiredButMissing } from "./skipped.mjs";
 import { readSource } from "./source.mjs";
@@ -19,9 +20,11 @@ const TURBO_OPTION = /^(--filter|-F|--affected|--force)(=|$)/;
 /** The releases that the tests of each mode run. */
 const RELEASES_OF = { cluster: RELEASES.slice(0, 1), full: RELEASES };
 
-const [mode, ...allArgs] = process.argv.slice(2);
-const { options, others: args, problems: optionProblems } = takeOptions(allArgs, mode);
+const [command, ...allArgs] = process.argv.slice(2);
+const { options, others: args, problems: optionProblems } = takeOptions(allArgs, command);
 if (optionProblems.length > 0) refuse(optionProblems);
+// `test:affected` is a selection from the full tier.
+const mode = command === "affected" ? "full" : command;
 const isQuick = mode === "test";
 const isFull = mode === "full";
 const turboOption = args.find((argument) => TURBO_OPTION.test(argument));
@@ -37,18 +40,30 @@ const isRecorded = run.whyUnrecorded === undefined;
 if (options.resume && !isRecorded) {
   refuse([`cannot resume, because ${run.whyUnrecorded}\nhint: run the tests without --resume`]);
 }
-Object.assign(process.env, { TEST_DEPTH: run.depth, TEST_SEED: String(run.seed) });
+const plan = isFull ? planRun(command, args, options, run) : undefined;
+if (plan?.problem !== undefined) refuse([plan.problem]);
 
-removeReports();
-if (isRecorded) trimRecord();
-if (isForTurbo) await runInTurbo();
-else if (isFull) await runFullTier();
-else await runInVitest([...files, ...args]);
-process.exit(summarize() ? 0 : 1);
+if (options.list) printPlan();
+else await runTests();
 
 function refuse(reasons) {
   for (const reason of reasons) console.error(`error: ${reason}`);
   process.exit(1);
+}
+
+function printPlan() {
+  for (const note of plan.notes) console.error(`… ${note}`);
+  for (const path of plan.paths) console.log(path);
+}
+
+async function runTests() {
+  Object.assign(process.env, { TEST_DEPTH: run.depth, TEST_SEED: String(run.seed) });
+  removeReports();
+  if (isRecorded) trimRecord();
+  if (isForTurbo) await runInTurbo();
+  else if (isFull) await runPlan();
+  else await runInVitest([...files, ...args], files.length === 0);
+  process.exit(summarize() ? 0 : 1);
 }
 
 async function runInTurbo() {
@@ -57,23 +72,18 @@ async function runInTurbo() {
   if (isRecorded) recordResults(readReports().files, run);
 }
 
-async function runFullTier() {
+async function runPlan() {
   announceRun(run);
-  const { paths, others, hasLines } = listTests(args);
-  const remaining = options.resume ? withoutPassed(paths) : paths;
+  for (const note of plan.notes) console.log(`… ${note}`);
   // Without a file, vitest would run all.
-  if (remaining.length === 0 && !hasLines) return;
-  await runInVitest([...remaining.map((path) => join(root, path)), ...others]);
+  if (plan.isEmpty) return;
+  const paths = plan.paths.map((path) => join(root, path));
+  const isWide = files.length === 0;
+  const needsReleases = isWide && plan.paths.some((path) => path.includes("/compatibility/"));
+  await runInVitest([...paths, ...plan.others], needsReleases);
 }
 
-function withoutPassed(paths) {
-  const progress = progressOf(paths, readRecord(), run);
-  const remaining = progress.filter(({ outcome }) => outcome !== "passed");
-  console.log(`… resuming: ${remaining.length} of ${paths.length} files have not passed yet`);
-  return remaining.map(({ path }) => path);
-}
-
-async function runInVitest(vitestArgs) {
+async function runInVitest(vitestArgs, needsReleases) {
   // Of the quick tests, only the harness's run built programs. Only the full tier reads declarations.
   const needsBuild = !isQuick || files.length === 0 || files.some((f) => f.includes("/harness/"));
   const builds = isFull ? ["build:js", "build:types"] : ["build:js"];
@@ -83,7 +93,7 @@ async function runInVitest(vitestArgs) {
     await step("test programs", isFull ? [...installer, "--full"] : installer);
   }
   // A test builds a missing release itself, but beside other tests that can use up its time limit.
-  if (hasRelease && mode in RELEASES_OF && files.length === 0) {
+  if (hasRelease && mode in RELEASES_OF && needsReleases) {
     await step("earlier releases", () =>
       Promise.all(RELEASES_OF[mode].map((release) => releasedBuild(release))),
     );
@@ -95,10 +105,11 @@ async function runInVitest(vitestArgs) {
 
 /** Prints the summary, and returns whether this run has succeeded. */
 function summarize() {
-  const progress = isFull && isRecorded ? progressOfAllFiles() : undefined;
+  const hasGoal = isFull && isRecorded && plan.goal.length > 0;
+  const progress = hasGoal ? progressOf(plan.goal, readRecord(), run) : undefined;
   const timed = progress?.filter(({ seconds }) => seconds !== undefined);
   const { passed, failed, skipped } = printSummary(readReports(), notRun, timed);
-  if (progress !== undefined) printProgress(progress);
+  if (hasGoal) printProgress(progress);
 
   const missing = skipped > 0 && !isQuick ? requiredButMissing(root, isFull) : [];
   if (missing.length > 0) {
@@ -108,19 +119,17 @@ function summarize() {
     console.log("hint: the step `test programs` above has the cause");
   }
   if (failedSteps.length > 0) console.log(`Failed steps, see above: ${failedSteps.join("; ")}`);
-  // turbo may rightly find that no workspace is affected, and a resumed run that nothing is left.
-  const lacksTests = passed + failed === 0 && turboOption === undefined && !options.resume;
+  // A change may rightly affect no test, and a resumed run may have nothing left, or only skipped tests.
+  const mayLackTests = turboOption !== undefined || options.resume || plan?.isEmpty;
+  const lacksTests = passed + failed === 0 && !mayLackTests;
   if (lacksTests) console.log("FAILED: no test ran");
   console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
   return failedSteps.length + missing.length + failed === 0 && !lacksTests;
 }
 
-function progressOfAllFiles() {
-  return progressOf(listTests([]).paths, readRecord(), run);
-}
-
 function printProgress(progress) {
-  for (const line of describeProgress(progress, run)) console.log(line);
+  const noun = command === "affected" ? "affected file" : "file";
+  for (const line of describeProgress(progress, run, noun)) console.log(line);
   if (readSource().hash !== run.source.hash) {
     console.log("warning: the source has changed during this run, so these results are outdated");
   }

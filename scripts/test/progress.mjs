@@ -25,7 +25,7 @@ export function progressOf(paths, entries, run) {
 }
 
 /** Returns lines that name each file without a clean pass, and say whether every file has passed. */
-export function describeProgress(progress, { source, depth, seed }) {
+export function describeProgress(progress, { source, depth, seed }, noun) {
   const withOutcome = (wanted) => progress.filter(({ outcome }) => outcome === wanted);
   const pathsOf = (results) => results.map(({ path }) => path);
   const repeats = progress.filter(({ isRepeat }) => isRepeat);
@@ -42,11 +42,14 @@ export function describeProgress(progress, { source, depth, seed }) {
     ...list("Have not run:", notRun.length > LISTED_MAX ? [] : pathsOf(notRun)),
   ];
   if (passed.length === progress.length) {
-    return [...lines, `Every file has passed on this source: ${passed.length} of ${passed.length}`];
+    return [
+      ...lines,
+      `Every ${noun} has passed on this source: ${passed.length} of ${passed.length}`,
+    ];
   }
   return [
     ...lines,
-    `Not every file has passed on this source: ${passed.length} passed, ${failed.length} failed, ` +
+    `Not every ${noun} has passed on this source: ${passed.length} passed, ${failed.length} failed, ` +
       `${skips.length} with skipped tests, ${notRun.length} not run`,
     "hint: add --resume to run only the files that have not passed",
   ];

@@ -9,9 +9,10 @@ import { importsOf } from "./imports.mjs";
 /** The end of a string or a pattern that names pages, such as "docs/start/install.md", "README.md" or /\.md$/. */
 const PAGE_NAME = /[\w./-]*\.md(?=["'`$])/g;
 const CAMPAIGN_IMPORT = /from "@flotilla\/test-support\/campaign"/;
-const TEST_CODE = /(^|\/)test\/|^apps\/harness\//;
+const TEST_CODE = /^(apps|packages)\/[^/]+\/test\/|^apps\/harness\/src\//;
 
 export const isProse = (path) => path.endsWith(".md");
+export const isTestCode = (path) => TEST_CODE.test(path);
 
 const hashOf = (content) => createHash("sha256").update(content).digest("hex").slice(0, 16);
 
@@ -52,8 +53,8 @@ export function readSource(directory = root) {
  * name, and for a campaign the depth and the seed.
  */
 export function keyOf(path, { source, depth, seed }) {
-  const isTestCode = (file) => TEST_CODE.test(relative(source.directory, file));
-  const code = importsOf(join(source.directory, path), isTestCode)
+  const isHelper = (file) => isTestCode(relative(source.directory, file));
+  const code = importsOf(join(source.directory, path), isHelper)
     .map((file) => readFileSync(file, "utf8"))
     .join("\n");
   const pages = pagesNamedIn(code, source.pages);

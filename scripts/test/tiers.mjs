@@ -24,6 +24,11 @@ export function tierOf(path) {
   return Object.keys(SUFFIXES).find((tier) => path.endsWith(SUFFIXES[tier])) ?? "quick";
 }
 
+/** Tells whether a file tests only Docker or an earlier release, with which other tests compare Flotilla. */
+export function isReference(path) {
+  return path.endsWith(`.reference${SUFFIXES.full}`);
+}
+
 /** Returns the tiers of a mode, and those whose suffix one of the command line's areas names. */
 export function tiersToRun(mode, areas) {
   const isNamed = (tier) => areas.some((area) => area.includes(SUFFIXES[tier]));

@@ -11,11 +11,11 @@ const FILES = {
   "src/code.ts": "1",
   "docs/guide.md": "Guide",
   "docs/other.md": "Other",
-  "test/plain.test.ts": "// docs/guide.md describes this.",
-  "test/guide.test.ts": 'import { page } from "./page.js";',
-  "test/page.ts": 'export const page = read("../docs/guide.md");',
-  "test/links.test.ts": "files.filter((name) => /\\.md$/.test(name));",
-  "test/campaign.test.ts": 'import { byDepth } from "@flotilla/test-support/campaign";',
+  "apps/a/test/plain.test.ts": "// docs/guide.md describes this.",
+  "apps/a/test/guide.test.ts": 'import { page } from "./page.js";',
+  "apps/a/test/page.ts": 'export const page = read("../docs/guide.md");',
+  "apps/a/test/links.test.ts": "files.filter((name) => /\\.md$/.test(name));",
+  "apps/a/test/campaign.test.ts": 'import { byDepth } from "@flotilla/test-support/campaign";',
 };
 const TESTS = ["plain", "guide", "links", "campaign"];
 
@@ -26,7 +26,7 @@ function runOn({ directory }: Checkout, settings = {}) {
 /** Returns the tests whose results a change makes invalid. */
 function invalidatedBy(change: (checkout: Checkout) => void, settings = {}): string[] {
   const checkout = new Checkout(FILES);
-  const keysOf = (run) => TESTS.map((name) => keyOf(`test/${name}.test.ts`, run));
+  const keysOf = (run) => TESTS.map((name) => keyOf(`apps/a/test/${name}.test.ts`, run));
   const before = keysOf(runOn(checkout));
   change(checkout);
   const after = keysOf(runOn(checkout, settings));
@@ -76,7 +76,7 @@ it.each([
   [["skipped"], { outcome: "skipped" }],
   [[], { outcome: "not run" }],
 ])("the outcomes %j amount to %j", (outcomes, expected) => {
-  const path = "test/plain.test.ts";
+  const path = "apps/a/test/plain.test.ts";
   const run = runOn(new Checkout(FILES));
   const entries = outcomes.map((outcome) => ({
     path,
@@ -101,7 +101,7 @@ describe("the options of a long run", () => {
       "--bail=1",
     ];
     expect(takeOptions(args, "full")).toEqual({
-      options: { resume: true, depth: "full", seed: "7" },
+      options: { resume: true, list: false, depth: "full", seed: "7" },
       others: ["volumes", "-t", "a title", "--bail=1"],
       problems: [],
     });
@@ -113,6 +113,7 @@ describe("the options of a long run", () => {
     ["--seed=-1", "full"],
     ["--resume=no", "full"],
     ["--resume", "cluster"],
+    ["--base=main", "full"],
   ])("refuse %s in the mode %s", (argument, mode) => {
     expect(takeOptions([argument], mode).problems).toHaveLength(1);
   });

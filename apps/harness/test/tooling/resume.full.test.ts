@@ -102,3 +102,29 @@ it("a shard keeps its files when it resumes", async () => {
   await checkout.run("full", "--shard", "1/2", "--resume");
   expect(takeRuns(checkout)).toEqual(["c"]);
 });
+
+it("the full depth repeats only the campaigns, and adds the reference tests", async () => {
+  const campaign = `// from "@flotilla/test-support/campaign"
+    it("gets its settings", () => appendFileSync("../../ran", process.env.TEST_DEPTH + " "));`;
+  const checkout = Checkout.withScripts({
+    "packages/a/test/plain.test.ts": testFile("plain"),
+    "packages/a/test/campaign.full.test.ts": testFile("campaign", campaign),
+    "packages/a/test/docker.reference.full.test.ts": testFile("docker"),
+  });
+  await checkout.run("full");
+  expect(takeRuns(checkout)).toEqual(["campaign", "plain", "small"]);
+  await checkout.run("full", "--resume", "--depth=full");
+  expect(takeRuns(checkout)).toEqual(["campaign", "docker", "full"]);
+});
+
+it("test:affected runs the tests of the changed area, and nothing without a change", async () => {
+  const checkout = Checkout.withScripts({
+    "packages/raft/test/log.full.test.ts": testFile("raft"),
+    "packages/cloud/test/pool.full.test.ts": testFile("cloud"),
+  });
+  expect([(await checkout.run("affected")).code, takeRuns(checkout)]).toEqual([0, []]);
+  checkout.write({ "packages/raft/src/log.ts": "" });
+  const { code, output } = await checkout.run("affected");
+  expect(output).toContain("Every affected file has passed on this source: 1 of 1");
+  expect([code, takeRuns(checkout)]).toEqual([0, ["raft"]]);
+});

@@ -1,0 +1,212 @@
+// The areas of `npm run test:affected`. Imports cannot show which code a spawned daemon uses, so this map says it.
+//
+// A change to an area's sources runs all tests of that area: those beside its sources, and those that it lists.
+// Each entry is a folder, a file, or the start of their names. A file belongs to the areas with the longest entry
+// that matches it. apps/harness/test/tooling/areas.integration.test.ts keeps the map complete.
+
+const within = (folder) => (names) => names.split(" ").map((name) => `${folder}/${name}`);
+
+// Each of these takes names that are separated by spaces.
+const features = within("apps/node/src/features");
+const daemon = within("apps/node/src");
+const daemonTests = within("apps/node/test");
+const commands = within("apps/cli/src/commands");
+const cli = within("apps/cli/src");
+const packages = within("packages");
+const harness = within("apps/harness/src");
+const harnessTests = within("apps/harness/test");
+const scripts = within("scripts");
+
+export const AREAS = {
+  backups: {
+    sources: [features("backups"), commands("backups")],
+    tests: [
+      harnessTests("backups applications simulation operator projects/staging standby/restored"),
+      daemonTests("claims"),
+    ],
+  },
+  "data and volumes": {
+    sources: [
+      features("data volumes local-paths"),
+      commands("volumes"),
+      packages("internal/src/tree-copy"),
+    ],
+    tests: [
+      harnessTests("volumes backups checkpoints standby/conversion simulation operator"),
+      harnessTests("compose/binds compose/data compose/local-paths compose/path compose/upgrades"),
+      harnessTests("compose/host-resources applications/lost-server"),
+      daemonTests("claims"),
+      features("backups"),
+    ],
+  },
+  standbys: {
+    sources: [features("standby")],
+    tests: [harnessTests("standby operator"), daemonTests("recovery-hint")],
+  },
+  deployments: {
+    sources: [features("deployments auto-updates replacements restarts")],
+    tests: [
+      harnessTests("compose checkpoints projects applications simulation operator planned soak"),
+      harnessTests("dashboard/image-updates disk/ageing ingress/in-place ingress/options"),
+      harnessTests("network/replacement folders"),
+      daemonTests("claims finished ingress"),
+    ],
+  },
+  Compose: {
+    sources: [packages("compose"), commands("compose"), features("devices")],
+    tests: [
+      harnessTests("compose comparison/seeds checkpoints/upgrades projects applications demo"),
+      harnessTests("simulation windows compatibility/compose-upgrade ingress/compose"),
+    ],
+  },
+  "folders of units": {
+    sources: [packages("units"), cli("folder units"), commands("folder units")],
+    tests: [harnessTests("folders units fleet comparison/quadlet compatibility/timers")],
+  },
+  "the move from Docker": {
+    sources: [commands("migrate"), packages("internal/src/tree-copy")],
+    tests: [harnessTests("migrate")],
+  },
+  "Docker's API": {
+    sources: [features("docker-api"), commands("docker")],
+    tests: [harnessTests("docker-api compatibility/ingress-and-traefik")],
+  },
+  "projects and access": {
+    sources: [
+      features("projects audit secrets container-store"),
+      daemon("api/auth pki"),
+      commands("project secrets audit token"),
+    ],
+    tests: [
+      harnessTests("access auth projects secrets store-tls membership/rotation"),
+      harnessTests("backups/etcd-commands compose/data compose/postgres-ha"),
+      daemonTests("ingress"),
+    ],
+  },
+  ingress: {
+    sources: [features("ingress"), commands("ingress")],
+    tests: [harnessTests("ingress planned network/replacement"), daemonTests("ingress")],
+  },
+  networks: {
+    sources: [
+      features("network names"),
+      packages("network discovery"),
+      commands("network discovery"),
+    ],
+    tests: [harnessTests("network failover/waiting-client ingress/address migrate/subnets")],
+  },
+  images: {
+    sources: [features("images spreading"), packages("image"), commands("images trust")],
+    tests: [harnessTests("images disk durability/power-loss")],
+  },
+  "containers and the agent": {
+    sources: [
+      daemon("agent"),
+      features("pods"),
+      packages("container supervisor runtime-api"),
+      commands("exec journal supervise"),
+    ],
+    tests: [
+      harnessTests("units pods fleet failover exec supervise membership/runtime-choice"),
+      harnessTests("compose/application compose/containers compose/first-start compose/reboots"),
+      harnessTests("compose/starts compose/versus-docker images/docker-engine"),
+      daemonTests("finished"),
+    ],
+  },
+  scheduling: {
+    sources: [daemon("engine state"), packages("scheduler"), harness("engine-soak failover")],
+    tests: [harnessTests("engine failover fleet simulation disk/placement compatibility")],
+  },
+  "the store": {
+    sources: [
+      daemon("store etcd"),
+      packages("raft kv kv-client"),
+      commands("raft kv"),
+      harness("etcd-e2e etcdctl robustness soak workload"),
+    ],
+    tests: [
+      harnessTests("durability robustness etcdctl kubernetes store-tls restore force-new-cluster"),
+      harnessTests("failover packages compatibility/data compose/postgres-ha"),
+    ],
+  },
+  membership: {
+    sources: [features("membership"), cli("ssh"), commands("member cloud-config")],
+    tests: [harnessTests("membership join ssh-setup force-new-cluster"), daemonTests("locked-out")],
+  },
+  "pools and autoscaling": {
+    sources: [features("pools scaling"), packages("cloud"), commands("pool autoscale")],
+    tests: [harnessTests("pools autoscaling openstack")],
+  },
+  updates: {
+    sources: [features("updates"), packages("update"), commands("update")],
+    tests: [harnessTests("updates compatibility")],
+  },
+  "monitoring and the dashboard": {
+    sources: [
+      features("alerts dashboard history operations"),
+      commands("alert dashboard doctor"),
+      harness("dashboard"),
+      "apps/dashboard",
+    ],
+    tests: [harnessTests("dashboard operations planned")],
+  },
+  "the API": {
+    sources: [daemon("api"), packages("client")],
+    tests: [
+      harnessTests("api access auth bad-input ci-client connect-timeout exec ssh-setup/tunnel"),
+      harnessTests("compatibility/surface failover/isolated-manager membership/worker-feed"),
+    ],
+  },
+  "the rest of the CLI": {
+    sources: ["apps/cli", cli("completion contexts distribution output")],
+    tests: [harnessTests("cli bad-input ci-client connect-timeout fleet windows compose/verbs")],
+  },
+  "the rest of the daemon, and shared code": {
+    sources: ["apps/node", daemon("config daemon"), packages("internal")],
+    tests: [
+      harnessTests("demo operations membership simulation node-versions disk/ageing"),
+      harnessTests("compatibility/upgrade compose/application fleet/adoption"),
+    ],
+  },
+  "the tutorial and the examples": {
+    sources: ["docs/start/getting-started.md", "examples", harness("demo"), scripts("start")],
+    tests: [
+      harnessTests("docs demo compose/ci-example compose/guide compose/postgres-ha"),
+      harnessTests("units/containers"),
+    ],
+  },
+  "the build and the packages": {
+    sources: [
+      ["package.json", "package-lock.json", ".npmrc", "turbo.json", "tsconfig", "tsup"],
+      ["bin", "raw-imports.d.ts"],
+      scripts("package/"),
+    ],
+    tests: [harnessTests("demo node- npm-versions package readme updates/one-machine")],
+  },
+  "earlier releases": {
+    sources: [scripts("releases")],
+    tests: [harnessTests("compatibility comparison/release.reference.full.test.ts")],
+  },
+  "the comparisons with Docker": {
+    sources: [harness("comparison"), scripts("application-images unpack-docker")],
+    tests: [
+      harnessTests("comparison applications comparison/release.reference.full.test.ts"),
+      harnessTests("applications/docker.reference.full.test.ts"),
+      harnessTests("compose/versus-docker/docker.reference.full.test.ts"),
+    ],
+  },
+  "the test tools": {
+    sources: [
+      "scripts",
+      "vitest",
+      "apps/harness",
+      harness("cluster process"),
+      packages("test-support"),
+    ],
+    tests: [harnessTests("tooling tested-programs demo")],
+  },
+  benchmarks: {
+    sources: [harness("bench")],
+    tests: [harnessTests("planned")],
+  },
+};
