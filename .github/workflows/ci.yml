@@ -44,8 +44,9 @@ jobs:
           generate-run-shell: false
       - run: npm run conformance:fetch
       - run: bash .ci/run
+      # It runs the files that have not passed above, and each campaign whole, with a new seed.
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: npm run test:full
+        run: npm run test:full -- --resume --depth=full --seed="$(shuf -i 1-999999999 -n 1)"
 
   # The README's test command as a newcomer runs it: without root, the git history or third-party data.
   quick:

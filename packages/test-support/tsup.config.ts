@@ -5,6 +5,7 @@ export default defineConfig(
   esm({
     index: "src/index.ts",
     abilities: "src/abilities.ts",
+    campaign: "src/campaign.ts",
     conformance: "src/conformance.ts",
     "openstack/index": "src/openstack/index.ts",
   }),

@@ -1,5 +1,7 @@
-// Select an application and a step with `-t "galera reboot"`. The first start then runs before it.
+// Select an application and a step with TEST_DEPTH=full and `-t "galera reboot"`. The first start then runs before it.
+
 import { PATIENCE } from "@flotilla/test-support";
+import { sampleOf } from "@flotilla/test-support/campaign";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { canRunNetworkCluster } from "../network/cluster.js";
 import { STEPS } from "./application.js";
@@ -9,7 +11,7 @@ import { LifeCycle } from "./life-cycle.js";
 import { Project } from "./project.js";
 import { APPLICATIONS } from "./table.js";
 
-for (const application of APPLICATIONS) {
+for (const [position, application] of APPLICATIONS.entries()) {
   const canRun = canRunNetworkCluster && isInstalled(application, "restic");
 
   describe.runIf(canRun)(application.name, { timeout: 900_000 * PATIENCE }, () => {
@@ -35,7 +37,7 @@ for (const application of APPLICATIONS) {
 
     it("first start", start);
 
-    for (const step of STEPS) {
+    for (const step of sampleOf(STEPS, position)) {
       it(step, async ({ skip }) => {
         const reason = application.leftOut?.[step];
         if (reason !== undefined) skip(reason);

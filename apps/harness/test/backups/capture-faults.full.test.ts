@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
+import { sampleOf } from "@flotilla/test-support/campaign";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { shellProject } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
@@ -23,12 +24,14 @@ const STEPS = {
   "the upload": "case $0$* in */restic*backup*method=freeze*) true ;; *) false ;; esac",
 };
 const CAPTURES = { backup: "backup run", checkpoint: "compose up --checkpoint" };
-const CASES = Object.keys(CAPTURES).flatMap((capture) =>
+const FAULTS = ["a kill", "a full disk", "a power loss"];
+const POINTS = Object.keys(CAPTURES).flatMap((capture) =>
   Object.keys(STEPS)
     .filter((step) => capture === "backup" || step !== "the upload")
-    .flatMap((step) =>
-      ["a kill", "a full disk", "a power loss"].map((fault) => [capture, step, fault]),
-    ),
+    .map((step) => [capture, step]),
+);
+const CASES = POINTS.flatMap(([capture, step], position) =>
+  sampleOf(FAULTS, position).map((fault) => [capture, step, fault]),
 );
 
 /** Appends numbers, and syncs each. It also rewrites a file, so that each pass has something to copy. */

@@ -4,6 +4,7 @@ import { createServer, request as httpRequest } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
+import { byDepth } from "@flotilla/test-support/campaign";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { FLOTILLA } from "../../src/index.js";
 import { hasRelease, releasedBuild } from "../compatibility/release.js";
@@ -16,7 +17,7 @@ import { run } from "../run.js";
 import { limitedTo, shellProject } from "./project.js";
 import { script } from "./test-project.js";
 
-const { TRIALS = "20" } = process.env;
+const { TRIALS = byDepth({ small: "3", full: "20" }) } = process.env;
 const idle = (more = {}) =>
   script("exec sleep 1000", {
     healthcheck: { test: "true", start_period: "1m", start_interval: "200ms" },

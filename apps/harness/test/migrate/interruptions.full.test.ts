@@ -1,3 +1,4 @@
+import { byDepth, campaignSeed } from "@flotilla/test-support/campaign";
 import { describe, expect, it } from "vitest";
 import { untilFinished } from "../support.js";
 import { canRunLightServer, LightServer } from "./light-server.js";
@@ -14,10 +15,22 @@ import {
 import { startSmallProjects } from "./small-projects.js";
 
 const MAX_INTERRUPTIONS = 80;
+/** The causes of each move's interruptions. Several take turns. */
+const CAUSES = byDepth({
+  small: [["a kill", "a power cut"]],
+  full: [["a kill"], ["a power cut"]],
+});
+
+/** Points of the same name are interrupted once. A request for another project or volume is no new point. */
+function nameOf({ step, request }: Point): string {
+  const kind = request.replace(/(shop|blog)[^/]*/, "NAME");
+  return byDepth({ small: step, full: `${step}: ${kind}` });
+}
 
 /**
  * Repeats the command until it finishes. Each attempt is killed at the first point that no
- * earlier attempt has reached, so one move is interrupted after each kind of request of each step.
+ * earlier attempt has reached, so one move is interrupted in each step, and at the full depth
+ * after each kind of request of each step.
  */
 async function moveThroughInterruptions(
   server: LightServer,
@@ -29,8 +42,7 @@ async function moveThroughInterruptions(
   while (reached.size < MAX_INTERRUPTIONS) {
     let interruptedAt: Point | undefined;
     const { code, output } = await observeMove(server, direction, async (point, kill) => {
-      // The same request for another project or volume is no new point.
-      const name = `${point.step}: ${point.request.replace(/(shop|blog)[^/]*/, "NAME")}`;
+      const name = nameOf(point);
       if (reached.has(name)) return;
       reached.set(name, point);
       interruptedAt = point;
@@ -57,19 +69,20 @@ async function updateBlog(server: LightServer): Promise<void> {
 }
 
 describe.runIf(canRunLightServer)("an interrupted move", LONG, () => {
-  it.each([
-    { cause: "a kill", cutsPower: false },
-    { cause: "a power cut", cutsPower: true },
-  ] as const)("continues after $cause at every step", async ({ cutsPower }) => {
+  const moves = CAUSES.map((causes) => [causes.join(" or "), causes]);
+
+  it.each(moves)("continues after %s at every step", async (_, causes) => {
     const server = untilFinished(await LightServer.start());
     const { overlaps, expectMoved } = await startSmallProjects(server);
+    let turn = campaignSeed();
 
     for (const direction of DIRECTIONS) {
       await moveThroughInterruptions(server, direction, async ({ step, request }) => {
-        if (cutsPower) await server.cutPower();
+        const cause = causes[turn++ % causes.length];
+        if (cause === "a power cut") await server.cutPower();
         overlaps.expectNone(`after ${direction}, ${step}: ${request}`);
       });
-      if (cutsPower) await server.cutPower();
+      if (causes.includes("a power cut")) await server.cutPower();
       await expectMoved(direction);
       if (direction === "from-docker") await updateBlog(server);
     }

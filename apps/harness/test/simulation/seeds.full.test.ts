@@ -1,13 +1,17 @@
+import { byDepth, campaignSeed } from "@flotilla/test-support/campaign";
 import { expect, it } from "vitest";
 import { LIMIT, simulate } from "./spawn.js";
 
-it("keeps its promises with new seeds, for ten minutes", LIMIT, async () => {
+const SEED = `--seed=${campaignSeed()}`;
+const EXTENT = byDepth({ small: "--seeds=10", full: "--seconds=540" });
+
+it(`keeps its promises with ${SEED} ${EXTENT}`, LIMIT, async () => {
   // The last seed runs to its end. Shrinking has no bound, so it is left to a run with --seed.
-  const { status, text } = await simulate(["--seconds=540", "--no-shrink"]);
+  const { status, text } = await simulate([SEED, EXTENT, "--no-shrink"]);
   expect(status, text).toBe(0);
 });
 
-it("runs scheduled jobs once for each elapse with new seeds", LIMIT, async () => {
-  const { status, text } = await simulate(["--timers", "--seeds=10", "--no-shrink"]);
+it(`runs scheduled jobs once for each elapse with ${SEED}`, LIMIT, async () => {
+  const { status, text } = await simulate(["--timers", SEED, "--seeds=10", "--no-shrink"]);
   expect(status, text).toBe(0);
 });

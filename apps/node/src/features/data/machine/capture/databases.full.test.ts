@@ -7,12 +7,14 @@ import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { waitFor } from "@flotilla/test-support";
 import { canChangeUser, canCreateCgroups } from "@flotilla/test-support/abilities";
+import { byDepth } from "@flotilla/test-support/campaign";
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
 import { startBackupMachine } from "../../../../../test/support/backup-machine.js";
 import { canCopyLive, LiveCopy } from "../../../volumes/index.js";
 import { freezeCgroups } from "../../../volumes/snapshots/freezer.js";
 
-const CAPTURES = Number(process.env["CAPTURES"] ?? 50);
+/** Each fifth capture is a checkpoint. */
+const CAPTURES = Number(process.env["CAPTURES"] ?? byDepth({ small: 5, full: 50 }));
 const NOBODY = 65_534;
 const root = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), "flotilla-databases-")));
 fs.chmodSync(root, 0o755);

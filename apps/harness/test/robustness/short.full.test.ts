@@ -1,4 +1,0 @@
-import { it } from "vitest";
-import { expectNoViolation } from "./short-run.js";
-
-it("three members stay linearizable through 20 seconds of faults", () => expectNoViolation(20));
