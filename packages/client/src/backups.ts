@@ -4,6 +4,7 @@ import type {
   BackupFile,
   BackupFilesQuery,
   BackupInfo,
+  BackupRunQuery,
   BackupStatus,
   PostBackupRestore,
   PutBackupSettings,
@@ -14,7 +15,7 @@ import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
 import { type ProgressOptions, readOutcome } from "./images.js";
 import { readLines } from "./lines.js";
-import { pathOf } from "./path.js";
+import { pathOf, type Query } from "./path.js";
 
 /** The node first waits for the repository, for up to two minutes. */
 const REPOSITORY_MS = 150_000;
@@ -78,8 +79,8 @@ export class BackupClient {
   }
 
   /** Backs up everything now. Rejects if any part fails. */
-  run(options?: ProgressOptions): Promise<BackupStatus> {
-    return this.#follow("POST /flotilla/v1/backups", undefined, options);
+  run({ moved, ...options }: BackupRunQuery & ProgressOptions = {}): Promise<BackupStatus> {
+    return this.#follow("POST /flotilla/v1/backups", undefined, options, { moved });
   }
 
   /** Reads all data in the repository. Rejects if any is damaged or missing. */
@@ -125,8 +126,10 @@ export class BackupClient {
     route: Route,
     body: object | undefined,
     { signal, onProgress }: ProgressOptions = {},
+    query: Query = {},
   ): Promise<T> {
-    const [method = "", path = ""] = route.split(" ");
+    const [method = ""] = route.split(" ");
+    const path = pathOf(route, {}, query);
     return readOutcome(await this.#connection.open({ method, path, body, signal }), onProgress);
   }
 }

@@ -4,72 +4,96 @@ import { shellProject } from "../compose/project.js";
 import { BUSYBOX, startNetworkCluster } from "../network/cluster.js";
 import { canBackUp, passwordFile } from "./support.js";
 
-const PATHS = ["/mnt/disk", "/mnt/nas/photos"];
+/** A disk at the path, one around it, one inside it, and one behind a link. */
+const DISKS = {
+  "/mnt/disk": { point: "/mnt/disk", file: "/mnt/disk/file" },
+  "/mnt/nas/photos": { point: "/mnt/nas", file: "/mnt/nas/photos/file" },
+  "/mnt/media": { point: "/mnt/media/films", file: "/mnt/media/films/file" },
+  "/mnt/link": { point: "/mnt/usb", file: "/mnt/link/file" },
+};
+const PATHS = Object.keys(DISKS);
+const POINTS = Object.values(DISKS).map(({ point }) => point);
+const FILES = Object.values(DISKS).map(({ file }) => file);
 
-it.runIf(canBackUp)(
-  "keeps the backups of disks that are unmounted",
-  { timeout: 600_000 },
-  async () => {
-    await using cluster = await startNetworkCluster({ machines: 1 });
-    const [n1] = cluster.machines;
-    const sh = async (script: string) => {
-      const { code, stdout, stderr } = await n1.exec("sh", "-ec", script);
-      expect(code, stderr).toBe(0);
-      return stdout;
-    };
-    const mount = () => sh("mount --bind /mnt/a /mnt/disk; mount --bind /mnt/b /mnt/nas");
-    const unmount = () => sh("umount /mnt/disk /mnt/nas");
-    const backUp = async () => {
-      const { code, stdout, stderr } = await cluster.flotilla("backup", "run");
-      expect(code, stderr).toBe(0);
-      return stdout + stderr;
-    };
-    const backupsOf = async (path: string) =>
-      (await cluster.api.backups.list())
-        .filter(({ items }) => items.some(({ name }) => name === path))
-        .map(({ id }) => id);
+async function sh(machine, script: string) {
+  const { code, stdout, stderr } = await machine.exec("sh", "-ec", script);
+  expect(code, stderr).toBe(0);
+  return stdout;
+}
 
-    // Paths below /tmp do not count as data.
-    await sh("mount -t tmpfs tmpfs /mnt; mkdir -p /mnt/a /mnt/b/photos /mnt/disk /mnt/nas");
-    await sh("echo one | tee /mnt/a/file /mnt/b/photos/file");
-    await mount();
-    await cluster.buildBusybox();
-    const volumes = PATHS.map((path) => `${path}:${path}`);
-    const web = { image: BUSYBOX, init: true, command: "sleep 100000", volumes };
-    const project = shellProject(cluster, "app", { services: { web } });
-    await project.ok("flotilla compose up -d");
-    const repository = join(cluster.root, "repository");
-    const options = [
-      "--password-file",
-      passwordFile(cluster),
-      "--keep=last=1",
-      "--schedule=yearly",
-    ];
-    await cluster.ok("backup", "configure", repository, ...options);
-    await backUp();
-    const first = await backupsOf("/mnt/disk");
-    expect(first).toHaveLength(1);
+it.runIf(canBackUp)("takes no missing disk for an empty folder", { timeout: 900_000 }, async () => {
+  await using cluster = await startNetworkCluster({ machines: 1 });
+  const [n1] = cluster.machines;
+  const binds = POINTS.map((point, index) => `mount --bind /mnt/${index} ${point}`);
+  const mount = () => sh(n1, binds.join("; "));
+  const unmount = () => sh(n1, `umount ${POINTS.join(" ")}`);
+  const backupsOf = async (path: string) =>
+    (await cluster.api.backups.list()).filter(({ items }) =>
+      items.some(({ name }) => name === path),
+    );
+  const findings = async () => {
+    const diagnosis = await cluster.api.doctor();
+    return diagnosis.findings.filter(({ code }) => code === "backup-partial");
+  };
+  async function expectPartialBackup(...options: string[]) {
+    const { code, stderr } = await cluster.flotilla("backup", "run", ...options);
+    expect([code, stderr]).toEqual([1, expect.stringContaining("the backup is partial")]);
+    return (await findings()).map(({ where, what }) => [
+      where,
+      /mounted at (\S+);/.exec(what)?.[1],
+    ]);
+  }
+  const allLost = PATHS.map((path) => [path, DISKS[path].point]).sort();
 
-    await project.ok("flotilla compose down");
-    await unmount();
-    const output = await backUp();
-    for (const path of PATHS) {
-      expect(await backupsOf(path)).toEqual(first);
-      expect(output).toContain(`${path} is missing or empty`);
-    }
+  // Paths below /tmp do not count as data.
+  await sh(n1, "mount -t tmpfs tmpfs /mnt; cd /mnt; mkdir -p 0 1/photos 2 3; ln -s usb link");
+  await sh(n1, `mkdir -p ${POINTS.join(" ")}`);
+  await mount();
+  await sh(n1, `echo one | tee ${FILES.join(" ")}`);
+  await cluster.buildBusybox();
+  const volumes = PATHS.map((path) => `${path}:${path}`);
+  const web = { image: BUSYBOX, init: true, command: "sleep 100000", volumes };
+  const project = shellProject(cluster, "app", { services: { web } });
+  await project.ok("flotilla compose up -d");
+  const repository = [join(cluster.root, "repository"), "--password-file", passwordFile(cluster)];
+  await cluster.ok("backup", "configure", ...repository, "--keep=last=1", "--schedule=yearly");
+  await cluster.ok("backup", "run");
 
-    // The paths are saved again when their disks return.
-    await mount();
-    await backUp();
-    const [second] = await backupsOf("/mnt/nas/photos");
-    expect(second).not.toBe(first[0]);
+  // No container runs on the bare mount points.
+  await project.ok("flotilla compose down");
+  await unmount();
+  expect((await expectPartialBackup()).sort()).toEqual(allLost);
 
-    // A container that starts without the disks writes to the bare mount points.
-    await unmount();
-    await project.ok("flotilla compose up -d");
-    await sh("echo bare | tee /mnt/disk/file /mnt/nas/photos/file");
-    await backUp();
-    await cluster.ok("backup", "restore", "--project", "app", "--backup", second);
-    expect(await sh("cat /mnt/disk/file /mnt/nas/photos/file")).toBe("one\none\n");
-  },
-);
+  // The paths are saved again when their disks return.
+  await mount();
+  await sh(n1, `echo two | tee ${FILES.join(" ")}`);
+  await project.ok("flotilla compose up -d");
+  await cluster.ok("backup", "run");
+  expect(await findings()).toEqual([]);
+  const [whole] = await backupsOf("/mnt/disk");
+
+  // A container that starts without the disks writes to the bare mount points.
+  await project.ok("flotilla compose down");
+  await unmount();
+  await project.ok("flotilla compose up -d");
+  await sh(n1, `echo bare | tee ${FILES.join(" ")}`);
+  expect((await expectPartialBackup()).sort()).toEqual(allLost);
+
+  // The finding's command ends it for one path.
+  const { hint } = (await findings()).find(({ where }) => where === "/mnt/disk");
+  const options = hint.split("flotilla backup run ").at(-1).split(" ");
+  expect((await expectPartialBackup(...options)).sort()).toEqual(allLost.slice(1));
+  expect(await backupsOf("/mnt/disk")).toHaveLength(1);
+  for (const path of PATHS.slice(1)) {
+    const backups = await backupsOf(path);
+    expect(backups.map(({ complete }) => complete)).toEqual([false, false, false]);
+    expect(backups[0].id).toBe(whole.id);
+  }
+
+  await cluster.machines.shift().powerOff();
+  const fresh = await cluster.addMachine("fresh");
+  await sh(fresh, "mount -t tmpfs tmpfs /mnt");
+  await fresh.init("--restore-from", ...repository);
+  expect(await sh(fresh, `cat ${FILES.join(" ")}`)).toBe("bare\ntwo\ntwo\ntwo\n");
+  expect(fresh.daemon.output()).toContain("it lacks the disk that was mounted at /mnt/nas;");
+});

@@ -147,6 +147,12 @@ export interface BackupDumpQuery {
   readonly backup?: string;
 }
 
+/** Options of a backup. */
+export interface BackupRunQuery {
+  /** A volume, or an absolute path with all paths below it, whose data has permanently left a disk. */
+  readonly moved?: string;
+}
+
 /** Selects files of a backup. */
 export interface BackupFilesQuery extends BackupDumpQuery {
   /** A volume, a path that begins with a volume's name, or an absolute path. Default: all data. */
@@ -195,6 +201,7 @@ export interface BackupRoutes {
   /** Backs up everything now. It ends with an error if any part fails. */
   "POST /flotilla/v1/backups": {
     role: "deploy";
+    query: BackupRunQuery;
     gives: BackupEvent;
     stream: "application/x-ndjson";
   };

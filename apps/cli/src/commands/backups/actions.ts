@@ -44,9 +44,14 @@ export async function configure(
 }
 
 /** `flotilla backup run`. */
-export async function run({ api, output }: Context, options: Quiet): Promise<void> {
+export async function run(
+  { api, output }: Context,
+  options: Quiet & { readonly moved?: string },
+): Promise<void> {
+  const { moved } = options;
   using progress = new TransferProgress(process.stderr, options);
-  await output.show(await api.backups.run(progress), () => "The backup is complete\n");
+  const request = { onProgress: progress.onProgress, ...(moved !== undefined && { moved }) };
+  await output.show(await api.backups.run(request), () => "The backup is complete\n");
 }
 
 /** `flotilla backup verify`. */

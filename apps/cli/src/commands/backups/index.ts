@@ -49,6 +49,9 @@ export function addBackups(program: Command, context: ContextOf, environment: En
   withProgress(
     add("run", "back up everything now", (actions, own, command) =>
       actions.run(own, command.opts()),
+    ).option(
+      "--moved <path>",
+      "stop expecting this volume, or the paths at and below this one, on their earlier disks",
     ),
   );
   add("ls", "list the backups in the repository", (actions, own, command) =>

@@ -1,9 +1,11 @@
 import { type FindingCode, type KnownFinding, machineDown } from "@flotilla/client";
 import { isTrial } from "../../state/trial.js";
 import { PRUNE } from "./controller/back-up.js";
+import { UNKNOWN, unknownHint } from "./controller/unknown-snapshots.js";
 import { VERIFY } from "./controller/verify.js";
 import { CLUSTER, type Known, listItems } from "./items.js";
 import { ELSEWHERE_HINT, isOnMachine } from "./location.js";
+import { lostMountsHint } from "./lost-mounts.js";
 import { isOverdue, type Result, scheduledSince } from "./schedule.js";
 import { HELD_BACK, isPaused, RESUME_HINT, settingsOf } from "./settings.js";
 
@@ -73,7 +75,8 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
     if (result?.error !== undefined) {
       if (result.error === state?.error) continue;
       const what = `its backup failed: ${result.error}; ${age(result)}`;
-      findings.push({ ...place, code: "backup-partial", what, hint: RETRY_HINT });
+      const hint = result.lostMounts ? lostMountsHint(name) : RETRY_HINT;
+      findings.push({ ...place, code: "backup-partial", what, hint });
     } else if (result && !result.missing && !isLate && isOverdue(schedule, since, result, now)) {
       const what = `its backup is overdue; ${age(result)}`;
       findings.push({ ...place, code: "backup-overdue", what, hint: "run flotilla backup status" });
@@ -110,6 +113,10 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
       `expired backups were not deleted: ${pruned}`,
       RETRY_HINT,
     );
+  }
+  const { error, unknown = [] } = resultOf(UNKNOWN) ?? {};
+  if (error !== undefined) {
+    add("warning", "backup-snapshot-unknown", error, unknownHint(settings.repository, unknown));
   }
   return findings;
 }

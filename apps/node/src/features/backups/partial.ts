@@ -1,5 +1,8 @@
 // A partial snapshot can be restored, but lacks some of its item's data, or may lack it.
+import { CLUSTER } from "./items.js";
+import { lostMountsText } from "./lost-mounts.js";
 import { newestByItem, type Snapshot } from "./restic/snapshots.js";
+import type { Judged } from "./restic/verdicts.js";
 
 /** By the value of the tag `partial`. */
 const RISKS: Readonly<Record<string, string>> = {
@@ -9,42 +12,80 @@ const RISKS: Readonly<Record<string, string>> = {
 };
 
 /** A snapshot that was chosen for a restore. */
-export interface Chosen extends Snapshot {
+export interface Chosen extends Snapshot, Partial<Pick<Judged, "content">> {
   /** The newer, partial snapshot that was passed over. */
   readonly skipped?: Snapshot;
+  /** If its backup was never finished: the ID of the last one that was. */
+  readonly lastFinished?: string;
 }
 
-/** Returns the newest snapshot of each item. It is known to lack a journal only if all of its lineage are. */
+/** Returns the newest snapshot of each item. It is known to lack data only if all of its lineage are. */
 export function newestComplete(
   snapshots: readonly Snapshot[],
   { cluster, lineage }: Pick<Snapshot, "cluster" | "lineage">,
 ): Map<string, Chosen> {
   const now = { cluster, lineage, time: Number.POSITIVE_INFINITY };
   const chosen: Map<string, Chosen> = newestByItem(snapshots, now);
+  // The cluster's state is saved last.
+  const state = chosen.get(CLUSTER);
+
   for (const [item, newest] of chosen) {
+    const series = snapshots.filter((one) => one.item === item && one.lineage === newest.lineage);
+    const withDisks = series.filter(({ lostMounts }) => !lostMounts);
     // An older backup certainly lacks the newer data, so a mere risk is no reason to prefer it.
-    if (newest.partial !== "yes") continue;
-    const complete = snapshots.findLast(
-      (one) => one.item === item && one.lineage === newest.lineage && one.partial !== "yes",
-    );
-    if (complete !== undefined) chosen.set(item, { ...complete, skipped: newest });
+    const best = withDisks.findLast(({ partial }) => partial !== "yes") ?? withDisks.at(-1);
+    if (best !== undefined && best !== newest) {
+      chosen.set(item, { ...best, skipped: newest });
+    } else if (state !== undefined && newest.time > state.time) {
+      chosen.set(item, { ...newest, lastFinished: state.backup });
+    }
   }
   return chosen;
 }
 
-/** Returns the warnings for restoring snapshots that are partial, or older than a partial one. */
+/** Returns the warnings for restoring snapshots that may lack data, or that are not of one finished backup. */
 export function partialWarnings(snapshots: readonly Chosen[]): string[] {
-  return snapshots.flatMap(({ volume, path, backup, began, partial, skipped }) => {
-    const source = `${volume ?? path} is restored from backup ${backup} of ${began}`;
-    const warnings: string[] = [];
-    if (partial) {
-      warnings.push(`${source}, which is partial: ${RISKS[partial] ?? "it may lack data"}`);
-    }
-    if (skipped) {
-      warnings.push(
-        `${source}, because the newer one of ${skipped.began} is partial; --backup ${skipped.backup} restores that one`,
-      );
-    }
-    return warnings;
+  return [...snapshots.flatMap(warningsOf), ...mixtureWarnings(snapshots)];
+}
+
+function warningsOf(snapshot: Chosen): string[] {
+  const { backup, began, partial, content, skipped } = snapshot;
+  const source = `${nameOf(snapshot)} is restored from backup ${backup} of ${began}`;
+  const warnings: string[] = [];
+  if (partial) warnings.push(`${source}, which is partial: ${riskOf(snapshot)}`);
+  if (content === "rewritten") {
+    warnings.push(`${source}, which restic has rewritten or repaired, so it may lack files`);
+  }
+  if (skipped) {
+    const reason = skipped.lostMounts ? `: ${riskOf(skipped)}` : "";
+    warnings.push(
+      `${source}, because the newer one of ${skipped.began} is partial${reason}; --backup ${skipped.backup} restores that one`,
+    );
+  }
+  return warnings;
+}
+
+/** Says which data is from when, unless all is from one finished backup. */
+function mixtureWarnings(snapshots: readonly Chosen[]): string[] {
+  // The others have a warning of their own.
+  const newest = snapshots.filter(({ skipped }) => !skipped).sort((a, b) => b.time - a.time);
+  const backups = [...new Set(newest.map(({ backup }) => backup))];
+  const lastFinished = newest[0]?.lastFinished;
+  if (backups.length < 2 && lastFinished === undefined) return [];
+
+  const sources = backups.map((backup) => {
+    const own = newest.filter((one) => one.backup === backup);
+    const remark = own[0]!.lastFinished ? ", which was not finished" : "";
+    return `${own.map(nameOf).join(", ")} from backup ${backup} of ${own[0]!.began}${remark}`;
   });
+  const advice = lastFinished ? `; --backup ${lastFinished} restores the last finished one` : "";
+  return [`the data is not from one finished backup: ${sources.join("; ")}${advice}`];
+}
+
+function riskOf({ partial = "", lostMounts }: Snapshot): string {
+  return lostMounts ? lostMountsText(lostMounts) : (RISKS[partial] ?? "it may lack data");
+}
+
+function nameOf({ volume, path, item }: Snapshot): string {
+  return volume ?? path ?? item;
 }

@@ -56,6 +56,10 @@ const result = fields({
   /** Consecutive failed attempts. */
   failures: v.number(),
   error: v.exactOptional(v.string()),
+  /** With `error`: the mount points of the disks that the last attempt lacked. */
+  lostMounts: v.exactOptional(v.array(v.string())),
+  /** With `error`: the IDs of some snapshots whose state is unknown. */
+  unknown: v.exactOptional(v.array(v.string())),
   /** The last attempt found no files at a path that no unit mounts. That is no failure. */
   missing: v.exactOptional(v.boolean()),
   /** The last success. `at` is when its operation began. */
@@ -107,7 +111,7 @@ export const BACKUP_KINDS = {
   },
   /** By an item's key. They are also kept while backups are off. */
   backupItem: { folder: "backup-items", schema: item, writer: "manager", followers: "managers" },
-  /** By an item's key, and `verify` and `prune`. */
+  /** By an item's key, and `verify`, `prune` and `unknown`. */
   backupResult: {
     folder: "backup-results",
     schema: result,

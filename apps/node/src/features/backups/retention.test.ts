@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { markLostMounts } from "./lost-mounts.js";
 import { newestByItem } from "./restic/snapshots.js";
 import { DEFAULT_KEEP, expired } from "./retention.js";
 import { dueAt, isOverdue } from "./schedule.js";
@@ -13,17 +14,21 @@ const snapshot = (item, day, more = {}) => ({
   time: START + day * DAY,
   cluster: "c",
   lineage: "own",
+  backup: `b${day}`,
+  fingerprint: more.id ?? `${item}@${day}`,
+  verdict: "good",
+  content: "intact",
   ...more,
 });
 const days = (count, from = 0) => Array.from({ length: count }, (_, i) => from + i);
 
 function kept(all, facts = {}) {
-  const sorted = all.toSorted((a, b) => a.time - b.time);
+  const sorted = markLostMounts(all.toSorted((a, b) => a.time - b.time));
   const defaults = {
     lineage: "own",
     keep: DEFAULT_KEEP,
     isDeleted: () => false,
-    isIncomplete: () => false,
+    lacksDisk: () => false,
   };
   const gone = expired(sorted, { ...defaults, ...facts });
   return sorted.filter((one) => !gone.includes(one));
@@ -60,7 +65,7 @@ it("gives partial backups none of the places of complete ones", () => {
 
 it("keeps a confirmation for as long as one of its snapshots", () => {
   const all = days(2).flatMap((day) => [
-    snapshot("volume:db", day),
+    snapshot("volume:db", day, { provisional: "yes" }),
     snapshot("draft", day, { lineage: "own/confirmations", confirms: `gone volume:db@${day}` }),
   ]);
   expect(ids(kept(all, { keep: { last: 1 } }))).toEqual(["volume:db@1", "draft@1"]);
@@ -75,14 +80,42 @@ it("keeps the earlier backups of the same day by default", () => {
 });
 
 it("keeps a volume's last good copy through a year of partial backups", () => {
-  const broken = { incomplete: true };
+  const broken = { verdict: "rejected" };
   let all = [snapshot("cluster", 0), snapshot("volume:db", 0)];
   for (const day of days(365, 1)) {
     const added = [snapshot("cluster", day), snapshot("draft", day)];
     if (day % 2 === 0) added.push(snapshot("volume:db", day, broken));
-    all = kept([...all, ...added], { isIncomplete: (one) => one.incomplete === true });
+    all = kept([...all, ...added]);
   }
   expect(ids(all.filter(({ item }) => item !== "cluster"))).toEqual(["volume:db@0"]);
+});
+
+it.for([
+  ["of unknown state", { verdict: "unknown" }, [0, 1, 2, 3, 4]],
+  ["that the user has pinned", { isPinned: true }, [0, 1, 2, 3, 4]],
+  ["that restic has rewritten", { content: "rewritten" }, [0, 1, 3, 4]],
+  ["that restic may have rewritten", { content: "unproved" }, [0, 1, 3, 4]],
+])("gives snapshots %s none of the places of good ones", ([, tags, expected]) => {
+  const all = days(5).map((day) => snapshot("volume:db", day, day > 1 && tags));
+  expect(ids(kept(all, { keep: { last: 2 } }))).toEqual(expected.map((day) => `volume:db@${day}`));
+});
+
+it("expires the versions of a rewritten snapshot together", () => {
+  const rewritten = (day) => ({
+    ...snapshot("volume:db", day),
+    id: `r${day}`,
+    content: "rewritten",
+  });
+  const all = days(2).flatMap((day) => [rewritten(day), snapshot("volume:db", day)]);
+  expect(ids(kept(all, { keep: { last: 1 } }))).toEqual(["r1", "volume:db@1"]);
+});
+
+it("keeps the rejection of a snapshot that stays", () => {
+  const all = days(2).flatMap((day) => [
+    snapshot("volume:db", day, { verdict: "rejected", isPinned: day === 0 }),
+    snapshot("draft", day, { rejects: `volume:db@${day}` }),
+  ]);
+  expect(ids(kept(all))).toEqual(["volume:db@0", "draft@0"]);
 });
 
 it("deletes nothing of another lineage", () => {
@@ -110,16 +143,24 @@ it("keeps a deleted volume for as long as a state from its time", () => {
   expect(ids(kept(all, { isDeleted, keep: { daily: 2 } }))).not.toContain("volume:old@1");
 });
 
-it.each([
-  ["the path", "%2Fsrv", "%2F"],
-  ["a directory in it", "%2F %2Fsrv%2Fmedia%2Fdisk", "%2F"],
-])("keeps the last backup of a disk that was mounted at %s", (_, before, after) => {
-  const all = days(400).flatMap((day) => [
-    snapshot("cluster", day),
-    snapshot("path:m:media", day, { mounts: day < 3 ? before : after }),
-  ]);
-  const paths = kept(all, { keep: { last: 1 } }).filter(({ item }) => item !== "cluster");
-  expect(ids(paths)).toEqual(["path:m:media@2", "path:m:media@399"]);
+it("expires nothing of a path while its disk is missing", () => {
+  const mounts = ["%2Fsrv", "%2Fsrv", "%2F", "%2F", "%2Fsrv"];
+  const all = mounts.map((mounts, day) => snapshot("path:m:media", day, { mounts }));
+  const keptDays = (count, facts) => kept(all.slice(0, count), facts).map(({ backup }) => backup);
+  const keep = { last: 1 };
+  expect(keptDays(2, { keep, lacksDisk: () => true })).toEqual(["b0", "b1"]);
+  expect(keptDays(4, { keep })).toEqual(["b0", "b1", "b2", "b3"]);
+  expect(keptDays(5, { keep: { last: 2 } })).toEqual(["b1", "b3", "b4"]);
+});
+
+it("keeps the note of a move for as long as a snapshot from before it", () => {
+  const all = [
+    snapshot("path:m:media", 0, { mounts: "%2Fsrv" }),
+    snapshot("draft", 1, { lineage: "own/confirmations", moved: "path:m:media" }),
+    snapshot("path:m:media", 1, { mounts: "%2F" }),
+  ];
+  expect(kept(all, { keep: { last: 2 } })).toEqual(all);
+  expect(ids(kept(all, { keep: { last: 1 } }))).toEqual(["path:m:media@1"]);
 });
 
 it("restores the original's data, and not that of a trial that was restored from it", () => {

@@ -1,6 +1,7 @@
 import type { BackupRetention } from "@flotilla/client";
 import { CLUSTER } from "./items.js";
-import { confirmationLineage, confirmedBy, isAmong, type Snapshot } from "./restic/snapshots.js";
+import { confirmationLineage, type Snapshot } from "./restic/snapshots.js";
+import { type Judged, wordsOf } from "./restic/verdicts.js";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -24,76 +25,95 @@ export interface RetentionFacts {
   readonly keep: BackupRetention;
   /** Tells whether the item with this key was deleted by a command. See `deletedVolumes`. */
   isDeleted(item: string): boolean;
-  isIncomplete(snapshot: Snapshot): boolean;
+  /** Tells whether the last attempt at the item with this key lacked a disk. */
+  lacksDisk(item: string): boolean;
 }
 
 /**
- * Returns the snapshots to delete, of `all`, which is sorted by time. Each item has its own series,
- * and only periods with a good snapshot count, so failures never push out a good copy. A kept state
- * of the cluster also keeps its images and the data that was newest at its time. A series that gets
- * no more snapshots stays, unless its item was deleted.
+ * Ever stricter tests of a good snapshot. The rules apply once for each, so a snapshot never takes the place of a
+ * better one, although the newest files are kept too.
  */
-export function expired(all: readonly Snapshot[], facts: RetentionFacts): Snapshot[] {
-  const own = all.filter(({ lineage }) => lineage === facts.lineage);
-  const series = new Map<string, Snapshot[]>();
-  for (const one of own.toReversed()) {
-    if (one.item === "draft" || facts.isIncomplete(one)) continue;
-    if (!series.get(one.item)?.push(one)) series.set(one.item, [one]);
-  }
-  const states = byPolicy(series.get(CLUSTER) ?? [], facts.keep);
-  const oldest = Math.min(...states.map(({ time }) => time));
-  const images = new Set(states.flatMap(({ images = "" }) => images.split(" ")));
-  const kept = new Set<Snapshot | undefined>(states);
-  for (const [item, snapshots] of series) {
-    if (item === CLUSTER) continue;
-    if (item === "image") {
-      for (const one of snapshots) if (images.has(one.images ?? "")) kept.add(one);
-      continue;
-    }
-    // The data of a deleted volume expires with the last state that had the volume.
-    const isOver = states.length > 0 && facts.isDeleted(item) && snapshots[0]!.time < oldest;
-    if (isOver) continue;
-    // Partial snapshots have the newest files, but must not take the places of better ones.
-    const possiblyComplete = snapshots.filter(({ partial }) => partial !== "yes");
-    const complete = snapshots.filter(({ partial }) => !partial);
-    for (const candidates of [snapshots, possiblyComplete, complete]) {
-      for (const one of byPolicy(candidates, facts.keep)) kept.add(one);
-      for (const one of newestByMount(candidates)) kept.add(one);
-    }
-    for (const { time } of states) kept.add(snapshots.find((one) => one.time <= time));
-  }
+const GRADES: readonly ((snapshot: Judged) => boolean)[] = [
+  () => true,
+  ({ lostMounts }) => !lostMounts,
+  ({ lostMounts, partial }) => !lostMounts && partial !== "yes",
+  ({ partial }) => !partial,
+  ({ partial, content }) => !partial && content !== "rewritten",
+  ({ partial, content }) => !partial && content === "intact",
+];
 
-  const remaining = own.filter((one) => kept.has(one));
-  return [...own.filter((one) => !kept.has(one)), ...needlessConfirmations(all, remaining, facts)];
+/**
+ * Returns the snapshots to delete, of `all`, which is sorted by time. These are drafts, rejected snapshots, good
+ * ones that the rules do not keep, and notes about none of the rest.
+ */
+export function expired(all: readonly Judged[], facts: RetentionFacts): Judged[] {
+  const own = all.filter(({ lineage }) => lineage === facts.lineage);
+  const data = own.filter(({ item }) => item !== "draft");
+  const good = data.filter(({ verdict }) => verdict === "good");
+
+  // The versions that `restic rewrite` leaves of one snapshot expire together.
+  const kept = new Set(keptByRules(good, facts).map(({ fingerprint }) => fingerprint));
+  const remaining = new Set(
+    data.filter((one) => one.isPinned || one.verdict === "unknown" || kept.has(one.fingerprint)),
+  );
+
+  const draftLineages = [facts.lineage, confirmationLineage(facts.lineage)];
+  const drafts = all.filter((one) => one.item === "draft" && draftLineages.includes(one.lineage));
+  return [
+    ...data.filter((one) => !remaining.has(one)),
+    ...drafts.filter((draft) => !draft.isPinned && !isNeeded(draft, [...remaining])),
+  ];
 }
 
-/** Returns the confirmations that name none of the remaining snapshots. */
-function needlessConfirmations(
-  all: readonly Snapshot[],
-  remaining: readonly Snapshot[],
-  { lineage }: RetentionFacts,
-): Snapshot[] {
-  return all.filter((confirmation) => {
-    if (confirmation.lineage !== confirmationLineage(lineage)) return false;
-    const ids = confirmedBy(confirmation);
-    return !remaining.some((one) => isAmong(one, ids));
+/**
+ * Returns the good snapshots that stay. Each item has its own series, and only periods with a good snapshot
+ * count, so failures never push out a good copy. A kept state of the cluster also keeps its images and the data
+ * that was newest at its time. A series that gets no more snapshots stays, unless its item was deleted.
+ */
+function keptByRules(good: readonly Judged[], facts: RetentionFacts): Judged[] {
+  const series = new Map<string, Judged[]>();
+  for (const one of good.toReversed()) {
+    if (!series.get(one.item)?.push(one)) series.set(one.item, [one]);
+  }
+  const states = byGrades(series.get(CLUSTER) ?? [], facts.keep);
+  const oldest = Math.min(...states.map(({ time }) => time));
+  const images = new Set(states.flatMap((state) => wordsOf(state.images)));
+
+  const keptOf = (item: string, snapshots: readonly Judged[]): readonly Judged[] => {
+    if (item === CLUSTER) return states;
+    if (item === "image") return snapshots.filter((one) => images.has(one.images ?? ""));
+
+    // The data of a deleted volume expires with the last state that had the volume.
+    const newest = snapshots[0]!;
+    if (states.length > 0 && facts.isDeleted(item) && newest.time < oldest) return [];
+    if (newest.lostMounts || facts.lacksDisk(item)) return snapshots;
+
+    const ofStates = states.flatMap(({ time }) => snapshots.find((one) => one.time <= time) ?? []);
+    return [...byGrades(snapshots, facts.keep), ...ofStates];
+  };
+  return [...series].flatMap(([item, snapshots]) => keptOf(item, snapshots));
+}
+
+/** Tells whether a draft is a note that may be about one of the remaining snapshots. */
+function isNeeded(note: Snapshot, remaining: readonly Judged[]): boolean {
+  const moved = wordsOf(note.moved);
+  return remaining.some((one) => {
+    if (one.backup !== note.backup) return one.time < note.time && moved.includes(one.item);
+    if (note.confirms) return one.provisional !== undefined;
+    return note.rejects !== undefined && one.verdict !== "good";
   });
 }
 
-/**
- * Returns the newest snapshot of each file system in a series that has its newest first. A path whose
- * disk is not mounted has other files, and their backups must not push out the last one of that disk.
- */
-function newestByMount(series: readonly Snapshot[]): Snapshot[] {
-  const newest = new Map<string, Snapshot>();
-  for (const one of series.toReversed()) {
-    for (const mount of one.mounts?.split(" ") ?? []) newest.set(mount, one);
-  }
-  return [...newest.values()];
+/** Applies the rules to each grade of a series that has its newest snapshot first. Pinned ones take no place. */
+function byGrades(series: readonly Judged[], keep: BackupRetention): Judged[] {
+  const pinned = series.filter(({ isPinned }) => isPinned);
+  const others = series.filter(({ isPinned }) => !isPinned);
+  const kept = GRADES.flatMap((isOfGrade) => byPolicy(others.filter(isOfGrade), keep));
+  return [...new Set([...pinned, ...kept])];
 }
 
 /** Applies the rules to a series that has its newest snapshot first. That one is always kept. */
-function byPolicy(series: readonly Snapshot[], keep: BackupRetention): Snapshot[] {
+function byPolicy(series: readonly Judged[], keep: BackupRetention): Judged[] {
   const kept = new Set(series.slice(0, 1));
   for (const [rule, periodOf] of Object.entries(PERIODS)) {
     const periods = new Set<number | string>();

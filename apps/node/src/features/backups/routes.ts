@@ -99,11 +99,11 @@ export function backupRoutes(router: Router, director: Director): void {
       },
       manager,
     )
-    .on("POST /flotilla/v1/backups", ({ response }) =>
+    .on("POST /flotilla/v1/backups", ({ response, query }) =>
       operate(response, async (report) => {
         await director.data.places.refresh();
         const items = listItems(director).filter(({ method }) => method !== "none");
-        await backUp(director, items, report);
+        await backUp(director, items, report, query.get("moved") ?? undefined);
         for (const { name, method, reason } of backupStatus(director).items) {
           if (method === "none")
             await report({ type: "status", text: `left out ${name}: ${reason}` });

@@ -1,46 +1,56 @@
 import { randomBytes } from "node:crypto";
-import { withoutCheckout } from "@flotilla/internal/compose";
+import { posix } from "node:path";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp } from "../../../state/registry.js";
-import { splitName } from "../../data/index.js";
+import { isWithin } from "../../data/index.js";
 import { errorText } from "../context.js";
 import { openRestic } from "../credentials.js";
 import { CLUSTER, deletedVolumes, type Item, listItems } from "../items.js";
+import { lostMountsHint, markLostMounts } from "../lost-mounts.js";
+import { hostPathOf } from "../machine/item-files.js";
 import type { ItemOutcome } from "../machine/save-task.js";
 import { SETTINGS } from "../records.js";
 import type { Restic } from "../restic/restic.js";
 import {
   type BackupTags,
-  isAmong,
+  confirmationLineage,
   listSnapshots,
   newestByItem,
+  readListing,
   type Snapshot,
-  withoutIncomplete,
 } from "../restic/snapshots.js";
-import { LONG_MS } from "../restic/transfer.js";
+import { LONG_MS, saveNote } from "../restic/transfer.js";
+import type { Judged } from "../restic/verdicts.js";
 import { expired } from "../retention.js";
 import { requireActive, type Settings } from "../settings.js";
-import { type Director, incompleteSnapshots } from "./director.js";
-import type { Operation } from "./operations.js";
+import type { Director } from "./director.js";
+import type { Failure, Operation } from "./operations.js";
 import { recordItems } from "./record-items.js";
+import { recordAll } from "./record-results.js";
 import { saveCluster } from "./save-cluster.js";
 import { saveItems } from "./save-items.js";
+import { judgeWithResults, reportUnknown } from "./unknown-snapshots.js";
 
 /** The key of the result of deleting old backups. */
 export const PRUNE = "prune";
 /** Snapshots that one command deletes. Further ones wait for the next backup. */
 const FORGET_MAX = 1_000;
 
-/** Backs up the cluster's state and these items, and then applies the retention policy. */
+/**
+ * Backs up the cluster's state and these items, and then applies the retention policy. The paths at and below
+ * `moved`, or the volume of that name, are no longer expected on their earlier disks.
+ */
 export async function backUp(
   director: Director,
   items: readonly Item[],
   report: Report,
+  moved?: string,
 ): Promise<void> {
   const { view, keys, operations, config } = director;
   const settings = requireActive(view);
+  const movedItems = moved === undefined ? [] : findMoved(items, moved);
   const intent = {
     type: "backup",
     credentials: settings.credentials,
@@ -65,34 +75,68 @@ export async function backUp(
     });
     await recordItems(director, startedAt);
     await using restic = await openRestic(director, settings.credentials, "owner", signal);
+    if (movedItems.length > 0) await noteMoved(restic, tags, movedItems, operation);
     const earlier = await listSnapshots(restic, signal);
-    const all = await saveAll(director, restic, { tags, items, earlier }, operation);
-    const present = await listSnapshots(restic, signal);
-    const missing = items.filter(({ key }) => all.some((one) => one.key === key && one.isDeleted));
-    for (const item of missing) {
-      if (isOfOtherCheckout(item, items)) await operation.record(item.key, { missing: true });
-      else await recordMissing(director, item, present, operation);
-    }
-    const outcomes = all.filter((one) => !missing.some(({ key }) => key === one.key));
-    const errors = await recordAll(outcomes, present, operation);
-    if (errors.size < outcomes.length) await prune(director, restic, settings, present, operation);
+    const all = await saveAll(director, restic, { settings, tags, items, earlier }, operation);
+
+    const { snapshots, unlabelled } = await readListing(restic, signal);
+    const present = markLostMounts(judgeWithResults(view, settings, snapshots));
+    const backup = { lineage: settings.lineage, items, present };
+    const { errors, attempts } = await recordAll(director, backup, all, operation);
+    if (errors.size < attempts) await prune(director, restic, settings, present, operation);
+
+    const unknown = present.filter((one) => isUnknown(one, settings)).map(({ id }) => id);
+    await reportUnknown(view, settings, [...unknown, ...unlabelled], operation);
     return errors;
   });
   if (failures.size > 0) throw failureOf(failures, items);
 }
 
+/** Returns the host paths that a name stands for. Throws `not-found`. */
+function findMoved(items: readonly Item[], name: string): Item[] {
+  const outer = posix.normalize(name).replace(/(?<=.)\/$/, "");
+  const found = items.filter((item) => {
+    const path = hostPathOf(item);
+    return path !== undefined && (item.name === outer || isWithin(path, outer));
+  });
+  if (found.length > 0) return found;
+  throw new NodeError("not-found", `no path that is backed up is at or below ${name}`, {
+    hint: "flotilla backup status lists the paths and volumes",
+  });
+}
+
+function noteMoved(
+  restic: Restic,
+  tags: BackupTags,
+  items: readonly Item[],
+  operation: Operation,
+): Promise<void> {
+  const lineage = confirmationLineage(tags.lineage);
+  const moved = items.map(({ key }) => key).join(" ");
+  return saveNote(restic, "moved", { ...tags, lineage, item: "draft", moved }, operation);
+}
+
+/** Tells whether a snapshot of this cluster has an unknown state, and its user has not taken it over. */
+function isUnknown({ item, lineage, verdict, isPinned }: Judged, settings: Settings): boolean {
+  return lineage === settings.lineage && item !== "draft" && verdict === "unknown" && !isPinned;
+}
+
 async function saveAll(
   director: Director,
   restic: Restic,
-  backup: { tags: BackupTags; items: readonly Item[]; earlier: readonly Snapshot[] },
+  backup: {
+    settings: Settings;
+    tags: BackupTags;
+    items: readonly Item[];
+    earlier: readonly Snapshot[];
+  },
   operation: Operation,
 ): Promise<ItemOutcome[]> {
-  const { tags, items } = backup;
+  const { settings, tags, items } = backup;
   const newest = newestByItem(backup.earlier, { ...tags, time: Number.POSITIVE_INFINITY });
   const parents = new Map(
     [...newest].flatMap(([key, { id, format }]) => (format ? [[key, id] as const] : [])),
   );
-  const earlier = backup.earlier.filter(({ lineage }) => lineage === tags.lineage);
   const outcomes = await saveItems(director, { tags, items, parents }, operation);
 
   const removed = removedMeanwhile(director, items, outcomes);
@@ -106,7 +150,14 @@ async function saveAll(
   const lastTags = { ...tags, items: String(Number(tags.items) - removed.length) };
 
   // The data has waited for jobs and deployments, so only a later state knows their results.
-  const state = await saveCluster(director, restic, { tags: lastTags, earlier }, operation).then(
+  const saveState = async (): ReturnType<typeof saveCluster> => {
+    const all = await listSnapshots(restic, operation.signal);
+    const judged = judgeWithResults(director.view, settings, all).filter(
+      ({ lineage }) => lineage === tags.lineage,
+    );
+    return saveCluster(director, restic, { tags: lastTags, judged }, operation);
+  };
+  const state = await saveState().then(
     (saved) => [{ key: CLUSTER, ...saved }],
     (error: unknown) => [{ key: CLUSTER, error: errorText(error) }],
   );
@@ -130,77 +181,12 @@ function removedMeanwhile(
   return gone.filter(({ key }) => failed.some((one) => one.key === key));
 }
 
-/** Tells whether another checkout's path has taken an item's place. Its deletion then needs no warning. */
-function isOfOtherCheckout({ name, isRetiredLink }: Item, items: readonly Item[]): boolean {
-  if (!isRetiredLink) return false;
-  return items.some(
-    (other) => !other.isRetiredLink && withoutCheckout(other.name) === withoutCheckout(name),
-  );
-}
-
-/**
- * A path that no unit mounts may have been deleted, so the absence of its files is no failure. Its disk may
- * also return, so it is forgotten only once the user has deleted its backups too.
- */
-async function recordMissing(
-  { view, keys }: Director,
-  { key, type, name, machineName }: Item,
-  present: readonly Snapshot[],
-  { commit, record, report }: Operation,
-): Promise<void> {
-  const hadBackup = view.records.backupResult.get(key)?.value.last !== undefined;
-  const hasBackup = present.some(({ item }) => item === key);
-  const isForgotten = hadBackup && !hasBackup;
-  if (isForgotten) {
-    const kinds = ["backupResult", ...(type === "path" ? (["backupItem"] as const) : [])] as const;
-    await commit(kinds.map((kind) => deleteOp(keys.of(kind, key))));
-  } else await record(key, { missing: true });
-  const cause = `${name} is missing or empty on ${machineName}, and no unit mounts it`;
-  const effect = hasBackup ? "its earlier backups are kept" : "it has no backup";
-  const advice = type === "volume" ? `; flotilla volume rm ${splitName(name)[0]} forgets it` : "";
-  await report({ type: "warning", text: `${cause}; ${effect}${advice}` });
-}
-
-/** Only a snapshot that this manager finds in the repository counts. Returns the errors by key. */
-async function recordAll(
-  outcomes: readonly ItemOutcome[],
-  present: readonly Snapshot[],
-  { record, startedAt }: Operation,
-): Promise<Map<string, string>> {
-  const errors = new Map<string, string>();
-  const fail = (key: string, error: string, incomplete?: string): Promise<void> => {
-    errors.set(key, error);
-    return record(key, { error: errorText(error), ...(incomplete && { incomplete }) });
-  };
-  for (const outcome of outcomes) {
-    const { key } = outcome;
-    if ("error" in outcome) {
-      await fail(key, outcome.error);
-      continue;
-    }
-    const found = present.find((one) => one.item === key && isAmong(one, [outcome.snapshot]));
-    if (found === undefined) {
-      await fail(key, "its machine wrote to another repository at the same location");
-    } else if (outcome.incomplete !== undefined) {
-      await fail(key, `the copy is incomplete: ${outcome.incomplete}`, found.id);
-    } else if (outcome.problem !== undefined) await fail(key, outcome.problem);
-    else {
-      const { id: snapshot, method = "" } = found;
-      const { bytes, isRemote } = outcome;
-      await record(key, {
-        last: { at: startedAt, snapshot, method, bytes, ...(isRemote && { isRemote }) },
-      });
-    }
-  }
-  return errors;
-}
-
 /** A failure here leaves more backups than wanted, so it is only a warning. */
 async function prune(
   director: Director,
   restic: Restic,
   { lineage, keep }: Settings,
-  present: readonly Snapshot[],
+  present: readonly Judged[],
   { signal, report, record, commit, startedAt }: Operation,
 ): Promise<void> {
   const { view, keys } = director;
@@ -208,10 +194,10 @@ async function prune(
   if (view.records.backupOperation.has("restore")) return;
   const current = new Set([CLUSTER, ...listItems(director).map(({ key }) => key)]);
   const exists = (key: string): boolean => current.has(key) || view.unreadable.size > 0;
-  const good = new Set(withoutIncomplete(present, incompleteSnapshots(view)));
-  const isIncomplete = (one: Snapshot): boolean => !good.has(one);
+  const lacksDisk = (key: string): boolean =>
+    view.records.backupResult.get(key)?.value.lostMounts !== undefined;
   const isDeleted = deletedVolumes(director);
-  const ids = expired(present, { lineage, keep, isDeleted, isIncomplete }).map(({ id }) => id);
+  const ids = expired(present, { lineage, keep, isDeleted, lacksDisk }).map(({ id }) => id);
   try {
     if (ids.length > 0) {
       await report({ type: "status", text: "deleting expired backups" });
@@ -232,14 +218,18 @@ async function prune(
   }
 }
 
-function failureOf(failures: ReadonlyMap<string, string>, items: readonly Item[]): NodeError {
-  const [first = ""] = failures.values();
-  if (failures.size > items.length) return new NodeError("failed", `the backup failed: ${first}`);
+function failureOf(failures: ReadonlyMap<string, Failure>, items: readonly Item[]): NodeError {
+  const [first] = failures.values();
+  if (failures.size > items.length) {
+    return new NodeError("failed", `the backup failed: ${first?.error}`);
+  }
   const nameOf = (key: string): string =>
     items.find((item) => item.key === key)?.name ?? "the cluster's state";
-  const lines = [...failures].map(([key, error]) => `${nameOf(key)}: ${error}`);
+  const lines = [...failures].map(([key, { error }]) => `${nameOf(key)}: ${error}`);
+  const unmounted = [...failures].find(([, { lostMounts }]) => lostMounts);
+  const advice = unmounted ? `; ${lostMountsHint(nameOf(unmounted[0]))}` : "";
   return new NodeError("failed", `the backup is partial: cannot back up ${lines[0]}`, {
     diagnostics: lines.slice(1),
-    hint: "everything else was saved, and earlier copies are kept",
+    hint: `everything else was saved, and earlier copies are kept${advice}`,
   });
 }

@@ -54,7 +54,13 @@ export interface Operation extends Job {
 type ResultChange =
   | { readonly last: NonNullable<Result["last"]> }
   | { readonly missing: true }
-  | { readonly error: string; readonly incomplete?: string };
+  | Failure;
+
+/** A failed attempt. `incomplete` is the ID of a snapshot that it has left. */
+export interface Failure extends Pick<Result, "lostMounts" | "unknown"> {
+  readonly error: string;
+  readonly incomplete?: string;
+}
 
 /** A manager that lost its lease for less than this keeps its operation. */
 const ABSENCE_MS = 30_000;
@@ -277,11 +283,14 @@ export class Operations {
     const before = view.records.backupResult.get(key)?.value ?? { attemptedAt: 0, failures: 0 };
     const { error: _error, missing: _missing, ...known }: Result = before;
     const next: Result = { ...known, attemptedAt: Date.now(), failures: 0 };
+    delete next.lostMounts;
+    delete next.unknown;
     if ("last" in outcome) next.last = outcome.last;
     else if ("missing" in outcome) next.missing = true;
     else {
-      Object.assign(next, { error: outcome.error, failures: known.failures + 1 });
-      const all = [...(next.incomplete ?? []), ...(outcome.incomplete ? [outcome.incomplete] : [])];
+      const { incomplete, ...failure } = outcome;
+      Object.assign(next, failure, { failures: known.failures + 1 });
+      const all = [...(next.incomplete ?? []), ...(incomplete ? [incomplete] : [])];
       if (all.length > 0) next.incomplete = all.slice(-INCOMPLETE_MAX);
     }
     return putOp(keys.of("backupResult", key), encodeRecord("backupResult", next));

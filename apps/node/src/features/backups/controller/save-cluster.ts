@@ -8,8 +8,9 @@ import type { BackupContext } from "../context.js";
 import { readAccess } from "../credentials.js";
 import { CLUSTER, listItems, listOmitted } from "../items.js";
 import type { Restic } from "../restic/restic.js";
-import type { BackupTags, Snapshot } from "../restic/snapshots.js";
+import type { BackupTags } from "../restic/snapshots.js";
 import { type Saved, savePath, saveStream } from "../restic/transfer.js";
+import { type Judged, verdictsTag } from "../restic/verdicts.js";
 import { incompleteSnapshots } from "./director.js";
 import type { Operation } from "./operations.js";
 
@@ -19,11 +20,12 @@ export const IMAGE_FILE = "image.tar";
 /**
  * Saves the store and the cluster key, and each image that neither a registry nor the repository
  * has. An image that cannot be saved does not keep the rest out, and is returned as `problem`.
+ * `judged` has the snapshots of the lineage.
  */
 export async function saveCluster(
   context: BackupContext,
   restic: Restic,
-  { tags, earlier }: { readonly tags: BackupTags; readonly earlier: readonly Snapshot[] },
+  { tags, judged }: { readonly tags: BackupTags; readonly judged: readonly Judged[] },
   operation: Operation,
 ): Promise<Saved & { readonly problem?: string }> {
   const { view, config, secrets, images } = context;
@@ -44,8 +46,9 @@ export async function saveCluster(
   const { password } = await readAccess(context, credentials, "owner", signal);
   await sealState(directory, manifest, password);
   let problem: string | undefined;
+  const whole = judged.filter(({ item, content }) => item === "image" && content !== "rewritten");
   for (const digest of digests) {
-    if (earlier.some((one) => one.item === "image" && one.images === digest)) continue;
+    if (whole.some((one) => one.images === digest)) continue;
     const label = `image ${digest.slice(7, 19)}`;
     try {
       await saveStream(
@@ -61,7 +64,13 @@ export async function saveCluster(
       problem ??= `cannot save ${label}: ${messageOf(error)}`;
     }
   }
-  const own = { ...tags, item: CLUSTER, method: "snapshot", images: digests.join(" ") };
+  const own = {
+    ...tags,
+    item: CLUSTER,
+    method: "snapshot",
+    images: digests.join(" "),
+    verdicts: verdictsTag(judged),
+  };
   const saved = await savePath(restic, directory, { signal, report, label: CLUSTER, tags: own });
   await report({ type: "status", text: "saved the cluster's state and key" });
   return { ...saved, ...(problem !== undefined && { problem }) };

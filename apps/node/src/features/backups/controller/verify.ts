@@ -3,7 +3,7 @@ import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { openRestic } from "../credentials.js";
 import { CLUSTER, listItems } from "../items.js";
-import { isAmong, listSnapshots } from "../restic/snapshots.js";
+import { isAmong, listSnapshots, type Snapshot } from "../restic/snapshots.js";
 import { LONG_MS } from "../restic/transfer.js";
 import { requireActive } from "../settings.js";
 import type { Director } from "./director.js";
@@ -20,8 +20,12 @@ export async function verify(director: Director, report: Report): Promise<void> 
     await using restic = await openRestic(director, credentials, "owner", signal);
     const present = await listSnapshots(restic, signal);
     for (const { key, name } of [{ key: CLUSTER, name: "the cluster" }, ...listItems(director)]) {
-      const snapshot = view.records.backupResult.get(key)?.value.last?.snapshot;
-      if (snapshot === undefined || present.some((one) => isAmong(one, [snapshot]))) continue;
+      const { snapshot, at } = view.records.backupResult.get(key)?.value.last ?? {};
+      if (snapshot === undefined) continue;
+      // restic's commands change IDs, and a restore on another machine changes a path's key.
+      const isLast = (one: Snapshot): boolean =>
+        isAmong(one, [snapshot]) || (one.time === at && (one.item === key || one.path === name));
+      if (present.some(isLast)) continue;
       throw new NodeError("failed", `${repository} has lost the last backup of ${name}`, {
         hint: "find out what deleted it, and run flotilla backup run",
       });

@@ -1,8 +1,14 @@
 import { lstat, opendir } from "node:fs/promises";
-import { isWithin, mountsWithin } from "../../data/index.js";
+import { isWithin } from "../../data/index.js";
+import { readMountTable } from "../../volumes/index.js";
+import { pathsTag } from "../lost-mounts.js";
 
 /** The mount points that one tag names. It is one argument of restic. */
-const MOUNTS_MAX = 32;
+const MOUNTS_MAX = 256;
+/** The file systems that come and go with containers, and have no data of their own. */
+const TRANSIENT_TYPES = ["overlay", "nsfs", "proc", "sysfs", "devpts", "mqueue", "cgroup2"];
+/** ZFS mounts a snapshot here while it is read. */
+const ZFS_SNAPSHOTS = "/.zfs/snapshot/";
 
 /** Tells whether nothing is at a path. */
 export function isMissing(path: string): Promise<boolean> {
@@ -22,10 +28,19 @@ export async function isEmpty(path: string): Promise<boolean> {
   }
 }
 
-/** Returns the `mounts` tag of a real path: the mount point that has it, and those below it. */
-export async function mountsTag(path: string): Promise<string> {
-  const all = [...new Set(await mountsWithin("/"))].sort((a, b) => a.length - b.length);
-  const own = all.findLast((mount) => isWithin(path, mount)) ?? "/";
-  const below = all.filter((mount) => mount !== path && isWithin(mount, path));
-  return [own, ...below].slice(0, MOUNTS_MAX).map(encodeURIComponent).join(" ");
+/** Lists the mount points of this machine that can have a user's data, outermost first. */
+export async function listMountPoints(): Promise<string[]> {
+  const table = await readMountTable("self");
+  const lasting = table.filter(
+    ({ type, point }) => !TRANSIENT_TYPES.includes(type) && !point.includes(ZFS_SNAPSHOTS),
+  );
+  const points = new Set(["/", ...lasting.map(({ point }) => point)]);
+  return [...points].sort((a, b) => a.length - b.length);
+}
+
+/** Returns the `mounts` tag of a real path: the one of `mountPoints` that has it, and those below it. */
+export function mountsTag(path: string, mountPoints: readonly string[]): string {
+  const own = mountPoints.findLast((mount) => isWithin(path, mount)) ?? "/";
+  const below = mountPoints.filter((mount) => mount !== path && isWithin(mount, path));
+  return pathsTag([own, ...below].slice(0, MOUNTS_MAX));
 }

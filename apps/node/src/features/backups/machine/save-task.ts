@@ -34,7 +34,11 @@ export const RESUMED = "resumed";
  */
 export type ItemOutcome = { readonly key: string; readonly isDeleted?: boolean } & (
   | (Saved & { readonly isRemote?: boolean; readonly problem?: string })
-  | { readonly error: string }
+  | {
+      readonly error: string;
+      /** For a path of a machine: all mount points that the machine has. */
+      readonly mountPoints?: readonly string[];
+    }
 );
 
 /** How an item is saved. */

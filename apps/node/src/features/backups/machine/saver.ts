@@ -5,7 +5,7 @@ import { groupsOf } from "../groups.js";
 import type { Item } from "../items.js";
 import type { Restic } from "../restic/restic.js";
 import { chooseMethod } from "./choose-method.js";
-import { isEmpty, isMissing } from "./host-paths.js";
+import { isEmpty, isMissing, listMountPoints } from "./host-paths.js";
 import { ItemCopies, type ItemSource } from "./item-copies.js";
 import { hostPathOf } from "./item-files.js";
 import {
@@ -62,6 +62,7 @@ export class Saver {
 
   /** Saves all items, and returns their outcomes. The failure of one does not stop the others. */
   async run(): Promise<ItemOutcome[]> {
+    await this.#uploader.noteMountPoints();
     const present: Item[] = [];
     const vanished: ItemOutcome[] = [];
     for (const item of this.#task.items) {
@@ -80,7 +81,16 @@ export class Saver {
         text: `cannot delete unused skeletons: ${errorText(error)}`,
       }),
     );
-    return [...vanished, ...this.#uploader.outcomes.values()];
+    return this.#withMountPoints([...vanished, ...this.#uploader.outcomes.values()]);
+  }
+
+  /** Adds the mount points to the failures of host paths. The manager knows which ones a path should have. */
+  async #withMountPoints(outcomes: readonly ItemOutcome[]): Promise<ItemOutcome[]> {
+    const mountPoints = await listMountPoints();
+    const ofHost = new Set(this.#task.items.filter(hostPathOf).map(({ key }) => key));
+    return outcomes.map((outcome) =>
+      "error" in outcome && ofHost.has(outcome.key) ? { ...outcome, mountPoints } : outcome,
+    );
   }
 
   /**

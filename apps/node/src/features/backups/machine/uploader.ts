@@ -1,4 +1,4 @@
-import { relative, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import type { Writable } from "node:stream";
 import { anySignal } from "@flotilla/internal";
 import { isWithin, NOT_DATA, whileInUse } from "../../data/index.js";
@@ -7,17 +7,20 @@ import { errorText, type Job } from "../context.js";
 import type { Item } from "../items.js";
 import { excludesTag } from "../layers.js";
 import { isNetworkMount } from "../location.js";
+import { pathsTag } from "../lost-mounts.js";
 import type { Restic } from "../restic/restic.js";
-import { confirmationLineage, isAmong, listSnapshots, type Tags } from "../restic/snapshots.js";
+import { confirmationLineage, listSnapshots, type Tags } from "../restic/snapshots.js";
 import {
   escapePattern,
   type Saved,
   type SaveOptions,
+  saveNote,
   savePath,
   saveStream,
 } from "../restic/transfer.js";
+import { isAmong, judge } from "../restic/verdicts.js";
 import { DUMP_FILE, writeDump } from "./dump.js";
-import { mountsTag } from "./host-paths.js";
+import { listMountPoints, mountsTag } from "./host-paths.js";
 import { hostPathOf, livePathOf } from "./item-files.js";
 import { parentsTag } from "./parent-directories.js";
 import type { ItemOutcome, Method, SaverParts, SaveTask } from "./save-task.js";
@@ -46,12 +49,21 @@ export class Uploader {
   readonly #job: Job;
   /** The keys of the items whose snapshots need {@link Uploader.confirm}. */
   readonly #provisional = new Set<string>();
+  /** The present IDs of snapshots that restic has saved again, by the IDs that skeletons know. */
+  readonly #renamed = new Map<string, string>();
+  /** The machine's mount points before any file was read. */
+  #firstMountPoints: readonly string[] | undefined;
 
   constructor(machine: SaverParts, restic: Restic, task: SaveTask, job: Job) {
     this.#machine = machine;
     this.#restic = restic;
     this.#task = task;
     this.#job = job;
+  }
+
+  /** Notes the machine's mount points. A disk that is mounted later may be missing from the local copies. */
+  async noteMountPoints(): Promise<void> {
+    this.#firstMountPoints = await listMountPoints();
   }
 
   /** Returns the result of `work`. If it fails, so does the item. */
@@ -76,11 +88,13 @@ export class Uploader {
     }
   }
 
-  /** Tells whether the repository has a snapshot of an item, given its ID or the beginning of that. */
+  /** Tells whether the repository has a snapshot of an item with all of its files, given its ID or the beginning of that. */
   async hasSnapshot({ key }: Item, id: string): Promise<boolean> {
     if (this.#task.parents[key]?.startsWith(id)) return true;
     const all = await listSnapshots(this.#restic, this.#job.signal);
-    return all.some((snapshot) => isAmong(snapshot, [id]));
+    const found = judge(all, []).find((one) => one.content === "intact" && isAmong(one, [id]));
+    if (found?.original !== undefined) this.#renamed.set(id, found.id);
+    return found !== undefined;
   }
 
   /** Uploads a draft. It is never restored, but the next upload can skip the files that are unchanged. */
@@ -95,7 +109,8 @@ export class Uploader {
     let tags = this.#tagsOf(item, method);
     const hostPath = hostPathOf(item);
     if (hostPath) {
-      tags = { ...tags, mounts: await mountsTag(livePath), parents: await parentsTag(hostPath) };
+      const mountTags = await this.#mountTags(item, livePath);
+      tags = { ...tags, ...mountTags, parents: await parentsTag(hostPath) };
     }
     // restic tells whether it has read a placeholder only after it has saved the snapshot.
     if (overrides.placeholders) {
@@ -175,7 +190,10 @@ export class Uploader {
       ...this.excludedNames(item).map((name) => `**/${name}`),
     ];
     const common = { ...this.#job, label: item.name, tags, excluded, ...overrides };
-    if (localCopy !== undefined) return savePath(this.#restic, localCopy, common);
+    if (localCopy !== undefined) {
+      const parent = this.#renamed.get(common.parent ?? "") ?? common.parent;
+      return savePath(this.#restic, localCopy, { ...common, parent });
+    }
 
     // Programs of the machine may write to its paths, and no pause stops them.
     const mayVanish = tags.method === "live" || hostPathOf(item) !== undefined;
@@ -188,6 +206,16 @@ export class Uploader {
     const save = (): Promise<Saved> => savePath(this.#restic, path, options);
     const isInUse = tags.item === "draft" || tags.method === "live";
     return isInUse ? whileInUse(path, options.signal, save) : save();
+  }
+
+  /** Returns the tags that name the disks of a real path. Only those count that were mounted throughout. */
+  async #mountTags(item: Item, path: string): Promise<Pick<Tags, "mounts" | "skips">> {
+    const present = await listMountPoints();
+    const first = this.#firstMountPoints ?? present;
+    const steady = present.filter((point) => first.includes(point));
+    const mounts = mountsTag(path, steady);
+    const skipped = this.excludedPaths(item, path).map((inner) => join(path, inner));
+    return skipped.length === 0 ? { mounts } : { mounts, skips: pathsTag(skipped) };
   }
 
   #tagsOf({ key, type, name, project, excluded }: Item, method: Method): Tags {
@@ -228,11 +256,7 @@ export class Uploader {
   }
 
   /** Uploads a draft of which only the tags matter. */
-  async #uploadNote(name: string, note: Partial<Tags>): Promise<void> {
-    const tags = { ...this.#task.tags, item: "draft", ...note };
-    const write = async (input: Writable): Promise<void> => {
-      input.write(name);
-    };
-    await saveStream(this.#restic, name, write, { ...this.#job, label: name, tags });
+  #uploadNote(name: string, note: Partial<Tags>): Promise<void> {
+    return saveNote(this.#restic, name, { ...this.#task.tags, item: "draft", ...note }, this.#job);
   }
 }

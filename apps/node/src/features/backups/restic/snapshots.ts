@@ -1,8 +1,13 @@
+import { createHash } from "node:crypto";
 import type { BackupInfo, BackupItemStatus } from "@flotilla/client";
 import * as v from "valibot";
 import { NodeError } from "../../../errors.js";
 import { CLUSTER } from "../items.js";
+import { markLostMounts } from "../lost-mounts.js";
 import type { Restic } from "./restic.js";
+import { type Judged, judge } from "./verdicts.js";
+
+export { isAmong } from "./verdicts.js";
 
 /** The tags of a snapshot, each saved as `NAME=VALUE`. */
 export interface Tags {
@@ -31,8 +36,14 @@ export interface Tags {
   readonly provisional?: string;
   /** On a `draft` without data: the IDs, or their beginnings, of good provisional snapshots, separated by spaces. */
   readonly confirms?: string;
+  /** On a `draft` without data: the keys of items that the user has moved to other disks, separated by spaces. */
+  readonly moved?: string;
+  /** For the cluster's state: see `verdictsTag`. It is long, so it is only in the copy of the tags. */
+  readonly verdicts?: string;
   /** For a path of a machine: the mount points that had its files, URL-encoded and separated by spaces. */
   readonly mounts?: string;
+  /** For such a path: the real paths inside it that it leaves out, in the same form. */
+  readonly skips?: string;
   /** For such a path: `UID:GID:MODE` of each directory above it, outermost first and separated by spaces. */
   readonly parents?: string;
   /** The relative paths that it leaves to other items, URL-encoded and separated by spaces. */
@@ -40,6 +51,7 @@ export interface Tags {
   /**
    * `yes` if it has all files of its item, but not the journal of a database among them. `unknown` if one
    * could not be seen. `changed` if it may lack folders that another program renamed during the copy.
+   * `unmounted` is never saved, but derived by `markLostMounts`.
    */
   readonly partial?: string;
   /** Present if the item is a single file. */
@@ -55,33 +67,108 @@ export type BackupTags = Pick<Tags, "cluster" | "lineage" | "backup" | "began" |
 export interface Snapshot extends Tags {
   readonly id: string;
   readonly time: number;
+  /** Identifies it whatever restic's commands do to its ID. */
+  readonly fingerprint: string;
+  /** An earlier ID, if one of those commands has saved it again. */
+  readonly original?: string;
+  /** The ID of its files. */
+  readonly tree: string;
+  /** The user has removed the tag `flotilla` or added {@link KEEP_TAG}, so it never expires. */
+  readonly isPinned?: boolean;
+  /** The mount points of the disks that it lacks. */
+  readonly lostMounts?: readonly string[];
 }
 
-const Listing = v.nullable(
-  v.array(v.object({ id: v.string(), tags: v.optional(v.array(v.string()), []) })),
-);
-const MARK = "flotilla";
+/** Flotilla's part of a repository. */
+export interface Listing {
+  /** Oldest first. */
+  readonly snapshots: Snapshot[];
+  /** The IDs of snapshots that an earlier release made, and that have lost their tags. */
+  readonly unlabelled: string[];
+}
 
-/** Returns restic's arguments for the tags. restic splits a tag at commas. */
+const texts = v.nullish(v.array(v.string()), []);
+const Entry = v.object({
+  id: v.string(),
+  original: v.optional(v.string()),
+  hostname: v.optional(v.string()),
+  tree: v.nullish(v.string(), ""),
+  paths: texts,
+  tags: texts,
+  excludes: texts,
+});
+type Entry = v.InferOutput<typeof Entry>;
+
+const MARK = "flotilla";
+/** The tag with which a user takes over a snapshot. */
+export const KEEP_TAG = "flotilla-keep";
+/**
+ * Each tag has a copy among the snapshot's exclude patterns, which no command of restic changes. With this
+ * prefix, a pattern matches no file.
+ */
+const COPY_PREFIX = "/flotilla-tag/";
+/** The path under which restic sees files. It is random, and so differs for each snapshot. */
+const OWN_PATH = /\/scratch\/\w{6}\/root-\w{6}\/data$/;
+const FINGERPRINT_DIGITS = 12;
+
+/** Returns the arguments of `restic backup` for the tags. restic splits a tag at commas. */
 export function tagArguments(tags: Tags): string[] {
-  const encode = (value: string): string => value.replaceAll(/[%,"\s]/g, encodeURIComponent);
-  const pairs = Object.entries(tags).map(([name, value]) => `${name}=${encode(value)}`);
-  return ["--host", MARK, ...[MARK, ...pairs].flatMap((tag) => ["--tag", tag])];
+  const args = ["--host", MARK, "--tag", MARK];
+  for (const [name, value] of Object.entries(tags) as [string, string][]) {
+    const shown = value.replaceAll(/[%,"\s]/g, encodeURIComponent);
+    if (name !== "verdicts") args.push("--tag", `${name}=${shown}`);
+    args.push("--exclude", `${COPY_PREFIX}${name}=${encodeURIComponent(value)}`);
+  }
+  return args;
 }
 
 /** Lists Flotilla's snapshots in a repository, oldest first. */
 export async function listSnapshots(restic: Restic, signal: AbortSignal): Promise<Snapshot[]> {
-  const listing = v.parse(Listing, await restic.query(["snapshots", "--tag", MARK], signal)) ?? [];
-  const snapshots = listing.flatMap(({ id, tags }): Snapshot[] => {
-    const pairs = new URLSearchParams(
-      tags.map((tag) => tag.replaceAll(/[&+]/g, encodeURIComponent)).join("&"),
-    );
-    const time = Date.parse(pairs.get("began") ?? "");
-    const isWhole = ["cluster", "lineage", "backup", "item"].every((name) => pairs.has(name));
-    if (!isWhole || Number.isNaN(time)) return [];
-    return [{ ...(Object.fromEntries(pairs) as unknown as Tags), id, time }];
-  });
-  return snapshots.sort((a, b) => a.time - b.time);
+  return (await readListing(restic, signal)).snapshots;
+}
+
+/** Finds Flotilla's snapshots among all of a repository. */
+export async function readListing(restic: Restic, signal: AbortSignal): Promise<Listing> {
+  const entries = v.parse(v.nullish(v.array(Entry), []), await restic.query(["snapshots"], signal));
+  const snapshots: Snapshot[] = [];
+  const unlabelled: string[] = [];
+  for (const entry of entries) {
+    const snapshot = snapshotOf(entry);
+    if (snapshot !== undefined) snapshots.push(snapshot);
+    else if (looksOwn(entry) && !entry.tags.includes(KEEP_TAG)) unlabelled.push(entry.id);
+  }
+  return { snapshots: snapshots.sort((a, b) => a.time - b.time), unlabelled };
+}
+
+/** Tells whether Flotilla has made a snapshot of files or of a dump, without the help of its tags. */
+function looksOwn({ hostname, paths: [path = ""] }: Entry): boolean {
+  return OWN_PATH.test(path) || (hostname === MARK && path === "/dump");
+}
+
+function snapshotOf({ id, original, tree, paths, tags, excludes }: Entry): Snapshot | undefined {
+  const copies = excludes
+    .filter((pattern) => pattern.startsWith(COPY_PREFIX))
+    .map((pattern) => pattern.slice(COPY_PREFIX.length));
+  // Earlier releases made no copies. The user's tags come last, and must not replace Flotilla's.
+  const texts = copies.length > 0 ? copies : tags.filter((tag) => tag.includes("=")).reverse();
+  const query = texts.map((text) => text.replaceAll(/[&+]/g, encodeURIComponent)).join("&");
+  const own = Object.fromEntries(new URLSearchParams(query)) as unknown as Tags;
+
+  const time = Date.parse(own.began);
+  const isWhole = ["cluster", "lineage", "backup", "item"].every((name) => name in own);
+  if (!isWhole || Number.isNaN(time)) return undefined;
+
+  const identity = JSON.stringify([own.backup, own.item, own.images, paths]);
+  const hash = createHash("sha256").update(identity).digest("hex");
+  return {
+    ...own,
+    id,
+    time,
+    tree,
+    fingerprint: hash.slice(0, FINGERPRINT_DIGITS),
+    isPinned: !tags.includes(MARK) || tags.includes(KEEP_TAG),
+    ...(original && { original }),
+  };
 }
 
 /** Tells whether a snapshot holds the cluster's state or the data of an item. */
@@ -89,28 +176,20 @@ export function isItem({ item }: Tags): boolean {
   return item !== "image" && item !== "draft";
 }
 
-/** Tells whether a snapshot is among `ids`. Older versions of restic report only an ID's beginning. */
-export function isAmong({ id }: { readonly id: string }, ids: readonly string[]): boolean {
-  return ids.some((one) => id.startsWith(one));
-}
-
-/** Returns the lineage of a lineage's confirmations. Release 0.5.0 would delete any draft in its own. */
+/** Returns the lineage of the notes that must outlast a backup. Release 0.5.0 would delete any draft in its own. */
 export function confirmationLineage(lineage: string): string {
   return `${lineage}/confirmations`;
 }
 
-/** Returns the IDs, or their beginnings, that a snapshot confirms. */
-export function confirmedBy({ confirms = "" }: Tags): string[] {
-  return confirms.split(" ").filter((id) => id !== "");
-}
-
-/** Leaves out the snapshots that may lack files: the `known` ones, the rejected and the unconfirmed. */
-export function withoutIncomplete(all: readonly Snapshot[], known: readonly string[]): Snapshot[] {
-  const rejected = [...known, ...all.flatMap(({ rejects }) => rejects || [])];
-  const confirmed = all.flatMap(confirmedBy);
-  return all.filter(
-    (one) => !isAmong(one, rejected) && (!one.provisional || isAmong(one, confirmed)),
-  );
+/**
+ * Returns the snapshots that can be restored, with those that lack a disk marked as partial. `known` has the IDs
+ * of further rejected ones.
+ */
+export function withoutIncomplete(all: readonly Snapshot[], known: readonly string[]): Judged[] {
+  const good = markLostMounts(judge(all, known)).filter(({ verdict }) => verdict === "good");
+  const intact = good.filter(({ content }) => content === "intact");
+  const hasIntactVersion = new Set(intact.map(({ fingerprint }) => fingerprint));
+  return good.filter((one) => one.content === "intact" || !hasIntactVersion.has(one.fingerprint));
 }
 
 /** Groups snapshots into backups, oldest first. */

@@ -82,6 +82,15 @@ export function saveStream(
   return save(restic, args, options, { write });
 }
 
+/** Saves a draft of which only the tags matter. */
+export async function saveNote(restic: Restic, name: string, tags: Tags, job: Job): Promise<void> {
+  const write = async (input: Writable): Promise<void> => {
+    input.write(name);
+  };
+  const { signal, report } = job;
+  await saveStream(restic, name, write, { signal, report, label: name, tags });
+}
+
 async function save(
   restic: Restic,
   args: readonly string[],

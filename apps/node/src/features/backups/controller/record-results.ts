@@ -1,0 +1,113 @@
+import { withoutCheckout } from "@flotilla/internal/compose";
+import { deleteOp } from "../../../state/registry.js";
+import { splitName } from "../../data/index.js";
+import { errorText } from "../context.js";
+import type { Item } from "../items.js";
+import { expectedMounts, lostMountsText } from "../lost-mounts.js";
+import type { ItemOutcome } from "../machine/save-task.js";
+import { isAmong, type Snapshot } from "../restic/snapshots.js";
+import type { Result } from "../schedule.js";
+import type { Director } from "./director.js";
+import type { Failure, Operation } from "./operations.js";
+
+/** The items of a backup, and the repository after it. */
+interface Finished {
+  readonly lineage: string;
+  readonly items: readonly Item[];
+  readonly present: readonly Snapshot[];
+}
+
+/** Records the results. Returns the failures by key, and the number of outcomes that are no skipped path. */
+export async function recordAll(
+  director: Director,
+  backup: Finished,
+  outcomes: readonly ItemOutcome[],
+  operation: Operation,
+): Promise<{ errors: Map<string, Failure>; attempts: number }> {
+  const { items, present } = backup;
+  const errors = new Map<string, Failure>();
+  let attempts = 0;
+  for (const outcome of outcomes) {
+    const { key } = outcome;
+    const result = resultOfOutcome(backup, outcome, operation.startedAt);
+    const vanished = outcome.isDeleted ? items.find((item) => item.key === key) : undefined;
+    if (vanished && isOfOtherCheckout(vanished, items)) {
+      await operation.record(key, { missing: true });
+    } else if (vanished && !("lostMounts" in result)) {
+      await recordMissing(director, vanished, present, operation);
+    } else if ("error" in result) {
+      attempts++;
+      errors.set(key, result);
+      await operation.record(key, { ...result, error: errorText(result.error) });
+    } else {
+      attempts++;
+      await operation.record(key, result);
+    }
+  }
+  return { errors, attempts };
+}
+
+/** Only a snapshot that this manager finds in the repository is a success. */
+function resultOfOutcome(
+  { lineage, present }: Finished,
+  outcome: ItemOutcome,
+  startedAt: number,
+): Failure | { last: NonNullable<Result["last"]> } {
+  const { key } = outcome;
+  if ("error" in outcome) {
+    const { error, mountPoints } = outcome;
+    if (mountPoints === undefined) return { error };
+    const expected = expectedMounts(present, { lineage, item: key });
+    const lost = expected.filter((mount) => !mountPoints.includes(mount));
+    return lost.length > 0 ? lackOf(lost) : { error };
+  }
+
+  const found = present.find((one) => one.item === key && isAmong(one, [outcome.snapshot]));
+  if (found === undefined) {
+    return { error: "its machine wrote to another repository at the same location" };
+  }
+  if (outcome.incomplete !== undefined) {
+    return { error: `the copy is incomplete: ${outcome.incomplete}`, incomplete: found.id };
+  }
+  if (found.lostMounts !== undefined) return lackOf(found.lostMounts);
+  if (outcome.problem !== undefined) return { error: outcome.problem };
+
+  const { id: snapshot, method = "" } = found;
+  const { bytes, isRemote } = outcome;
+  return { last: { at: startedAt, snapshot, method, bytes, ...(isRemote && { isRemote }) } };
+}
+
+function lackOf(mounts: readonly string[]): Failure {
+  return { error: lostMountsText(mounts), lostMounts: [...mounts] };
+}
+
+/** Tells whether another checkout's path has taken an item's place. Its deletion then needs no warning. */
+function isOfOtherCheckout({ name, isRetiredLink }: Item, items: readonly Item[]): boolean {
+  if (!isRetiredLink) return false;
+  return items.some(
+    (other) => !other.isRetiredLink && withoutCheckout(other.name) === withoutCheckout(name),
+  );
+}
+
+/**
+ * A path that no unit mounts may have been deleted, so the absence of its files is no failure. Its disk may
+ * also return, so it is forgotten only once the user has deleted its backups too.
+ */
+async function recordMissing(
+  { view, keys }: Director,
+  { key, type, name, machineName }: Item,
+  present: readonly Snapshot[],
+  { commit, record, report }: Operation,
+): Promise<void> {
+  const hadBackup = view.records.backupResult.get(key)?.value.last !== undefined;
+  const hasBackup = present.some(({ item }) => item === key);
+  const isForgotten = hadBackup && !hasBackup;
+  if (isForgotten) {
+    const kinds = ["backupResult", ...(type === "path" ? (["backupItem"] as const) : [])] as const;
+    await commit(kinds.map((kind) => deleteOp(keys.of(kind, key))));
+  } else await record(key, { missing: true });
+  const cause = `${name} is missing or empty on ${machineName}, and no unit mounts it`;
+  const effect = hasBackup ? "its earlier backups are kept" : "it has no backup";
+  const advice = type === "volume" ? `; flotilla volume rm ${splitName(name)[0]} forgets it` : "";
+  await report({ type: "warning", text: `${cause}; ${effect}${advice}` });
+}
