@@ -57,7 +57,8 @@ export class Repository {
         return { snapshot_id: id, total_bytes_processed: bytesOf(saved) };
       }
       case "snapshots":
-        return [...this.#snapshots].map(([id, { tags }]) => ({ id, tags }));
+        // The daemon gives each snapshot of files a path of its own.
+        return [...this.#snapshots].map(([id, { tags }]) => ({ id, tags, paths: [`/${id}`] }));
       case "stats":
         return { total_size: bytesOf(tree) };
       case "restore":
