@@ -4,7 +4,7 @@ export type * from "./api/audit.js";
 export type * from "./api/auto-update.js";
 export type * from "./api/backups.js";
 export * from "./api/ca-rotation.js";
-export type * from "./api/checkpoints.js";
+export * from "./api/checkpoints.js";
 export type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 export * from "./api/containers.js";
 export type * from "./api/copies.js";

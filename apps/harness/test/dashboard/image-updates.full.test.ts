@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { createServer, request as forward } from "node:http";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
@@ -357,6 +357,77 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
       expect(announced()).toMatchObject([{ code: "image-updated", where: "project feed" }]);
       expect(await inside("feed", "app", "echo $V")).toBe("2");
       expect(await cluster.ok("image", "auto-update", "off")).toBe("auto-update: off\n");
+    });
+
+    /** Deploys a player, and releases its next version. Paths below /tmp would not count as data. */
+    async function startPlayer(name, script, ...mounts) {
+      const onHost = async (text) => {
+        const { code, stdout, stderr } = await cluster.machines[0].exec("sh", "-ec", text);
+        expect(code, stderr).toBe(0);
+        return stdout;
+      };
+      await onHost(`mount -t tmpfs -o size=300m tmpfs /mnt; cd /mnt; ${script}`);
+      await release(name, 1);
+      const volumes = ["data:/data", `/mnt/${name}:/media`, ...mounts];
+      const player = shellProject(
+        cluster,
+        name,
+        writer(name, `${REGISTRY}/${name}:stable`, { volumes }),
+      );
+      await player.ok("flotilla compose up");
+      await release(name, 2);
+      return { player, onHost };
+    }
+
+    it("leaves the files of another project alone when it undoes an update", async () => {
+      const script = "mkdir -p player/new; ln -s player/new link; mount -t tmpfs tmpfs player/new";
+      const shared = join(cluster.root, "shared");
+      mkdirSync(shared);
+      const { player, onHost } = await startPlayer("player", script, "../shared:/shared");
+      const model = writer("downloads", BUSYBOX, {
+        volumes: ["data:/data", "/mnt/link:/new", "../shared:/shared"],
+      });
+      const downloads = shellProject(cluster, "downloads", model);
+      const skipped = /skip +\/mnt\/player\/new +project downloads can write to/;
+      await downloads.ok("flotilla compose up");
+      expect(await player.ok("flotilla compose update --dry-run")).toMatch(skipped);
+      await downloads.ok("flotilla compose down");
+      await onHost("echo old >/mnt/player/own; echo old >/mnt/player/new/a");
+
+      const output = await player.ok("flotilla compose update");
+      expect(output).toMatch(skipped);
+      await downloads.ok("flotilla compose up");
+      await inside("downloads", "app", "echo new >/new/b; echo new >/shared/c");
+      await inside("player", "app", "echo new >/media/own");
+      await player.ok(`${/^To undo it: (.*)$/m.exec(output)[1]} --yes`);
+      expect(await onHost("cd /mnt/player; cat own new/a new/b")).toBe("old\nold\nnew\n");
+      expect(readFileSync(join(shared, "c"), "utf8")).toBe("new\n");
+      const copies = `find ${cluster.machines[0].data}/checkpoints -name a -o -name b`;
+      expect(await onHost(copies)).toBe("");
+    });
+
+    it("offers to leave out a library that does not fit, in the command and in the dialog", async () => {
+      const script = "mkdir films; head -c 60M /dev/urandom >films/film";
+      const { player, onHost } = await startPlayer("films", script);
+      const refused = await player.run("flotilla compose update");
+      expect(refused.code).not.toBe(0);
+      const [, option] = /hint: .* add (--leave-out .*)$/m.exec(refused.stdout);
+      const output = await player.ok(`flotilla compose update ${option}`);
+      await onHost("touch /mnt/films/later");
+      await player.ok(`${/^To undo it: (.*)$/m.exec(output)[1]} --yes`);
+      expect(await inside("films", "app", "echo $V $(ls /media)")).toBe("1 film later");
+      await player.ok(`flotilla compose up --checkpoint ${option}`);
+
+      const page = await openPage(browser, link, PHONE);
+      await visit(page, "projects/films");
+      await page.getByRole("button", { name: "Update films", exact: true }).click();
+      const dialog = page.getByRole("dialog");
+      await dialog.getByRole("checkbox", { name: "Leave out /mnt/films" }).check();
+      await dialog.getByText("Take no checkpoint of /mnt/films").waitFor();
+      expect(await defectsOf(page, "phone update dialog with an offer")).toEqual([]);
+      await dialog.getByRole("button", { name: "Update", exact: true }).click();
+      await dialog.waitFor({ state: "detached" });
+      expect(await inside("films", "app", "echo $V")).toBe("2");
     });
   },
 );

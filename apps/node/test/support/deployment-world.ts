@@ -96,7 +96,7 @@ export async function startWorld() {
     resolvers: [withOriginPin(pin, view), confinement.resolver],
     digestOf: (...request) => tags.digestOf(...request),
     imageTags: {},
-    coordinator: { check: async (_job) => {}, estimatePause: async (_job) => undefined },
+    coordinator: { check: async (_job) => 0, estimatePause: async (_job) => undefined },
     missingPaths,
     isPathMissing: async ({ path }) => missingPaths.has(path),
     log: pino({ level: "silent" }),

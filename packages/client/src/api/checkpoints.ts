@@ -1,3 +1,6 @@
+/** Managers with this capability leave shared data out of checkpoints, and accept `include` and `leaveOut`. */
+export const SHARED_DATA_CAPABILITY = "shared-data";
+
 /** The checkpoint settings of a project. */
 export interface CheckpointPolicy {
   /**
@@ -7,6 +10,11 @@ export interface CheckpointPolicy {
   readonly keep?: number;
   /** The volumes and host paths to leave out. */
   readonly exclude?: readonly string[];
+  /**
+   * The volumes and host paths to keep although units outside the project write to them. The managers
+   * need the capability `shared-data`.
+   */
+  readonly include?: readonly string[];
 }
 
 /** One volume or host path in a checkpoint. */
@@ -32,6 +40,16 @@ export interface OmittedData {
   readonly reason: string;
 }
 
+/** Data that the caller may prefer to leave out of a checkpoint or a rollback. */
+export interface LeaveOutOffer {
+  /** The volume or absolute path. To accept the offer, add it to the request's `leaveOut`. */
+  readonly name: string;
+  /** Such as "it has 120 GiB". */
+  readonly reason: string;
+  /** The checkpoint would fail with this data. */
+  readonly isRequired?: boolean;
+}
+
 /** The checkpoint that a deployment takes before it changes anything. */
 export interface CheckpointPlan {
   /** The revision whose data it holds. Absent if none is taken; `reason` then says why. */
@@ -44,6 +62,8 @@ export interface CheckpointPlan {
   readonly pauseMs?: number;
   readonly data: readonly CheckpointData[];
   readonly omitted: readonly OmittedData[];
+  /** The data that is large, or that cannot be taken. A submission's plan has none. */
+  readonly offers?: readonly LeaveOutOffer[];
 }
 
 /** The data that a rollback replaces. */
@@ -53,6 +73,8 @@ export interface DataRollbackPlan {
   readonly data: readonly CheckpointData[];
   /** The data that stays as it is. */
   readonly omitted: readonly OmittedData[];
+  /** The restored folders that units outside the project write to. */
+  readonly offers?: readonly LeaveOutOffer[];
 }
 
 /** The data of a project as it was at the end of a revision. */

@@ -20,23 +20,29 @@ export function readCheckpoints(
     const value = (section as Record<string, unknown> | null | undefined)?.[key] ?? undefined;
     return value === undefined ? value : `${value}`;
   };
-  const optsOut = (section: unknown, path: KeyPath): boolean => {
-    const value = setting(section, "checkpoint") ?? "true";
+  const exclude: string[] = [];
+  const include: string[] = [];
+  const listFor = (section: unknown, path: KeyPath): string[] | undefined => {
+    const value = setting(section, "checkpoint");
+    if (value === undefined) return undefined;
     if (!/^(true|false)$/.test(value))
       report.refuse([...path, "x-flotilla", "checkpoint"], "expected true or false");
-    return value === "false";
+    return value === "false" ? exclude : include;
   };
-  const exclude = Object.entries(project.volumes).flatMap(([key, volume]) =>
-    optsOut(volume["x-flotilla"], ["volumes", key]) ? volume.name : [],
-  );
+  for (const [key, volume] of Object.entries(project.volumes)) {
+    listFor(volume["x-flotilla"], ["volumes", key])?.push(volume.name);
+  }
   for (const [name, { volumes = [] }] of Object.entries(project.services)) {
     for (const [
       index,
       { type, source, volume: options, "x-flotilla": section },
     ] of volumes.entries()) {
       const path = ["services", name, "volumes", index];
-      if (!optsOut(section, path)) continue;
+      const list = listFor(section, path);
+      if (list === undefined) continue;
       if (source === undefined) {
+        // No other project can mount an anonymous volume, so it is included anyway.
+        if (list === include) continue;
         report.refuse(
           [...path, "x-flotilla"],
           "this mount has no name to leave out",
@@ -45,8 +51,8 @@ export function readCheckpoints(
       } else if (type === "bind") {
         const local = resolve(source);
         const { volume, subpath } = binds.plans.get(local) ?? {};
-        exclude.push(local, volume ? partOf(volume, subpath) : local);
-      } else exclude.push(partOf(project.volumes[source]?.name ?? source, options?.subpath));
+        list.push(local, volume ? partOf(volume, subpath) : local);
+      } else list.push(partOf(project.volumes[source]?.name ?? source, options?.subpath));
     }
   }
   const given = setting(project["x-flotilla"], "checkpoints") ?? "0";
@@ -57,7 +63,11 @@ export function readCheckpoints(
       `expected the number of checkpoints to keep, from 0 to ${KEEP_MAX}`,
     );
   }
-  return { ...(keep > 0 && { keep }), exclude: [...new Set(exclude)].sort() };
+  return {
+    ...(keep > 0 && { keep }),
+    exclude: [...new Set(exclude)].sort(),
+    ...(include.length > 0 && { include: [...new Set(include)].sort() }),
+  };
 }
 
 function partOf(volume: string, subpath = ""): string {

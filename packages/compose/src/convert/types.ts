@@ -148,8 +148,15 @@ export interface Conversion {
   readonly binds: readonly BindPlan[];
   /** The machines' own paths that may hold data. */
   readonly hostPaths: readonly HostPath[];
-  /** How many checkpoints to keep if they are automatic, and the volumes and host paths to leave out. */
-  readonly checkpoints: { readonly keep?: number; readonly exclude: readonly string[] };
+  /** The settings of checkpoints. */
+  readonly checkpoints: {
+    /** How many to keep, if they are automatic. */
+    readonly keep?: number;
+    /** The volumes and host paths with `checkpoint: false`. */
+    readonly exclude: readonly string[];
+    /** Those with `checkpoint: true`, if there are any. They are kept even if other projects write to them. */
+    readonly include?: readonly string[];
+  };
   readonly notices: readonly Notice[];
   /** Returns the Compose key behind a line, such as `Network=host`, of a service's units. */
   readonly keyOf: (service: string, line: string) => KeyPath | undefined;

@@ -25,6 +25,15 @@ it("reads the settings of checkpoints, which change no unit", async () => {
   expect(set.of("web").content).toBe(plain.of("web").content);
 });
 
+it("reads checkpoint: true, which changes no unit either", async () => {
+  const [plain, set] = [await convert(file("")), await convert(file(OUT.replace("false", "true")))];
+  expect(set.checkpoints).toEqual({
+    exclude: [],
+    include: ["/app/data", "/srv/media", "shop.bind.data", "shop_cache", "shop_logs"],
+  });
+  expect(set.of("web").content).toBe(plain.of("web").content);
+});
+
 it.each([
   [file("", "x-flotilla: { checkpoints: 11 }"), /x-flotilla\.checkpoints: expected the number/],
   [file("", "x-flotilla: { checkpoints: true }"), /from 0 to 10/],

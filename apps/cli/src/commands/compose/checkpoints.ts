@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { CheckpointData, DeploymentPlan, OmittedData } from "@flotilla/client";
+import type { CheckpointData, DeploymentPlan, LeaveOutOffer, OmittedData } from "@flotilla/client";
 import { describePause, downtimeWarning } from "@flotilla/internal/compose";
 import { numberOption } from "../../number-option.js";
 import { printable } from "../../output/printable.js";
@@ -11,7 +11,7 @@ export type CheckpointChanges = Pick<DeploymentPlan, "checkpoint" | "dropsCheckp
 /** Formats the checkpoint that a deployment takes, and those that it deletes. */
 export function checkpointText({ checkpoint, dropsCheckpoints = [] }: CheckpointChanges): string {
   if (checkpoint === undefined) return "";
-  const { revision, reason, data, omitted, pauseMs } = checkpoint;
+  const { revision, reason, data, omitted, pauseMs, offers } = checkpoint;
   const made = revision === undefined ? "Copy of the data" : `Checkpoint of revision ${revision}`;
   const rows = data.map((one) => [one.method, nameOf(one), `on ${one.machineName}${pauseOf(one)}`]);
   const drops = dropsCheckpoints.map((one) => [
@@ -22,18 +22,28 @@ export function checkpointText({ checkpoint, dropsCheckpoints = [] }: Checkpoint
   const isPaused = pauseMs !== undefined && data.some(({ writers }) => writers.length > 0);
   const pause = isPaused ? `Estimated pause: ${Math.ceil(pauseMs / 1_000)} s\n` : "";
   const heading = reason === undefined ? `${made}:` : `No checkpoint: ${printable(reason)}.`;
-  return `${heading}\n${dataRows([...rows, ...omitted.map(omittedRow), ...drops])}${pause}`;
+  return `${heading}\n${dataRows([...rows, ...omitted.map(omittedRow), ...drops])}${pause}${offersText(offers)}`;
 }
 
-/** A submitted plan has no estimate of its pause. That of the printed plan applies if the data is the same. */
+/** Formats a plan's offers, each with the option that accepts it. */
+export function offersText(offers: readonly LeaveOutOffer[] = []): string {
+  const lines = offers.flatMap(({ name, reason }) => [
+    `${name}: ${reason}`,
+    `  hint: to go without it, add --leave-out ${shellWord(name)}`,
+  ]);
+  return lines.map((line) => `${printable(line)}\n`).join("");
+}
+
+/** A submitted plan has no estimate and no offers. Those of the printed plan apply if the data is the same. */
 export function withEstimate<Plan extends CheckpointChanges>(
   submitted: Plan,
   printed: CheckpointChanges,
 ): Plan {
   const { checkpoint } = submitted;
-  const { data, pauseMs } = printed.checkpoint ?? {};
-  if (pauseMs === undefined || !isDeepStrictEqual(checkpoint?.data, data)) return submitted;
-  return { ...submitted, checkpoint: { ...checkpoint, pauseMs } };
+  const { data, pauseMs, offers } = printed.checkpoint ?? {};
+  if (checkpoint === undefined || !isDeepStrictEqual(checkpoint.data, data)) return submitted;
+  const measured = { ...(pauseMs !== undefined && { pauseMs }), ...(offers && { offers }) };
+  return { ...submitted, checkpoint: { ...checkpoint, ...measured } };
 }
 
 /** Returns the warning about the services that a checkpoint stops, or freezes for long. */
@@ -75,6 +85,10 @@ export async function removeCheckpoint(
     { project, revision },
     () => `Deleted the checkpoint of revision ${revision} of project ${project}.\n`,
   );
+}
+
+function shellWord(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 function pauseOf(data: CheckpointData): string {

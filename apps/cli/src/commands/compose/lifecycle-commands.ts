@@ -14,6 +14,11 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .option("--dry-run", "print the plan and change nothing")
     .option("--checkpoint", "keep the project's data as it is before this deployment")
     .option("--no-checkpoint", "take no checkpoint, even if the file asks for one")
+    .option(
+      "--leave-out <data>",
+      "volume or absolute path to leave out of the checkpoint; may be repeated",
+      collect,
+    )
     .option("--build", "build images even if the cluster has them")
     .option("--no-build", "never build images")
     .addOption(
@@ -45,6 +50,11 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .description("deploy newer images of the running services, after a checkpoint; needs no files")
     .option("--dry-run", "check for newer images, print the plan and change nothing")
     .option("--no-checkpoint", "take no checkpoint, so that the data cannot be rolled back")
+    .option(
+      "--leave-out <data>",
+      "volume or absolute path to leave out of the checkpoint; may be repeated",
+      collect,
+    )
     .addHelpText(
       "after",
       "\nAutomatic updates of images are experimental. To turn them on, set\n" +
@@ -78,6 +88,11 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     )
     .option("-d, --detach", "do not wait until the services are healthy")
     .option("--data", "also restore the revision's checkpoint; the replaced data is kept")
+    .option(
+      "--leave-out <data>",
+      "with --data, volume or absolute path not to restore; may be repeated",
+      collect,
+    )
     .option("--dry-run", "print the plan, and change nothing")
     .option("--revert-protection", "also restore the passwords and other protection of its routes")
     .option("-y, --yes", "do not ask before --data discards writes")

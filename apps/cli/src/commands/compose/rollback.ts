@@ -10,7 +10,7 @@ import { numberOption } from "../../number-option.js";
 import { printable } from "../../output/printable.js";
 import { shortTime } from "../../output/times.js";
 import { requireUpdated } from "../../require-updated.js";
-import { nameOf, omittedRow } from "./checkpoints.js";
+import { nameOf, offersText, omittedRow } from "./checkpoints.js";
 import { confirm } from "./confirm.js";
 import { follow } from "./deployment/follow.js";
 import { printWarnings } from "./deployment/plan.js";
@@ -25,6 +25,7 @@ export interface RollbackOptions {
   readonly detach?: boolean;
   readonly data?: boolean;
   readonly dryRun?: boolean;
+  readonly leaveOut?: readonly string[];
   readonly revertProtection?: boolean;
   readonly yes?: boolean;
 }
@@ -36,7 +37,8 @@ export async function rollback(
   options: RollbackOptions,
 ): Promise<void> {
   const { context } = invocation;
-  const { data, dryRun, revertProtection } = options;
+  const { data, dryRun, leaveOut, revertProtection } = options;
+  if (leaveOut && !data) throw new CliError("--leave-out needs --data", { exitCode: 2 });
   const body = given === undefined ? {} : { revision: numberOption("REVISION", given) };
   const project = await projectNameOf(invocation);
   await requireUpdated(context.api, `roll back project ${project}`);
@@ -48,6 +50,7 @@ export async function rollback(
     ...(revertProtection && { revertProtection }),
     ...(profiles && { profiles }),
     ...(data && { data }),
+    ...(leaveOut && { leaveOut }),
   } as const;
   if (dryRun) return printDryRun(context, project, request);
   if (data) return rollbackData(context, project, request, options);
@@ -178,6 +181,7 @@ function dataPlanText(project: string, plan: DeploymentPlan, access: readonly st
     ),
     `All containers stop meanwhile. Everything that was written to the restored data since ${shortTime(at)} is discarded.\n`,
     kept ? `The replaced data is kept as the checkpoint of revision ${kept}.\n` : "",
+    offersText(plan.restoresData?.offers),
   ].join("");
 }
 

@@ -19,6 +19,7 @@ import { type Invocation, projectNameOf } from "./invocation.js";
 export interface UpdateOptions {
   readonly dryRun?: boolean;
   readonly checkpoint: boolean;
+  readonly leaveOut?: readonly string[];
 }
 
 /** `flotilla compose update`. The cluster decides what is newer, and reads no file of the caller's. */
@@ -47,6 +48,7 @@ export async function update(
     action: "update",
     images: Object.fromEntries(newer),
     ...(!options.checkpoint && { checkpoint: false }),
+    ...(options.leaveOut && { leaveOut: options.leaveOut }),
   };
   const plan = await fetchPlan(context, project, request);
   await output.say(restartsText(plan) + checkpointText(plan));

@@ -13,8 +13,14 @@ export interface Action {
   readonly dismissal?: string;
   /** Asks for a number, which `prepare` receives. */
   readonly amount?: { readonly label: string; readonly initial: number; readonly max: number };
-  /** Works out the change without making it. */
-  prepare(amount: number): Promise<Change>;
+  /** Works out the change without making it. `chosen` has the keys of the choices that are checked. */
+  prepare(amount: number, chosen: readonly string[]): Promise<Change>;
+}
+
+/** A checkbox that changes the plan. */
+export interface Choice {
+  readonly key: string;
+  readonly label: string;
 }
 
 export interface Change {
@@ -22,6 +28,7 @@ export interface Change {
   /** The steps of a change that the cluster has planned already. */
   readonly steps?: readonly string[];
   readonly warnings?: readonly string[];
+  readonly choices?: readonly Choice[];
   /** There is nothing to confirm. */
   readonly isEmpty?: boolean;
   readonly diff?: { readonly from: string; readonly to: string };

@@ -9,7 +9,7 @@ import { changes, explained, hasRole, machineName, nameOf } from "../state/clust
 import { isTemplate } from "../state/model.js";
 import { qualified } from "../state/names.js";
 import { useQuery } from "../state/use-query.js";
-import type { Action } from "./action.js";
+import type { Action, Choice } from "./action.js";
 
 const STEPS_MAX = 50;
 const pending = signal<Action | undefined>(undefined);
@@ -44,6 +44,8 @@ export function ActionDialog(): VNode | null {
 function Confirmation({ action }: { readonly action: Action }): VNode {
   const dialog = useRef<HTMLDialogElement>(null);
   const [amountText, setAmountText] = useState(String(action.amount?.initial ?? 0));
+  const [chosen, setChosen] = useState<readonly Choice[]>([]);
+  const chosenKeys = chosen.map(({ key }) => key);
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState<Error | undefined>(undefined);
   useEffect(() => dialog.current?.showModal(), []);
@@ -54,12 +56,22 @@ function Confirmation({ action }: { readonly action: Action }): VNode {
       if (!/^\d+$/.test(amountText) || Number(amountText) > max) {
         throw new Error(`Enter a whole number from 0 to ${max}.`);
       }
-      const change = await action.prepare(Number(amountText));
+      const change = await action.prepare(Number(amountText), chosenKeys);
       const body = change.plan;
       return { change, result: body && (await call("POST /flotilla/v1/plan", { body, signal })) };
     },
-    { key: amountText, intervalMs: 60_000, onChange: false },
+    { key: JSON.stringify([amountText, chosenKeys]), intervalMs: 60_000, onChange: false },
   );
+
+  // A plan no longer offers a choice that is made, but its checkbox must stay.
+  const offered = query.data?.change.choices ?? [];
+  const choices = [...chosen, ...offered.filter(({ key }) => !chosenKeys.includes(key))];
+
+  function toggle(choice: Choice): void {
+    const others = chosen.filter(({ key }) => key !== choice.key);
+    setChosen(chosenKeys.includes(choice.key) ? others : [...others, choice]);
+    setError(undefined);
+  }
 
   async function confirm(event: Event): Promise<void> {
     event.preventDefault();
@@ -115,6 +127,17 @@ function Confirmation({ action }: { readonly action: Action }): VNode {
             </>
           )}
         </Loaded>
+        {choices.map((choice) => (
+          <label key={choice.key} class="choice">
+            <input
+              type="checkbox"
+              checked={chosenKeys.includes(choice.key)}
+              disabled={isBusy}
+              onChange={() => toggle(choice)}
+            />
+            {choice.label}
+          </label>
+        ))}
         {error && <ErrorNote error={error} />}
         <div class="buttons">
           <button type="button" onClick={() => dialog.current?.close()}>

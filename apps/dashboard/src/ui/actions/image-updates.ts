@@ -1,15 +1,10 @@
-import type {
-  DeploymentInfo,
-  DeploymentPlan,
-  DeploymentRequest,
-  ImageCheck,
-} from "@flotilla/client";
+import type { DeploymentInfo, ImageCheck, RollbackRequest, UpdateRequest } from "@flotilla/client";
 import { ApiError } from "../api/http.js";
 import { count, dateAndTime } from "../format.js";
 import { checkProject, forgetChecks } from "../state/image-checks.js";
 import type { Action, Change } from "./action.js";
 import { planDeployment, runDeployment } from "./deployments.js";
-import { stepsOf, warningsOf } from "./update-plan.js";
+import { choicesOf, stepsOf, warningsOf } from "./update-plan.js";
 
 const EXPLANATION =
   "The running services get the newest images of their tags. The Updates page can undo this, " +
@@ -22,7 +17,8 @@ export function updateAction(project: string): Action {
     subject: project,
     role: "deploy",
     explanation: EXPLANATION,
-    prepare: async () => planUpdate(project, await checkProject(project)),
+    prepare: async (_amount, leaveOut) =>
+      planUpdate(project, await checkProject(project), leaveOut),
   };
 }
 
@@ -33,10 +29,14 @@ export function updateAllAction(checks: ReadonlyMap<string, readonly ImageCheck[
     subject: count(checks.size, "project"),
     role: "deploy",
     explanation: `${EXPLANATION} Keep this tab open: it starts one project after another, and stops if one fails.`,
-    async prepare() {
+    async prepare(_amount, chosen) {
       const changes = new Map<string, Change>();
       for (const [project, images] of checks) {
-        changes.set(project, await naming(project, planUpdate(project, images)));
+        const prefix = `${project}: `;
+        const leaveOut = chosen
+          .filter((key) => key.startsWith(prefix))
+          .map((key) => key.slice(prefix.length));
+        changes.set(project, await naming(project, planUpdate(project, images, leaveOut)));
       }
       const steps = [...changes].flatMap(([project, { steps = [] }]) =>
         steps.map((step) => `${project}: ${step}`),
@@ -44,9 +44,16 @@ export function updateAllAction(checks: ReadonlyMap<string, readonly ImageCheck[
       const warnings = [...changes].flatMap(([project, { warnings = [] }]) =>
         warnings.map((warning) => `${project}: ${warning}`),
       );
+      const choices = [...changes].flatMap(([project, { choices = [] }]) =>
+        choices.map(({ key, label }) => ({
+          key: `${project}: ${key}`,
+          label: `${project}: ${label}`,
+        })),
+      );
       return {
         steps,
         warnings,
+        choices,
         async apply() {
           for (const [project, change] of changes) await naming(project, change.apply());
         },
@@ -60,7 +67,7 @@ export function undoAction(update: DeploymentInfo): Action | undefined {
   const { project, checkpointOf, revision, data, at } = update;
   if (revision === undefined || data === "failed") return undefined;
 
-  const request: DeploymentRequest =
+  const request: RollbackRequest =
     checkpointOf === undefined
       ? { action: "rollback", revision: revision - 1 }
       : { action: "rollback", revision: checkpointOf, data: true };
@@ -68,18 +75,22 @@ export function undoAction(update: DeploymentInfo): Action | undefined {
     checkpointOf === undefined
       ? "The project returns to its previous images. The update took no checkpoint, so no data is rolled back."
       : "The project returns to its previous images and data, and all of its containers stop meanwhile. " +
-        `Everything that was written since ${dateAndTime(at)} is discarded. The replaced data is kept as a checkpoint.`;
+        `Writes to that data since ${dateAndTime(at)} are discarded. The replaced data is kept as a checkpoint.`;
   return {
     verb: "Undo",
     subject: `the update of ${project}`,
     role: "deploy",
     isDisruptive: true,
     explanation,
-    prepare: async () => changeOf(project, request, await planDeployment(project, request)),
+    prepare: (_amount, leaveOut) => planChange(project, request, leaveOut),
   };
 }
 
-async function planUpdate(project: string, images: readonly ImageCheck[]): Promise<Change> {
+async function planUpdate(
+  project: string,
+  images: readonly ImageCheck[],
+  leaveOut: readonly string[],
+): Promise<Change> {
   const failed = images.find(({ status }) => status === "failed");
   if (failed !== undefined) {
     const message = `Cannot update ${failed.services.join(", ")}: ${failed.reason}`;
@@ -90,14 +101,20 @@ async function planUpdate(project: string, images: readonly ImageCheck[]): Promi
   if (newer.length === 0) {
     return { steps: images.map(keptStep), isEmpty: true, apply: async () => undefined };
   }
-  const request: DeploymentRequest = { action: "update", images: Object.fromEntries(newer) };
-  return changeOf(project, request, await planDeployment(project, request));
+  return planChange(project, { action: "update", images: Object.fromEntries(newer) }, leaveOut);
 }
 
-function changeOf(project: string, request: DeploymentRequest, plan: DeploymentPlan): Change {
+async function planChange(
+  project: string,
+  given: UpdateRequest | RollbackRequest,
+  leaveOut: readonly string[],
+): Promise<Change> {
+  const request = leaveOut.length === 0 ? given : { ...given, leaveOut };
+  const plan = await planDeployment(project, request);
   return {
     steps: stepsOf(plan),
     warnings: warningsOf(plan),
+    choices: choicesOf(plan),
     apply: () => runDeployment(project, request, plan).finally(() => forgetChecks([project])),
   };
 }

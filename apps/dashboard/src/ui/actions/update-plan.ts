@@ -2,6 +2,7 @@
 import type { CheckpointPlan, DataRollbackPlan, DeploymentPlan } from "@flotilla/client";
 import { describePause, downtimeWarning } from "@flotilla/internal/compose";
 import { shortDigest } from "../format.js";
+import type { Choice } from "./action.js";
 
 /** Returns what happens to the data, the images and the containers, in that order. */
 export function stepsOf(plan: DeploymentPlan): string[] {
@@ -22,6 +23,12 @@ export function stepsOf(plan: DeploymentPlan): string[] {
 export function warningsOf({ warnings, checkpoint, restoresData }: DeploymentPlan): string[] {
   const downtime = checkpoint && !restoresData ? downtimeWarning(checkpoint) : undefined;
   return downtime === undefined ? [...warnings] : [...warnings, downtime];
+}
+
+/** Returns a choice for each of the plan's offers. Its key is a name for the request's `leaveOut`. */
+export function choicesOf({ checkpoint, restoresData }: DeploymentPlan): Choice[] {
+  const { offers = [] } = restoresData ?? checkpoint ?? {};
+  return offers.map(({ name, reason }) => ({ key: name, label: `Leave out ${name} (${reason})` }));
 }
 
 function restoreSteps({ data, omitted }: DataRollbackPlan): string[] {

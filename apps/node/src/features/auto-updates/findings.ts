@@ -1,4 +1,5 @@
 import { type DeploymentInfo, isActiveDeployment, type KnownFinding } from "@flotilla/client";
+import { shellWord } from "../../shell-word.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { updateStopOf } from "../deployments/index.js";
 import { revisionBefore, type Verdict } from "./decisions.js";
@@ -73,10 +74,21 @@ export function availableNotice(
   return { code: "image-update-available", digest, pinned, what, hint };
 }
 
+/** Returns the ways to update a project without the data that its checkpoint cannot take. */
+export function leaveOutHint(project: string, names: readonly string[]): string {
+  const options = names.map((name) => `--leave-out ${shellWord(name)}`).join(" ");
+  const once = `flotilla compose -p ${project} update ${options} updates without a checkpoint of that data`;
+  return `${once}; x-flotilla: { checkpoint: false } on its mount lets automatic updates do so`;
+}
+
 /** Describes a check or an update that has changed nothing, and will be repeated. */
-export function blockedNotice({ reference, pinned }: Image, cause: string): Notice {
+export function blockedNotice(
+  { reference, pinned }: Image,
+  cause: string,
+  remedy = "fix the cause, and the next check tries again",
+): Notice {
   const what = `${reference} was not updated: ${cause}`.slice(0, TEXT_MAX);
-  const hint = "nothing was changed; fix the cause, and the next check tries again";
+  const hint = `nothing was changed; ${remedy}`;
   return { code: "auto-update-blocked", digest: "", pinned, what, hint };
 }
 

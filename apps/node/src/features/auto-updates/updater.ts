@@ -19,7 +19,7 @@ import {
   type UnitGroup,
 } from "../projects/index.js";
 import { isDue, judge, revisionBefore, type Verdict } from "./decisions.js";
-import { availableNotice, blockedNotice, failedNotice } from "./findings.js";
+import { availableNotice, blockedNotice, failedNotice, leaveOutHint } from "./findings.js";
 import { hasHealthCheck } from "./health-check.js";
 import { earlierFailureOf, obstacleOf } from "./obstacles.js";
 import { hiddenOptOutOf } from "./opt-outs.js";
@@ -35,7 +35,7 @@ export interface UpdaterOptions
   readonly revisions: Projects["revisions"];
   readonly tags: ImageTags;
   readonly configOf: Images["configOf"];
-  readonly deployer: Pick<Deployer, "submit">;
+  readonly deployer: Pick<Deployer, "plan" | "submit">;
   /** Lists a project's last deployments, oldest first. */
   readonly deploymentsOf: (project: string) => readonly DeploymentInfo[];
   readonly dataOf: (project: string) => ProjectData;
@@ -278,13 +278,27 @@ export class Updater {
       tried: [...new Set([...known.tried, digest, content])].slice(-TRIED_MAX),
     };
     const facts = { project, reference, digest, pinned, update, undo, attempt };
+    const hasNoCheckpoint = update?.failure?.code === "checkpoint-failed";
+    const remedy = hasNoCheckpoint ? await this.#wayWithoutData(attempt) : undefined;
     const image =
       verdict.type === "unchanged"
-        ? { ...known, failedAt: now(), notice: blockedNotice(facts, verdict.cause) }
+        ? { ...known, failedAt: now(), notice: blockedNotice(facts, verdict.cause, remedy) }
         : { ...tried, ...("cause" in verdict && { notice: failedNotice(facts, verdict) }) };
     const { attempt: _attempt, ...rest } = record;
     await this.#write(withImage(rest, reference, image));
     log.info({ project, reference, digest, result: verdict.type }, "automatic update ended");
+  }
+
+  /** Returns the plan's offer to leave data out, if it has one. Only a person may accept it. */
+  async #wayWithoutData(attempt: Attempt): Promise<string | undefined> {
+    const request = { action: "update", images: { [attempt.reference]: attempt.digest } } as const;
+    // The finding reports the update's own failure, whether or not it can be planned again.
+    const plan = await this.#options.deployer
+      .plan(this.#project, request, this.#caller(attempt))
+      .catch(() => undefined);
+    const offers = plan?.checkpoint?.offers ?? [];
+    const names = offers.filter((offer) => offer.isRequired).map((offer) => offer.name);
+    return names.length === 0 ? undefined : leaveOutHint(this.#project, names);
   }
 
   #recourse(

@@ -104,7 +104,15 @@ export { NOT_DATA, requireWhole } from "./machine/marks.js";
 export { mountsWithin } from "./machine/mounts.js";
 export { DataMap, type DataRef, isHostPath, machineOfData } from "./map.js";
 export { type Nested, nest } from "./nesting.js";
-export { below, isWithin, type Place, relationOf, subpathIn, whyNotData } from "./places.js";
+export {
+  below,
+  isWithin,
+  type Place,
+  type Relation,
+  relationOf,
+  subpathIn,
+  whyNotData,
+} from "./places.js";
 export {
   type BeforeCommand,
   type Checkpoint,
@@ -117,9 +125,9 @@ export {
   type Part,
   type Target,
 } from "./records.js";
-export { grantCommand, mountedBy, writersBesideCopy } from "./sharing.js";
+export { grantCommand, isOwnDirectory, mountedBy, writersBesideCopy } from "./sharing.js";
 export { replacedBy, restartedOthers, restartWarning } from "./targets.js";
-export { declaredPathOf, listUses, type Use, usesOfUnit } from "./uses.js";
+export { declaredPathOf, type Known, listUses, type Use, usesOfUnit } from "./uses.js";
 export type { Coordinator, Holds };
 
 /** The services that the data layer offers to other features. */

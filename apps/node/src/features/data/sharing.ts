@@ -114,7 +114,10 @@ function isWriterAt({ writable, relation, destination }: Overlap): boolean {
 }
 
 /** Tells whether a mount is of a path that is in place and lies in its project's own folder. */
-function isOwnDirectory(known: Known, { project, source }: Mount): boolean {
+export function isOwnDirectory(
+  known: Known,
+  { project, source }: Pick<Mount, "project" | "source">,
+): boolean {
   if (project === undefined || isHostPath(source)) return false;
   const link = keptCopies(known.view).find((copy) => copy.name === source && copy.path);
   if (link?.path === undefined) return false;

@@ -1,4 +1,9 @@
-import { type DeploymentInfo, isActiveDeployment, SOURCES_CAPABILITY } from "@flotilla/client";
+import {
+  type DeploymentInfo,
+  isActiveDeployment,
+  SHARED_DATA_CAPABILITY,
+  SOURCES_CAPABILITY,
+} from "@flotilla/client";
 import type { Engine } from "../../engine/engine.js";
 import { withOriginPin } from "../../state/origin-pin.js";
 import { hasInheritedHash, IN_PLACE_CAPABILITY } from "../../state/unit-hash.js";
@@ -232,6 +237,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
           COPIES_CAPABILITY,
           SELECTION_CAPABILITY,
           SOURCES_CAPABILITY,
+          SHARED_DATA_CAPABILITY,
           DECLARATIONS_CAPABILITY,
         ],
     resolver: Object.assign(withOriginPin(copyResolver({ view, models, ownership }), view), {

@@ -37,6 +37,7 @@ const WITHOUT_USERS = [
   "partial-contexts",
   "path-treatments",
   "selection",
+  "shared-data",
   "sources",
   "updates",
   "volume-imports",

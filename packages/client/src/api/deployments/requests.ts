@@ -98,9 +98,11 @@ export interface UpRequest {
   readonly external?: ProjectResources;
   /** Whether to keep the project's data in a checkpoint first. Default: as its policy says. */
   readonly checkpoint?: boolean;
+  /** The volumes and absolute paths that this checkpoint leaves out, with all that lies in them. */
+  readonly leaveOut?: readonly string[];
   /**
    * Replaces the project's policy once the deployment has succeeded. Data that `services` do not mount
-   * stays excluded if it was. Default: the stored one.
+   * keeps its setting. Default: the stored one.
    */
   readonly checkpointPolicy?: CheckpointPolicy;
   /** Makes the project a copy. A project that is one stays one without it. */
@@ -122,6 +124,8 @@ export interface UpdateRequest {
   readonly images: Readonly<Record<string, string>>;
   /** Whether to keep the project's data in a checkpoint first. Default: true. */
   readonly checkpoint?: boolean;
+  /** The volumes and absolute paths that this checkpoint leaves out, with all that lies in them. */
+  readonly leaveOut?: readonly string[];
 }
 
 /** An `up` of an earlier revision. It cancels a running `up` or `rollback` instead of waiting. */
@@ -134,6 +138,8 @@ export interface RollbackRequest {
   readonly revision?: number;
   /** Also restores the revision's checkpoint. The replaced data becomes a checkpoint too. */
   readonly data?: boolean;
+  /** With `data`, the volumes and absolute paths that stay as they are. */
+  readonly leaveOut?: readonly string[];
   /** Also restores the revision's protection of routes. By default each path keeps its present one. */
   readonly revertProtection?: boolean;
   /**

@@ -11,6 +11,8 @@ export interface UpOptions extends ImageOptions, CopyOptions {
   readonly dryRun?: boolean;
   /** Overrides the file's `x-flotilla.checkpoints` for this deployment. */
   readonly checkpoint?: boolean;
+  /** The volumes and paths that this checkpoint leaves out. */
+  readonly leaveOut?: readonly string[];
   readonly detach?: boolean;
   /** If false, containers need only start, unless another service waits for more. */
   readonly wait?: boolean;

@@ -1,6 +1,8 @@
 import {
+  type CheckpointPolicy,
   type DeclaredHostConfig,
   HOST_CONFIG_CAPABILITY,
+  SHARED_DATA_CAPABILITY,
   type UpRequest,
   type WantedService,
 } from "@flotilla/client";
@@ -27,12 +29,23 @@ export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
     ...(read.paths && { paths: read.paths }),
     until: goalOf(options),
     awaited: [...(awaited ?? [])],
-    checkpointPolicy: read.data.conversion.checkpoints,
+    checkpointPolicy: checkpointPolicy(read),
     ...(options.checkpoint !== undefined && { checkpoint: options.checkpoint }),
+    ...(options.leaveOut && { leaveOut: options.leaveOut }),
     ...checkOptions(options),
     ...copyRequest(options),
     ...resourcesOf(project, services),
   };
+}
+
+/** Returns the file's policy. A manager of an earlier release refuses `include`, and keeps shared data anyway. */
+function checkpointPolicy({ data, machines }: ReadProject): CheckpointPolicy {
+  const { include: _include, ...olderPolicy } = data.conversion.checkpoints;
+  const hasOlderManager = machines.some(
+    ({ capabilities = [] }) =>
+      capabilities.includes("deployments") && !capabilities.includes(SHARED_DATA_CAPABILITY),
+  );
+  return hasOlderManager ? olderPolicy : data.conversion.checkpoints;
 }
 
 /** Returns the part of the request for one service, or for a pod with all of its members. */

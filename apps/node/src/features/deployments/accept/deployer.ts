@@ -4,6 +4,7 @@ import type { Caller } from "../../../api/auth/caller.js";
 import { describeError } from "../../../api/http-errors.js";
 import { NodeError } from "../../../errors.js";
 import type { TagDigests } from "../../images/index.js";
+import { findOffers } from "../checkpoints/offers.js";
 import { planCopy, saveCopy } from "../copies/plan-copy.js";
 import type { Program } from "../plan/program.js";
 import type { Submission } from "../plan/request.js";
@@ -37,7 +38,7 @@ export class Deployer {
     this.#parts = { ...options, guard: new RouteGuard(options) };
   }
 
-  /** Plans a deployment, and changes nothing. The machines check a rollback's data, or estimate a pause. */
+  /** Plans a deployment, and changes nothing. The machines check its data, and estimate a pause. */
   async plan(
     project: string,
     request: Submission["request"],
@@ -63,15 +64,23 @@ export class Deployer {
     if (!program.plan.checkpoint) return planOf(planned);
 
     // The machines look at their data for the estimate. If they find that a writer must stop, plan again.
-    const pauseMs = await coordinator.estimatePause(dataStep.job);
+    const [pauseMs, offers] = await Promise.all([
+      coordinator.estimatePause(dataStep.job),
+      findOffers(dataStep.job, coordinator),
+    ]);
     await view.refresh();
     const isStale = view.versionOf("dataPlaces") !== placesBefore;
     const current = isStale ? await this.#plan(project, request, caller) : planned;
 
-    // The estimate differs each time, so it is no part of the digest.
+    // These answers differ each time, so they are no part of the digest.
     const plan = planOf(current);
-    const { checkpoint } = plan;
-    return pauseMs && checkpoint ? { ...plan, checkpoint: { ...checkpoint, pauseMs } } : plan;
+    if (plan.checkpoint === undefined) return plan;
+    const checkpoint = {
+      ...plan.checkpoint,
+      ...(pauseMs && { pauseMs }),
+      ...(offers.length > 0 && { offers }),
+    };
+    return { ...plan, checkpoint };
   }
 
   /** Reserves a project for an `up`, renews the reservation, or records an `up` that has failed. */

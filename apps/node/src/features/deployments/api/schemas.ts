@@ -28,6 +28,15 @@ const names = v.pipe(v.array(name), v.maxLength(NAMES_MAX));
 const unit = v.pipe(v.string(), v.check(isValidUnitName, "must be a unit name"));
 const resources = optional(v.record(v.picklist(PROJECT_RESOURCE_KINDS), names));
 const flag = optional(v.boolean());
+const dataName = v.pipe(
+  v.string(),
+  v.maxLength(4_096),
+  v.regex(
+    /^(?:\/[^\0]*|[A-Za-z0-9][\w.-]*(?:\/(?!\.\.?(?:\/|$))[^/\0]+)*)$/,
+    "must be a volume or an absolute path",
+  ),
+);
+const leaveOut = optional(v.pipe(v.array(dataName), v.maxLength(MOUNTS_MAX)));
 const stopTimeoutMs = optional(count(0));
 const copy = optional(
   v.strictObject({
@@ -147,10 +156,12 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     copy,
     source: optional(ProjectSourceSchema),
     checkpoint: flag,
+    leaveOut,
     checkpointPolicy: optional(
       v.strictObject({
         keep: optional(v.pipe(count(1), v.maxValue(10))),
         exclude: optional(names),
+        include: optional(names),
       }),
     ),
   }),
@@ -162,11 +173,13 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
       v.maxEntries(SERVICES_MAX),
     ),
     checkpoint: flag,
+    leaveOut,
   }),
   v.strictObject({
     action: v.literal("rollback"),
     revision: optional(count(1)),
     data: flag,
+    leaveOut,
     revertProtection: flag,
     profiles: optional(names),
   }),

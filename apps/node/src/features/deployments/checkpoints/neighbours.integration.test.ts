@@ -46,7 +46,8 @@ describe("a rollback with data", () => {
     await world.neighbour("inside", "/srv/notes/public:/a:ro");
     await world.neighbour("around", "/srv:/a");
     await world.neighbour("viewer", "/srv:/a:ro");
-    const { plan } = await world.up(shop(2), { checkpoint: true });
+    const checkpointPolicy = { include: ["/srv/notes"] };
+    const { plan } = await world.up(shop(2), { checkpoint: true, checkpointPolicy });
     expect(plan.checkpoint.data.at(-1).writers).toEqual(["web", "around.service"]);
     expect((await world.plan(ROLLBACK)).warnings.map((text) => text.split(" ")[1])).toEqual([
       "inside.service",
@@ -64,7 +65,7 @@ describe("a rollback with data", () => {
     const { plan } = await world.up(shop(2), { checkpoint: true, checkpointPolicy });
     expect(plan.checkpoint.omitted).toEqual([
       { name: "shop_uploads/cache", reason: "it has checkpoint: false" },
-      { name: "/srv/notes/blog", reason: "it is the data of a unit outside the project" },
+      { name: "/srv/notes/blog", reason: expect.stringContaining("blog.service can write to") },
     ]);
     expect((await world.plan(ROLLBACK)).warnings).toEqual([]);
     expect((await world.targets()).map(({ spared }) => spared)).toEqual([

@@ -21,8 +21,8 @@ export interface ProjectData {
 
 /** Reads what a checkpoint of a project would hold under its stored policy. */
 export function projectData(project: string, options: PlanOptions): ProjectData {
-  const { exclude = [] } = settingsOf(declarationOf(project, options).applied).checkpoints;
-  const { parts, omitted } = selectData(project, { exclude }, options);
+  const policy = settingsOf(declarationOf(project, options).applied).checkpoints;
+  const { parts, omitted, writers } = selectData(project, policy, options);
   const units = options.reader.units(project);
   const own = new Set(units.map(({ name }) => name));
   const map = new DataMap(options);
@@ -34,14 +34,16 @@ export function projectData(project: string, options: PlanOptions): ProjectData 
       ? users.map((unit) => ({ name, owner: { unit, destination: "" } }))
       : [{ name, ...place }],
   );
+  // Only the map knows of a mounted directory that was renamed, and only `writers` of a project that is down.
+  const isShared = (part: DataRef): boolean =>
+    writers.of(part).length > 0 ||
+    map.overlapping(part).some(({ unit, writable }) => writable && !own.has(unit));
   return {
     units,
     kept: parts,
     omitted: places,
     map,
-    shared: parts.filter((part) =>
-      map.overlapping(part).some(({ unit, writable }) => writable && !own.has(unit)),
-    ),
+    shared: parts.filter(isShared),
     outside: allModels(options).filter(({ name }) => !own.has(name.name)),
   };
 }

@@ -20,7 +20,7 @@ import {
 /** Returns the `up` that carries out an update. Throws NodeError if an image cannot be updated. */
 export function updateAsUp(
   project: string,
-  { images, checkpoint = true, isUnattended, stopFirst }: Update,
+  { images, checkpoint = true, leaveOut, isUnattended, stopFirst }: Update,
   caller: Caller,
   options: UpdateOptions,
 ): UnattendedUp {
@@ -54,6 +54,7 @@ export function updateAsUp(
     inactive,
     stopped,
     checkpoint,
+    ...(leaveOut && { leaveOut }),
     images,
     keptImages: Object.fromEntries(keptImages),
     update: {

@@ -19,8 +19,8 @@ export function withOlderSettings(
 ): ProjectRecord {
   const settings = settingsOf(applied);
   const services = { ...settings.services, ...early?.settings };
-  const { keep, exclude = [] } = early?.checkpoints ?? settings.checkpoints;
-  const checkpointPolicy = { ...(keep && { keep }), exclude };
+  const { keep, exclude = [], include } = early?.checkpoints ?? settings.checkpoints;
+  const checkpointPolicy = { ...(keep && { keep }), exclude, ...(include && { include }) };
   const isSame =
     isSamePolicy(record.checkpointPolicy, checkpointPolicy) &&
     isDeepStrictEqual(record.services ?? {}, services);
@@ -48,5 +48,9 @@ export function importOlderSettings(
 
 /** Tells whether two policies have the same effect. */
 export function isSamePolicy(a: CheckpointPolicy = {}, b: CheckpointPolicy = {}): boolean {
-  return a.keep === b.keep && isDeepStrictEqual(new Set(a.exclude), new Set(b.exclude));
+  return (
+    a.keep === b.keep &&
+    isDeepStrictEqual(new Set(a.exclude), new Set(b.exclude)) &&
+    isDeepStrictEqual(new Set(a.include), new Set(b.include))
+  );
 }

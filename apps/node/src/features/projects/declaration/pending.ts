@@ -14,7 +14,7 @@ export type Statement = Omit<Pending, "deployment">;
 
 /**
  * Returns the policy that follows a request with these files. A request decides only about the data that
- * its services mount, so other data keeps its `checkpoint: false`.
+ * its services mount, so other data keeps its setting `checkpoint`.
  */
 export function policyAfter(
   project: string,
@@ -25,8 +25,9 @@ export function policyAfter(
 ): CheckpointPolicy {
   const stored = declaration.applied.checkpoints;
   if (given === undefined) return stored;
-  const { exclude = [] } = given;
-  const missing = (stored.exclude ?? []).filter((name) => !exclude.includes(name));
+  const stated = [...(given.exclude ?? []), ...(given.include ?? [])];
+  const earlier = [...(stored.exclude ?? []), ...(stored.include ?? [])];
+  const missing = earlier.filter((name) => !stated.includes(name));
   if (missing.length === 0) return given;
   const mounted = new Set(
     importServices(project, files).flatMap(({ data }) => data.map(({ id }) => id)),
@@ -36,7 +37,10 @@ export function policyAfter(
     const named = data.filter(({ aliases }) => aliases.includes(name));
     return named.length > 0 && !named.some(({ id }) => mounted.has(id));
   });
-  return { ...given, exclude: [...exclude, ...kept].sort() };
+  const listAfter = (list: "exclude" | "include"): string[] =>
+    [...(given[list] ?? []), ...kept.filter((name) => stored[list]?.includes(name))].sort();
+  const include = listAfter("include");
+  return { ...given, exclude: listAfter("exclude"), ...(include.length > 0 && { include }) };
 }
 
 /** Returns the declaration that follows a request, if it succeeds and leaves the project with these services. */

@@ -212,6 +212,7 @@ export const ServiceSettingsSchema: v.GenericSchema<ServiceSettings> = fields({
 export const PolicySchema: v.GenericSchema<CheckpointPolicy> = fields({
   keep: optional(v.number()),
   exclude: optional(names),
+  include: optional(names),
 });
 
 const restrictions = fields({

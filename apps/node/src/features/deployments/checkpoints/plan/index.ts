@@ -26,7 +26,8 @@ export async function withData(
   }
   if (given.action === "rollback" && request.action === "rollback" && given.data) {
     const checkpoint = findCheckpoint(project, request.restores ?? 0, options);
-    return planDataRollback(program.plan, request, checkpoint, state, options);
+    const { leaveOut = [] } = given;
+    return planDataRollback(program.plan, request, { checkpoint, leaveOut }, state, options);
   }
   const deletesData = given.action === "down" && given.volumes && !given.services;
   return deletesData ? withDrops(program, checkpointsOf(options.view, project)) : program;

@@ -13,13 +13,22 @@ import type { UpdateStop } from "../../plan/update-stop.js";
 import { isJob, readWanted } from "../../plan/wanted.js";
 import { rollbackTarget } from "../../rollback/rollback-target.js";
 import { removalOfNew, withDataFirst, withDrops, withFacts } from "./extend-program.js";
+import { requireKnown } from "./leave-out.js";
 import { describeParts, requireMachines } from "./parts.js";
 import { bringsNewImage, expiredCheckpoints } from "./policy.js";
 import { restoredUnits, unitResults } from "./restored-units.js";
-import { describeOmitted, type PlanOptions, selectData } from "./select-data.js";
+import {
+  describeOmitted,
+  leftOutNames,
+  type PlanOptions,
+  type Selection,
+  selectData,
+} from "./select-data.js";
 
 /** Deployments that fail delete no checkpoint, so their number needs a limit of its own. */
 const CHECKPOINTS_MAX = 20;
+const SETTLE =
+  "set x-flotilla: { checkpoint: true } on its mount if it is this project's data, and false if it is shared";
 
 /**
  * Makes an `up` first take a checkpoint of the project's current revision. It does so with `--checkpoint`, or
@@ -33,7 +42,8 @@ export async function withCheckpoint(
 ): Promise<Program> {
   const { project } = state;
   // The request has the stored policy too: its handler has added that.
-  const { keep, exclude = [] } = request.checkpointPolicy ?? {};
+  const { keep, ...settings } = request.checkpointPolicy ?? {};
+  const { leaveOut = [] } = request;
   const isRequested = request.checkpoint === true;
   const followsPolicy = request.checkpoint === undefined && keep !== undefined;
   if (!isRequested && !followsPolicy) return program;
@@ -47,7 +57,11 @@ export async function withCheckpoint(
 
   // Find the data, and decide whether it needs a checkpoint.
   const incoming = request.services.map((service) => readWanted(service, state));
-  const selection = selectData(project, { exclude, incoming, last: current }, options);
+  const selection = selectData(
+    project,
+    { ...settings, leaveOut, incoming, last: current },
+    options,
+  );
   const { parts } = selection;
   const omitted = describeOmitted(selection.omitted);
   const map = new DataMap(options);
@@ -57,11 +71,13 @@ export async function withCheckpoint(
     const writesData = (model: UnitModel): boolean => map.writes(model, parts);
     if (!bringsNewImage(changed, current, state, writesData)) return program;
   }
-  if (parts.length === 0)
-    return withSkipReason(program, "the project has no data to keep", omitted);
+  const verb = `take a checkpoint of project ${project}`;
+  requireKnown(leaveOut, [...parts, ...selection.omitted], map);
+  if (request.isUnattended) refuseDoubtful(selection, verb);
+  const warned = withWarnings(program, surroundingWarnings(selection));
+  if (parts.length === 0) return withSkipReason(warned, "the project has no data to keep", omitted);
 
   // Refuse a checkpoint that could not be taken, or not be restored.
-  const verb = `take a checkpoint of project ${project}`;
   const existing = checkpointsOf(options.view, project);
   requireMachines(parts, verb, options, "start that machine first, or deploy with --no-checkpoint");
   requireBelowLimit(existing, verb);
@@ -70,17 +86,19 @@ export async function withCheckpoint(
   // Put the capture before all other steps.
   const { revision } = current;
   const workers = workersToStopFirst(parts, state);
+  const leftOut = leftOutNames(selection.omitted);
   const job = {
     project,
     verb,
     revision,
     parts,
+    ...(leftOut.length > 0 && { leftOut }),
     retains: retainedBy([current]).references,
     units: unitResults(state, options),
     ...(workers.length > 0 && { workers }),
   };
   const capture = captureSteps(job, stoppedFirst(request, state), state);
-  const extended = withDataFirst(program, {
+  const extended = withDataFirst(warned, {
     data: capture.data,
     undo: [...removalOfNew(program), ...capture.undo],
     next: awaitWritersReady(parts, afterStopping(request, state), map),
@@ -90,6 +108,36 @@ export async function withCheckpoint(
   const data = describeParts(parts, state.units, options);
   const described = withFacts(extended, { checkpoint: { revision, data, omitted } });
   return withDrops(described, expiredCheckpoints(existing, revisions, keep));
+}
+
+/** Warns of the mounts around a project's data. They do not show whether their units really write to it. */
+function surroundingWarnings({ parts, omitted, writers }: Selection): string[] {
+  const ofKept = parts
+    .flatMap((part) => writers.of(part).filter((writer) => writer.isSweeping))
+    .map(
+      ({ shown, folder }) =>
+        `warning: ${shown} mounts a folder around ${folder}; the checkpoint has ${folder}, so a rollback undoes all writes to it`,
+    );
+  const ofOmitted = omitted.flatMap(({ sharedWith }) =>
+    sharedWith?.relation === "around"
+      ? `warning: ${sharedWith.shown} mounts a folder around ${sharedWith.folder}, so the checkpoint lacks it\n  hint: ${SETTLE}`
+      : [],
+  );
+  return [...new Set([...ofKept, ...ofOmitted])];
+}
+
+/** Throws NodeError if data is left out for a mount around it. It may be a database, and nobody reads the warning. */
+function refuseDoubtful({ omitted }: Selection, verb: string): void {
+  const { sharedWith } = omitted.find((data) => data.sharedWith?.relation === "around") ?? {};
+  if (sharedWith === undefined) return;
+  const { shown, folder } = sharedWith;
+  const cause = `${shown} mounts a folder around ${folder}, whose mount has neither checkpoint: true nor checkpoint: false`;
+  throw new NodeError("project-conflict", `cannot ${verb}: ${cause}`, { hint: SETTLE });
+}
+
+function withWarnings(program: Program, added: readonly string[]): Program {
+  const warnings = [...program.plan.warnings, ...added];
+  return { ...program, plan: { ...program.plan, warnings } };
 }
 
 /** Says in the plan why no checkpoint is taken, unless the plan describes the data of `up --from` there. */

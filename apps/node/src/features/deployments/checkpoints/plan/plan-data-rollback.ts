@@ -1,4 +1,4 @@
-import type { DeploymentPlan, OmittedData, ServicePlan } from "@flotilla/client";
+import type { DeploymentPlan, LeaveOutOffer, OmittedData, ServicePlan } from "@flotilla/client";
 import { NodeError } from "../../../../errors.js";
 import { isCompletedJob, runOf } from "../../../../state/run.js";
 import { volumesOf } from "../../../../state/ties.js";
@@ -27,20 +27,31 @@ import { digestOfChanges } from "../../plan/program-builder.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
 import { isDown, isLive, type ProjectState } from "../../plan/project-state.js";
 import { withDataFirst, withFacts } from "./extend-program.js";
+import { isLeftOut, LEFT_OUT, partsWithout, requireKnown } from "./leave-out.js";
 import { matchParts } from "./match-parts.js";
+import type { OtherWriter } from "./other-writers.js";
 import { describeParts, requireMachines } from "./parts.js";
 import { restoredUnits, unitResults } from "./restored-units.js";
-import { describeOmitted, type PlanOptions, READ_ONLY, selectData } from "./select-data.js";
+import {
+  describeOmitted,
+  leftOutNames,
+  type PlanOptions,
+  READ_ONLY,
+  selectData,
+} from "./select-data.js";
 
 /**
  * Plans a rollback with data. All containers stop, their data becomes a checkpoint, and the restored
  * data is staged. One transaction then switches both the data and the units. A failure before it only
- * starts the containers again.
+ * starts the containers again. The data in `leaveOut` stays as it is.
  */
 export async function planDataRollback(
   plan: DeploymentPlan,
   services: Target,
-  checkpoint: Checkpoint,
+  {
+    checkpoint,
+    leaveOut,
+  }: { readonly checkpoint: Checkpoint; readonly leaveOut: readonly string[] },
   state: ProjectState,
   options: PlanOptions,
 ): Promise<Program> {
@@ -51,26 +62,44 @@ export async function planDataRollback(
   const last = history.at(-1);
 
   // Match the checkpoint with the present data. All of that is kept, so that the rollback can be undone.
-  const { exclude = [] } = settingsOf(declarationOf(project, options).applied).checkpoints;
-  const incoming = readAll(services, state);
-  const present = selectData(project, { exclude, incoming, last }, options);
-  const { replaced, restored, targets } = matchParts(checkpoint, present, verb, options);
   const map = new DataMap(options);
+  const sources = partsWithout(checkpoint.parts, leaveOut, map);
+  const policy = settingsOf(declarationOf(project, options).applied).checkpoints;
+  // The checkpoint is restored whole, even if others write to its data now.
+  const held = sources.flatMap(({ name, covers = [] }) => [name, ...covers]);
+  const include = [...(policy.include ?? []), ...held];
+  const incoming = readAll(services, state);
+  const present = selectData(project, { ...policy, include, leaveOut, incoming, last }, options);
+  requireKnown(leaveOut, [...checkpoint.parts, ...present.parts, ...present.omitted], map);
+  requireSome(sources, project, verb, checkpoint.revision);
+  const chosen = { ...checkpoint, parts: sources };
+  const { replaced, restored, targets } = matchParts(chosen, present, verb, options);
   const isRestored = (data: DataRef): boolean =>
     restored.some(
       (part) => map.contains(part, data) || (!!part.covers?.includes(data.name) && !data.machine),
     );
   const others = present.parts.filter((part) => !isRestored(part));
-  const parts = [...replaced, ...others];
+  // Data that the checkpoint has left out may be too large to capture, and does not change.
+  const { leftOut: lacking = [] } = checkpoint;
+  const parts = [...replaced, ...others.filter(({ name }) => !lacking.includes(name))];
+  const leftOut = [...new Set([...lacking, ...leftOutNames(present.omitted)])];
   requireMachines([...restored, ...parts], verb, options);
 
   // One job captures the present data and stages that of the checkpoint.
-  const left = describeOmitted(present.omitted.filter((data) => !isRestored(data)));
+  const declined = checkpoint.parts
+    .filter((part) => isLeftOut(part, leaveOut, map))
+    .filter(({ name }) => !present.omitted.some((data) => data.name === name))
+    .map(({ name }) => ({ name, reason: LEFT_OUT }));
+  const left = describeOmitted([
+    ...present.omitted.filter((data) => !isRestored(data)),
+    ...declined,
+  ]);
   const { revision } = last ?? checkpoint;
   const job: DataJob = {
     project,
     verb,
     parts,
+    ...(leftOut.length > 0 && { leftOut }),
     from: checkpoint.id,
     targets,
     ...(parts.length > 0 && {
@@ -84,10 +113,12 @@ export async function planDataRollback(
   const original = history.find((stored) => stored.revision === checkpoint.revision);
   const { writes, files, runs, tasks } = restoredUnits(services, checkpoint, original, state);
   const rows = plan.services.map((row) => asRestarted(row, tasks));
+  const overwritten = targets.flatMap(replacedBy).flatMap((data) => present.writers.of(data));
+  const offers = offersFor(overwritten);
   const warnings = [
     ...plan.warnings,
     ...failureWarning(checkpoint, history, options),
-    ...restartWarnings(targets, state, verb, options),
+    ...othersWarnings(targets, overwritten, state, verb, options),
   ];
   // The original rows depend on whether a crashing container happens to run, and these do not.
   const digest = digestOfChanges({ ...plan, services: rows });
@@ -110,13 +141,39 @@ export async function planDataRollback(
       at: checkpoint.at,
       data: describeParts(restored, state.units, options),
       omitted: notRestored(others, left, gone),
+      ...(offers.length > 0 && { offers }),
     },
   });
 }
 
-/** Names the units outside the project that restart. A limited caller cannot restart any. */
-function restartWarnings(
+/** Throws NodeError if a request has left out all parts of the checkpoint. */
+function requireSome(
+  parts: readonly DataRef[],
+  project: string,
+  verb: string,
+  revision: number,
+): void {
+  if (parts.length > 0) return;
+  throw new NodeError("bad-request", `cannot ${verb}: all of it is left out`, {
+    hint: `flotilla compose -p ${project} rollback ${revision} restores only the services`,
+  });
+}
+
+/** Offers to leave the folders as they are in which the rollback would replace the files of others. */
+function offersFor(writers: readonly OtherWriter[]): LeaveOutOffer[] {
+  const offers = writers
+    .filter((writer) => !writer.isSweeping)
+    .map(({ folder, shown }) => ({ name: folder, reason: `${shown} can write to it` }));
+  return [...new Map(offers.map((offer) => [offer.name, offer])).values()];
+}
+
+/**
+ * Names the units outside the project that restart, and the `writers` that are down. A limited caller
+ * cannot restart any.
+ */
+function othersWarnings(
   targets: readonly DataTarget[],
+  writers: readonly OtherWriter[],
   { units }: ProjectState,
   verb: string,
   options: PlanOptions,
@@ -124,8 +181,19 @@ function restartWarnings(
   const isOwn = ({ unit }: { readonly unit: string }): boolean =>
     units.some(({ name }) => name === unit);
   const others = restartedOthers(new DataMap(options), targets.flatMap(replacedBy), isOwn);
+  const isNamed = (writer: OtherWriter): boolean =>
+    others.some(
+      ({ project, unit, writable }) =>
+        writable && (project === undefined ? unit === writer.unit : project === writer.project),
+    );
+  const ofDown = writers
+    .filter((writer) => !isNamed(writer))
+    .map(
+      ({ shown, folder }) =>
+        `${shown} can write to ${folder}, and its writes there are replaced too`,
+    );
   if (options.seesAll || others.length === 0)
-    return others.map((mount) => `warning: ${restartWarning(mount)}`);
+    return [...others.map(restartWarning), ...new Set(ofDown)].map((text) => `warning: ${text}`);
   throw new NodeError(
     "not-allowed",
     `cannot ${verb}: that would restart units outside the project`,

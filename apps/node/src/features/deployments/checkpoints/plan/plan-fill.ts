@@ -11,6 +11,7 @@ import {
   describeOmitted,
   type Left,
   type PlanOptions,
+  READ_ONLY,
   type Selection,
   type SelectionRules,
   selectData,
@@ -86,7 +87,8 @@ function readOnlyParts(
   options: PlanOptions,
 ): Part[] {
   const { omitted } = selectData(project, rules, options);
-  return forCopy.parts.filter((part) => omitted.some(({ name }) => name === part.name));
+  const readOnly = omitted.filter(({ reason }) => reason === READ_ONLY);
+  return forCopy.parts.filter((part) => readOnly.some(({ name }) => name === part.name));
 }
 
 /** Returns a target for each part that the fill has a new volume for. */

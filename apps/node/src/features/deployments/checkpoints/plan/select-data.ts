@@ -17,6 +17,7 @@ import {
   nest,
   type Part,
   planPause,
+  relationOf,
   splitName,
   subpathIn,
   type Use,
@@ -26,6 +27,8 @@ import type { FeatureContext } from "../../../feature.js";
 import type { Projects, StoredRevision } from "../../../projects/index.js";
 import type { ProjectReader } from "../../plan/project-reader.js";
 import type { Wanted } from "../../plan/wanted.js";
+import { isLeftOut, LEFT_OUT } from "./leave-out.js";
+import { type OtherWriter, OtherWriters, sharedReason } from "./other-writers.js";
 import { covering, partOf } from "./parts.js";
 
 /** The parts of the daemon that the plans of checkpoints use. */
@@ -40,17 +43,26 @@ export interface PlanOptions
 /** Data that a checkpoint leaves out. */
 export type Left = DataRef &
   OmittedData &
-  Partial<Pick<Entry, "type" | "users" | "isConfiguration">>;
+  Partial<Pick<Entry, "type" | "users" | "isConfiguration">> & {
+    /** Present if it is left out because of this writer. */
+    readonly sharedWith?: OtherWriter;
+  };
 
 /** The data of a project. */
 export interface Selection {
   readonly parts: Part[];
   readonly omitted: Left[];
+  readonly writers: OtherWriters;
 }
 
 /** How to select data. */
 export interface SelectionRules {
+  /** The data with `checkpoint: false`. */
   readonly exclude?: readonly string[];
+  /** The data with `checkpoint: true`. It is kept even if others write to it. */
+  readonly include?: readonly string[];
+  /** The data that the request leaves out, with all that lies in it. */
+  readonly leaveOut?: readonly string[];
   /** The services that are about to run. They may get data that no deployed unit has. */
   readonly incoming?: readonly Wanted[];
   /** The newest revision. Its containers' data counts even after `down` has removed them. */
@@ -66,6 +78,7 @@ export interface SelectionRules {
 interface Candidate extends DataRef {
   readonly entry?: Entry;
   readonly reason?: string;
+  readonly sharedWith?: OtherWriter;
   readonly isOwn: boolean;
   /** Its files are no part of the data around it. */
   readonly takesFiles: boolean;
@@ -82,11 +95,16 @@ export function selectData(
   rules: SelectionRules,
   options: PlanOptions,
 ): Selection {
-  const { exclude = [], isForCopy = false } = rules;
+  const { exclude = [], include = [], leaveOut = [], isForCopy = false } = rules;
   const { uses, containers } = usesAround(project, rules, options);
   const map = new DataMap(options);
   const entries = entriesOf(options, uses);
   const ownUses = uses.filter((use) => use.project === project && !use.isRetired);
+  const writers = new OtherWriters(project, uses, options);
+  const isIncluded = (data: DataRef): boolean => include.some((name) => isAt(name, data, map));
+  // A copy changes none of its source's data, so it takes shared data too.
+  const sharersOf = (data: DataRef): OtherWriter[] =>
+    isForCopy ? [] : writers.of(data).filter((writer) => !writer.isSweeping);
 
   // Decide for each entry of the cluster whether the checkpoint keeps it.
   const wholeEntries = entries.filter((entry) => !isSubpath(entry));
@@ -97,17 +115,33 @@ export function selectData(
     const isOptedOut = isOwn && (exclude.includes(name) || exclude.includes(path));
     const isForeign = !projects.includes(project) && isWritten && !isRetired && !unfit;
     const reason = isOptedOut ? OPTED_OUT : whyNotKept(project, entry, isOwn, isForCopy);
-    return {
-      ...data,
-      entry,
-      isOwn,
-      takesFiles: isOptedOut || isForeign,
-      ...(reason && { reason }),
-    };
+    const takesFiles = isOptedOut || (isForeign && !isIncluded(entry));
+    const candidate = { ...data, entry, isOwn, takesFiles };
+    if (reason !== undefined) return { ...candidate, reason };
+    if (isLeftOut(entry, leaveOut, map))
+      return { ...candidate, reason: LEFT_OUT, takesFiles: true };
+
+    const sharedWith = sharersOf(entry).find((writer) => writer.relation !== "inside");
+    if (sharedWith === undefined || isIncluded(entry)) return candidate;
+    return { ...candidate, reason: sharedReason(sharedWith), sharedWith, takesFiles: true };
   });
 
+  // Find the paths inside the kept data that are left out of it.
+  const kept = candidates.filter(({ reason }) => reason === undefined);
+  const sharedInside = kept.flatMap((outer) =>
+    sharersOf(outer)
+      .filter((writer) => writer.relation === "inside")
+      .map((writer) => sharedPath(writer, map.placeOf(outer).machine))
+      .filter((path) => !isIncluded(path)),
+  );
+  const innerPaths = [
+    ...optOuts(exclude, OPTED_OUT, kept),
+    ...optOuts(leaveOut, LEFT_OUT, kept),
+    ...sharedInside,
+  ];
+
   // Kept data inside other kept data becomes one part with it.
-  const nested = nest([...candidates, ...optOuts(exclude, candidates)], map, {
+  const nested = nest([...candidates, ...innerPaths], map, {
     merges: (outer, inner) => !isForCopy && !outer.reason && !inner.reason,
     takes: (_, inner) => inner.takesFiles,
   });
@@ -137,10 +171,22 @@ export function selectData(
     return covering(part, mergedNames);
   });
 
-  const listed = candidates.flatMap(({ entry, isOwn, reason }) =>
-    entry && isOwn && reason ? { ...entry, reason } : [],
+  const listed = candidates.flatMap(({ entry, isOwn, reason, sharedWith }) =>
+    entry && isOwn && reason ? { ...entry, reason, ...(sharedWith && { sharedWith }) } : [],
   );
-  return { parts, omitted: withInner(listed, parts, exclude, options) };
+  return { parts, omitted: withInner(listed, parts, innerPaths, map), writers };
+}
+
+/** Tells whether a setting's volume or path is the same place as some data. */
+function isAt(name: string, data: DataRef, map: DataMap): boolean {
+  const place = map.placeOf(data);
+  const named = name.startsWith("/") ? { name, machine: place.machine } : { name };
+  return relationOf(map.placeOf(named), place) === "at";
+}
+
+function sharedPath(writer: OtherWriter, machine: string): Candidate {
+  const reason = sharedReason(writer);
+  return { name: writer.folder, machine, reason, isOwn: false, takesFiles: true };
 }
 
 /** Tells whether a project owns or mounts an entry. `uses` and `containers` are the project's. */
@@ -245,12 +291,14 @@ function whyNotKept(
 }
 
 /** Returns the opt-outs that may name a path inside the kept data. */
-function optOuts(exclude: readonly string[], candidates: readonly Candidate[]): Candidate[] {
-  const machines = new Set(
-    candidates.flatMap(({ reason, machine }) => (reason ? [] : (machine ?? []))),
-  );
-  const optedOut = { reason: OPTED_OUT, isOwn: true, takesFiles: true };
-  return exclude.flatMap((name): Candidate[] => {
+function optOuts(
+  names: readonly string[],
+  reason: string,
+  kept: readonly Candidate[],
+): Candidate[] {
+  const machines = new Set(kept.flatMap(({ machine }) => machine ?? []));
+  const optedOut = { reason, isOwn: true, takesFiles: true };
+  return names.flatMap((name): Candidate[] => {
     if (name.startsWith("/"))
       return [...machines].map((machine) => ({ ...optedOut, name, machine }));
     return name.includes("/") ? [{ ...optedOut, name }] : [];
@@ -261,22 +309,26 @@ function optOuts(exclude: readonly string[], candidates: readonly Candidate[]): 
 function withInner(
   listed: readonly Left[],
   parts: readonly Part[],
-  exclude: readonly string[],
-  options: PlanOptions,
+  innerPaths: readonly Candidate[],
+  map: DataMap,
 ): Left[] {
-  const map = new DataMap(options);
   const known = new Set(listed.map((data) => map.placeOf(data).path));
-  const optedOut = new Set(exclude.flatMap((name) => [name, map.placeOf({ name }).path]));
-  const inner = parts.flatMap(({ name: outer, machine, excluded = [] }) =>
-    excluded.flatMap((subpath): Left[] => {
-      const data = { name: below(outer, subpath), machine };
-      const { path } = map.placeOf(data);
-      const isOptedOut = optedOut.has(path) || optedOut.has(data.name);
-      const reason = isOptedOut ? OPTED_OUT : "it is the data of a unit outside the project";
+  const inner = parts.flatMap((part) =>
+    (part.excluded ?? []).flatMap((subpath): Left[] => {
+      const data = { name: below(part.name, subpath), machine: part.machine };
+      const path = below(map.placeOf(part).path, subpath);
+      const cause = innerPaths.find((candidate) => map.placeOf(candidate).path === path);
+      const reason = cause?.reason ?? "it is the data of a unit outside the project";
       return known.has(path) ? [] : [{ ...data, reason }];
     }),
   );
   return [...new Map([...listed, ...inner].map((data) => [data.name, data])).values()];
+}
+
+/** Names the data that a checkpoint lacks only because it is shared, or because the request says so. */
+export function leftOutNames(omitted: readonly Left[]): string[] {
+  const chosen = omitted.filter(({ reason, sharedWith }) => sharedWith || reason === LEFT_OUT);
+  return chosen.map(({ name }) => name);
 }
 
 /** Returns data that is left out as a plan shows it. */
