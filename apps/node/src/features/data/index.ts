@@ -100,7 +100,7 @@ export { choosePauseNow } from "./machine/capture/writers.js";
 export { copyFiles, erase, moveContents, resolvePath, typeOf } from "./machine/files.js";
 export type { Hold } from "./machine/holds.js";
 export { InPlace, type Source } from "./machine/in-place.js";
-export { NOT_DATA, requireWhole } from "./machine/marks.js";
+export { EARLIER, NOT_DATA, requireWhole } from "./machine/marks.js";
 export { mountsWithin } from "./machine/mounts.js";
 export { DataMap, type DataRef, isHostPath, machineOfData } from "./map.js";
 export { type Nested, nest } from "./nesting.js";

@@ -79,7 +79,7 @@ export {
   targetMachine,
   unchangedVolumes,
 } from "./routes/volume-changes.js";
-export { volumeName } from "./routes/volume-routes.js";
+export { volumeName } from "./routes/volume-name.js";
 export { type Program, runProgram, startProgram } from "./run-program.js";
 export { diskUsage } from "./sizes.js";
 export { cgroupOf } from "./snapshots/freezer.js";

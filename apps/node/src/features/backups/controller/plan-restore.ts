@@ -7,6 +7,7 @@ import { missing } from "../browse.js";
 import type { BackupContext } from "../context.js";
 import { type Item, unplacedPaths } from "../items.js";
 import { type Layer, layersOf, narrowed, type Source } from "../layers.js";
+import { hostPathOf } from "../machine/item-files.js";
 import { requireCapable } from "../machine/tasks.js";
 import { withoutReadOnly } from "./restore-read-only.js";
 import { resolveName, type Selected, select } from "./select-restore.js";
@@ -135,7 +136,7 @@ export function planRestore<S extends Source>(
   const keyOf = (step: Step): string =>
     `${step.machine} ${isInPlace(step) ? map.placeOf(step).path : step.name}`;
   const unique = [...new Map(steps.map((one) => [keyOf(one), one])).values()];
-  warnings.push(...sparedWarnings(map, unique));
+  warnings.push(...sparedWarnings(map, unique), ...lostLinkWarnings(map, unique));
   unique.sort((a, b) => b.type.localeCompare(a.type));
   return { steps: withLinks(known, items, unique, warnings), warnings };
 }
@@ -249,4 +250,15 @@ function sparedWarnings(map: DataMap, steps: readonly Step[]): string[] {
           : `${step.name} is restored without ${one}, which is not a part of this backup`,
       ),
   );
+}
+
+/** Names the targets of the symbolic links that a lost machine had. Their disks may have survived it. */
+function lostLinkWarnings(map: DataMap, steps: readonly Step[]): string[] {
+  return steps.flatMap(({ item, machine }) => {
+    const path = item && hostPathOf(item);
+    if (item === undefined || path === undefined || item.machine === machine) return [];
+    const target = map.placeOf(item).path;
+    if (target === path || target === map.placeOf({ name: path, machine }).path) return [];
+    return `on ${item.machineName}, ${path} led to ${target} through a symbolic link; if that disk has survived, it may have newer files than the backup`;
+  });
 }

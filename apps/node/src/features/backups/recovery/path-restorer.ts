@@ -8,7 +8,7 @@ import type { Snapshot } from "../restic/snapshots.js";
 import type { RecoveryOptions } from "./options.js";
 import type { Progress } from "./progress.js";
 
-/** A path that this recovery has filled. All paths are real ones. */
+/** A path that this recovery has filled or adopted. All paths are real ones. */
 interface RestoredPath {
   readonly path: string;
   /** The old machine that it was on. */
@@ -33,27 +33,33 @@ export class PathRestorer {
 
   /** Returns why an item must not return to its path, if there is a reason. */
   async findObstacle(item: Item, given: string, snapshot: Snapshot): Promise<string | undefined> {
-    // A machine reports the paths of its volumes itself. A worker must not choose where a manager writes.
-    const isWorkersChoice =
-      item.type === "volume" && this.#workers.has(item.machine) && !item.isPathDeclared;
-    if (isWorkersChoice) return "only a worker has recorded that path";
+    if (this.#isWorkersChoice(item)) return "only a worker has recorded that path";
 
     const path = await resolvePath(given).catch(() => undefined);
     if (path === undefined || !(await canWrite(path))) return "this machine cannot write there";
     if (this.#progress.hasBegun(snapshot.id, "path")) return undefined;
 
-    const rivals = this.#restored.filter((other) => other.machine !== item.machine);
     const isFree = (await isMissing(path)) || (await isEmpty(path));
-    const isTaken = rivals.some(
-      (rival) => isWithin(rival.path, path) || (!isFree && isWithin(path, rival.path)),
-    );
-    if (isTaken) return "the data of another machine was restored there";
+    if (this.#isTaken(item, path, isFree)) return "the data of another machine was restored there";
     if (isFree || (await this.#isRestored(path))) return undefined;
 
-    // Files at a project's local path are usually a fresh checkout. Those at another host path may be a
-    // disk that has survived, and during a trial the original may be using either on a file server.
-    const isLocalPath = item.type === "volume" || item.isOverride;
-    return isLocalPath && !this.#options.isTrial ? undefined : "this machine has files there";
+    // Other files at a project's local path are usually a fresh checkout. Those at another host path may be
+    // this machine's own, and during a trial the original may be using either on a file server.
+    return isLocalPath(item) && !this.#options.isTrial ? undefined : "this machine has files there";
+  }
+
+  /** Tells whether the files at a real path can be an item's own, and not the work of this recovery. */
+  async mayAdopt(item: Item, path: string, snapshot: Snapshot | undefined): Promise<boolean> {
+    const isFree = (await isMissing(path)) || (await isEmpty(path));
+    if (this.#isWorkersChoice(item) || this.#isTaken(item, path, isFree)) return false;
+    if (snapshot === undefined) return true;
+    return !this.#progress.hasBegun(snapshot.id, "path") && !(await this.#isRestored(path));
+  }
+
+  /** Reserves a path whose files stay for an item. The data inside it is still restored or adopted by itself. */
+  async adopt({ machine }: Item, given: string): Promise<void> {
+    const path = await resolvePath(given);
+    this.#restored.push({ path, machine, spared: [path] });
   }
 
   /**
@@ -83,6 +89,18 @@ export class PathRestorer {
     return kept;
   }
 
+  /** A machine reports the paths of its volumes itself. A worker must not choose where a manager writes. */
+  #isWorkersChoice({ type, machine, isPathDeclared }: Item): boolean {
+    return type === "volume" && this.#workers.has(machine) && !isPathDeclared;
+  }
+
+  /** Tells whether the data of another old machine is in the way at a real path. */
+  #isTaken({ machine }: Item, path: string, isFree: boolean): boolean {
+    return this.#restored
+      .filter((other) => other.machine !== machine)
+      .some((rival) => isWithin(rival.path, path) || (!isFree && isWithin(path, rival.path)));
+  }
+
   /** Tells whether a path has come back with other data at or around it. */
   async #isRestored(path: string): Promise<boolean> {
     const isCovered = this.#restored.some(
@@ -99,6 +117,11 @@ export class PathRestorer {
     const inner = excluded.map((subpath) => below(path, subpath));
     return [...resolved, ...inner].filter((other) => other !== path && isWithin(other, path));
   }
+}
+
+/** Tells whether an item with a host path is a project's local path, and not an absolute bind mount. */
+export function isLocalPath({ type, isOverride }: Item): boolean {
+  return type === "volume" || isOverride === true;
 }
 
 /** Tells whether a path can be written, or created if it is missing. */

@@ -5,10 +5,10 @@ import { newCopyId } from "../../volumes/index.js";
 import { workDirectory } from "../credentials.js";
 
 /** Where a snapshot's files go. A repeated command may choose otherwise, as with `--trial`. */
-type Destination = "volume" | "path";
+type Destination = "volume" | "path" | "survivor";
 
 const ProgressSchema = v.object({
-  /** The ID of each new copy, by `SNAPSHOT DESTINATION`. */
+  /** The ID of each new copy, by `SNAPSHOT DESTINATION`. A survivor has its item's key in place of a snapshot. */
   ids: v.optional(v.record(v.string(), v.string()), () => ({})),
   /** The IDs whose files are completely downloaded. */
   staged: v.optional(v.array(v.string()), () => []),

@@ -18,7 +18,7 @@ import {
 } from "../restic/snapshots.js";
 import { readStream, restoreFiles } from "../restic/transfer.js";
 import { type RecoveryOptions, rethrowFor } from "./options.js";
-import { editRecords, forgetLinks, listWorkers } from "./rehome.js";
+import { describeMachines, editRecords, forgetLinks, listWorkers } from "./rehome.js";
 import { restoreItems } from "./restore-items.js";
 import { editSnapshot } from "./saved-store.js";
 
@@ -66,7 +66,8 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     await editSnapshot(join(directory, STORE_FILE), store, dataDirectory, async (savedStore) => {
       await forgetLinks(savedStore, manifest, staleLinks);
       const workers = await listWorkers(savedStore, manifest);
-      const data = await restoreItems(restic, { items, newest, workers }, options);
+      const machines = await describeMachines(savedStore, manifest, state.time);
+      const data = await restoreItems(restic, { items, newest, workers, machines }, options);
       notes.push(...data.notes);
       for (const { name, reason } of manifest.omitted ?? []) {
         notes.push(`${name} is in no backup: ${reason}.`);

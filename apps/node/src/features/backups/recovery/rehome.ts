@@ -11,6 +11,7 @@ import { resultOf } from "../schedule.js";
 import { repinOneOff } from "./one-off-pins.js";
 import { moveOverrides, sourceNotes } from "./project-folders.js";
 import { RecordEditor } from "./saved-store.js";
+import type { OldMachines } from "./survivors.js";
 
 /** The machine that a cluster is restored on. */
 export interface NewMachine {
@@ -46,6 +47,20 @@ export async function listWorkers(store: KeyValue, manifest: Manifest): Promise<
   const members = await new RecordEditor(store, manifest.keyPrefix).list("member");
   const workers = [...members].filter(([, member]) => member.role === "worker");
   return new Set(workers.map(([id]) => id));
+}
+
+/** Reads what a saved store knows about its machines. `time` is when its backup began. */
+export async function describeMachines(
+  store: KeyValue,
+  manifest: Manifest,
+  time: number,
+): Promise<OldMachines> {
+  const records = new RecordEditor(store, manifest.keyPrefix);
+  const members = [...(await records.list("member"))].filter(([, member]) => !member.removed);
+  const homes = manifest.items.flatMap(({ machine }) => machine || []);
+  const ids = new Set([...members.map(([id]) => id), ...homes]);
+  const places = [...(await records.list("dataPlaces"))];
+  return { time, count: ids.size, links: new Map(places.map(([id, { links }]) => [id, links])) };
 }
 
 /** Removes linked volumes from a saved store, so that they keep no lost machine in the cluster. */

@@ -15,6 +15,7 @@ import { type RecoveryOptions, rethrowFor } from "./options.js";
 import { PathRestorer } from "./path-restorer.js";
 import { Progress } from "./progress.js";
 import type { NewCopy } from "./rehome.js";
+import { type OldMachines, Survivors } from "./survivors.js";
 
 /** The data of a backup. */
 export interface SavedData {
@@ -23,6 +24,7 @@ export interface SavedData {
   readonly newest: ReadonlyMap<string, Snapshot>;
   /** The IDs of the old cluster's workers. */
   readonly workers: ReadonlySet<string>;
+  readonly machines: OldMachines;
 }
 
 /** The result of {@link restoreItems}. */
@@ -71,6 +73,11 @@ class ItemRestorer implements RestoredItems {
   readonly #options: RecoveryOptions;
   readonly #progress: Progress;
   readonly #paths: PathRestorer;
+  readonly #survivors: Survivors;
+  /** The snapshots to restore from. Data that has survived has none here. */
+  readonly #newest: Map<string, Snapshot>;
+  /** The names of the items that have survived. */
+  readonly #adopted = new Set<string>();
 
   constructor(restic: Restic, disk: VolumeDisk, saved: SavedData, options: RecoveryOptions) {
     this.#restic = restic;
@@ -79,10 +86,15 @@ class ItemRestorer implements RestoredItems {
     this.#options = options;
     this.#progress = new Progress(options.dataDirectory);
     this.#paths = new PathRestorer(this.#progress, saved.workers, options);
+    this.#survivors = new Survivors(restic, this.#paths, saved, options);
+    this.#newest = new Map(saved.newest);
   }
 
-  /** Restores an item, or adds a note that says why it cannot be. */
+  /** Uses an item's files if they have survived, or restores them, or adds a note that says why it cannot. */
   async restore(item: Item): Promise<void> {
+    this.notes.push(...(await this.#survivors.restoreLink(item)));
+    if (await this.#adopt(item)) return;
+
     const snapshot = item.method === "none" ? undefined : this.#saved.newest.get(item.key);
     if (snapshot === undefined || !hasFiles(snapshot)) return this.#noteNoFiles(item, snapshot);
 
@@ -91,6 +103,7 @@ class ItemRestorer implements RestoredItems {
     if (subpath !== "") {
       const copy = this.copies.get(volumeKey(volume));
       if (copy === undefined) return this.#notePostponed(item, "its volume was not");
+      if (this.#adopted.has(volume)) return this.#noteLostPart(item);
       this.copies.set(item.key, copy);
       return;
     }
@@ -108,6 +121,36 @@ class ItemRestorer implements RestoredItems {
     );
   }
 
+  /** Gives an item the files that are at its path, if they have survived. Tells whether it has. */
+  async #adopt(item: Item): Promise<boolean> {
+    const path = hostPathOf(item);
+    const [volume, subpath] = splitName(item.name);
+    const outer = this.copies.get(volumeKey(volume));
+    if (path === undefined || (subpath !== "" && outer?.path === undefined)) return false;
+    const note = await this.#survivors.find(item);
+    if (note === undefined) return false;
+
+    await this.#paths.adopt(item, path);
+    this.#adopted.add(item.name);
+    this.notes.push(note);
+    if (outer !== undefined) {
+      this.copies.set(item.key, outer);
+      return true;
+    }
+    const id = this.#progress.begin(item.key, "survivor");
+    if (item.type === "volume") await this.#disk.link({ name: item.name, id }, path);
+    this.copies.set(item.key, { id, isPooled: false, path });
+    return true;
+  }
+
+  /** Keeps the restore of a volume away from its parts that have survived, as on a disk of their own. */
+  async #spareSurvivingParts({ name }: Item): Promise<void> {
+    for (const part of this.#saved.items) {
+      const isPart = part.name !== name && splitName(part.name)[0] === name;
+      if (isPart && (await this.#survivors.find(part))) this.#newest.delete(part.key);
+    }
+  }
+
   async #restoreAsVolume(item: Item, snapshot: Snapshot): Promise<void> {
     this.#options.say(`Restoring ${item.name} from ${snapshot.began}`);
     const copy = { name: item.name, id: this.#progress.begin(snapshot.id, "volume") };
@@ -118,6 +161,7 @@ class ItemRestorer implements RestoredItems {
 
   async #restoreAtPath(item: Item, path: string, snapshot: Snapshot): Promise<void> {
     this.#options.say(`Restoring ${path} from ${snapshot.began}`);
+    await this.#spareSurvivingParts(item);
     const id = this.#progress.begin(snapshot.id, "path");
     const source = { isFile: snapshot.file !== undefined, fill: this.#fillerOf(item) };
     const excluded = this.#pathsLeftOut(item);
@@ -133,14 +177,14 @@ class ItemRestorer implements RestoredItems {
 
   /** Lists the relative paths of other items inside an item, except its own parts that come back with it. */
   #pathsLeftOut(item: Item): string[] {
-    const { layers } = layersOfItem(item, this.#saved.items, this.#saved.newest);
+    const { layers } = layersOfItem(item, this.#saved.items, this.#newest);
     const isRestored = (subpath: string): boolean => layers.some(({ to }) => isWithin(to, subpath));
     return (item.excluded ?? []).filter((subpath) => !isRestored(subpath));
   }
 
   /** Returns the function that downloads an item into a directory, and notes the files that it will lack. */
   #fillerOf(item: Item, pool?: VolumeDisk["pool"]): (directory: string) => Promise<void> {
-    const { layers, lacking } = layersOfItem(item, this.#saved.items, this.#saved.newest);
+    const { layers, lacking } = layersOfItem(item, this.#saved.items, this.#newest);
     for (const inner of lacking) {
       this.notes.push(`${item.name} was restored without ${inner}, whose files are in no backup.`);
     }
@@ -148,14 +192,25 @@ class ItemRestorer implements RestoredItems {
     return (directory) => fillFromLayers(this.#restic, layers, directory, signal, { pool });
   }
 
-  #noteNoFiles({ type, name, method }: Item, dump: Snapshot | undefined): void {
+  #noteNoFiles({ type, name, method, path }: Item, dump: Snapshot | undefined): void {
     let reason = method === "none" ? "it is excluded from backups" : "it has no backup";
     if (dump) reason = `its backup is a dump, which flotilla backup dump ${shellWord(name)} prints`;
 
     const isWholeVolume = type === "volume" && splitName(name)[1] === "";
     const command = `flotilla volume move --no-copy ${name} ${this.#options.machine.name}`;
-    const advice = isWholeVolume ? ` To start without its data: ${command}` : "";
+    const purpose =
+      path === undefined || this.#options.isTrial
+        ? "To start without its data"
+        : `Put any files that you have at ${path}. To start with what is there`;
+    const advice = isWholeVolume ? ` ${purpose}: ${command}` : "";
     this.notes.push(`${name} was not restored: ${reason}.${advice}`);
+  }
+
+  #noteLostPart({ name }: Item): void {
+    const command = `flotilla backup restore ${shellWord(name)}`;
+    this.notes.push(
+      `${name} was not restored: only the folder around it has survived. To restore it: ${command}`,
+    );
   }
 
   #notePostponed({ name }: Item, reason: string): void {

@@ -5,6 +5,7 @@ import { syncPath } from "@flotilla/internal/node";
 import { type KeyValue, startMember } from "@flotilla/kv";
 import { type RegistryKeys, registryKeys } from "../../../state/keys.js";
 import { decodeAs, encodeRecord, type Records, textOf } from "../../../state/records.js";
+import { dataFeature } from "../../data/index.js";
 import { imagesFeature } from "../../images/index.js";
 import { localPathsFeature } from "../../local-paths/index.js";
 import { poolsFeature } from "../../pools/index.js";
@@ -49,6 +50,7 @@ export class RecordEditor {
     this.#store = store;
     this.#keys = registryKeys(keyPrefix, {
       ...volumesFeature.kinds,
+      ...dataFeature.kinds,
       ...imagesFeature.kinds,
       ...poolsFeature.kinds,
       ...projectsFeature.kinds,

@@ -117,7 +117,10 @@ export class PlaceReporter {
     const resolve = async (path: string): Promise<string> => {
       const realPath = realPaths.get(path) ?? (await resolvePath(path).catch(() => path));
       realPaths.set(path, realPath);
-      if (realPath !== path) report.links[path] = realPath;
+      if (realPath === path) return realPath;
+      report.links[path] = realPath;
+      // A restore recreates a lost link, so it must know which directory on the way that was.
+      await resolve(posix.dirname(path));
       return realPath;
     };
 

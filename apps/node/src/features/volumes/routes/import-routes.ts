@@ -25,7 +25,7 @@ import { anonymousName, type CopyName, newCopyId } from "../copies.js";
 import type { VolumeMove } from "../placement.js";
 import { copyOf, type PeerContext } from "./peer-routes.js";
 import { type ChangeContext, replaceable, runMove, targetMachine } from "./volume-changes.js";
-import { volumeName } from "./volume-routes.js";
+import { volumeName } from "./volume-name.js";
 
 type ImportContext = ChangeContext & PeerContext;
 

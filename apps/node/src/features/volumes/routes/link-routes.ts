@@ -19,7 +19,7 @@ import { type CopyName, newCopyId } from "../copies.js";
 import type { VolumeMove } from "../placement.js";
 import { copyOf, type PeerContext } from "./peer-routes.js";
 import { type ChangeContext, replaceable, runMove, targetMachine } from "./volume-changes.js";
-import { volumeName } from "./volume-routes.js";
+import { volumeName } from "./volume-name.js";
 
 /** The parts that requests about linked volumes depend on. */
 export type LinkContext = ChangeContext & PeerContext;
@@ -61,7 +61,8 @@ export function linkRoutes(router: Router, context: LinkContext): void {
     });
 }
 
-async function linkVolume(
+/** Makes a volume stand for a path of a machine, and moves its units there. */
+export async function linkVolume(
   context: LinkContext,
   name: string,
   { machine: given, path }: MachinePath,

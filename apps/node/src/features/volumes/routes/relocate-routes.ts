@@ -16,7 +16,7 @@ import {
   refuseLinkInCopy,
 } from "./link-routes.js";
 import { runMove, targetMachine } from "./volume-changes.js";
-import { volumeName } from "./volume-routes.js";
+import { volumeName } from "./volume-name.js";
 
 /** A machine with this capability stores treatments, notices edits and relocates volumes. */
 export const TREATMENTS_CAPABILITY = "path-treatments";

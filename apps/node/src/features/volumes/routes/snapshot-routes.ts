@@ -14,7 +14,7 @@ import { SNAPSHOT_CAPABILITY } from "../snapshots/pool.js";
 import type { UserSnapshots } from "../snapshots/user-snapshots.js";
 import type { PeerContext } from "./peer-routes.js";
 import { runMove } from "./volume-changes.js";
-import { volumeName } from "./volume-routes.js";
+import { volumeName } from "./volume-name.js";
 
 const LOCAL = "/flotilla/v1/local/volume-snapshots";
 const RESPONSE_MS = 20_000;

@@ -1,5 +1,4 @@
 import type { MoveResult, VolumeInfo } from "@flotilla/client";
-import { isVolumeName } from "@flotilla/units";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
@@ -14,6 +13,8 @@ import { chooseHome } from "../controller/homes.js";
 import { isCopyName, newCopyId } from "../copies.js";
 import type { VolumeMove } from "../placement.js";
 import { withSizes } from "../sizes.js";
+import { linkVolume } from "./link-routes.js";
+import { survivingPath } from "./lost-link.js";
 import { type PeerContext, sendArchive, storeArchive } from "./peer-routes.js";
 import {
   type ChangeContext,
@@ -26,6 +27,7 @@ import {
   type Selection,
   targetMachine,
 } from "./volume-changes.js";
+import { volumeName } from "./volume-name.js";
 
 type RoutesContext = ChangeContext & PeerContext;
 
@@ -89,7 +91,11 @@ export function volumeRoutes(
       const selection = selectionOf(call);
       const body = checked(PostMoveSchema, await readJson(call.request));
       await view.refresh();
-      await streamJob(call.response, async () => moveVolume(context, selection, body, call.signal));
+      await streamJob(call.response, async () => {
+        const path = await survivingPath(context, selection, body, call.signal);
+        if (path !== undefined) return linkVolume(context, selection.name, path, call.signal);
+        return moveVolume(context, selection, body, call.signal);
+      });
     })
     .on("POST /flotilla/v1/units/:name/move", async (call) => {
       const { name } = unitName(call.parameters);
@@ -168,12 +174,4 @@ function isSet({ query }: Call, name: string): boolean {
 function selectionOf(call: Call): Selection {
   const [, name = "", id = ""] = /^(.*)@(.*)$/.exec(call.parameters["name"] ?? "") ?? [];
   return isCopyName({ name, id }) ? { name, id } : { name: volumeName(call) };
-}
-
-/** Returns the volume that the path of a call names. */
-export function volumeName({ parameters: { name = "" } }: Call): string {
-  if (isVolumeName(name)) return name;
-  throw new NodeError("bad-request", `invalid volume name ${JSON.stringify(name)}`, {
-    hint: "use up to 128 letters, digits, _, . and -",
-  });
 }
