@@ -7,11 +7,11 @@ import { BUSYBOX, startNetworkCluster } from "../network/cluster.js";
 import { canBackUp, passwordFile } from "./support.js";
 
 const FLAGS = ["--ingress=false"];
-const unsaved = (source: string, target: string) => ({
+const bind = (source: string, target: string, backup: unknown) => ({
   type: "bind",
   source,
   target,
-  "x-flotilla": { backup: false },
+  "x-flotilla": { backup },
 });
 
 /** Deploys a project on a server with a data disk. `prepare` runs first, in the project's folder. */
@@ -59,29 +59,38 @@ async function deploy(mountsOn: (disk: string) => unknown[], prepare: string) {
     /** Runs the command at the end of the note that begins with a text. */
     async follow(output: string, note: string) {
       const line = output.split("\n").find((one) => one.includes(`note: ${note}`));
-      const [, command] = /.*: flotilla (.*)/.exec(line ?? output);
+      expect(line, output).toMatch(": flotilla ");
+      const [, command] = /.*: flotilla (.*)/.exec(line);
       await waitFor("the hint to succeed", () => cluster.ok(...command.split(" ")));
     },
   };
 }
 
 describe.runIf(canBackUp)("a restore's destination", { timeout: 400_000 * PATIENCE }, () => {
-  it.for([[], ["--no-data"]])("is used if it has survived: %j", async (options) => {
-    const { app, disk, sh, expectSeen, reinstall, follow } = await deploy(
-      (disk) => [unsaved("./films", "/films"), "./data:/data", `${disk}/photos:/photos`],
-      "mkdir films data $disk/photos; echo saved | tee films/f data/f $disk/photos/f",
-    );
-    await sh("flotilla backup run; echo later | tee films/f data/f $disk/photos/f");
+  it.for([{ options: [] }, { options: ["--no-data"] }])(
+    "is used if it has survived: $options",
+    async ({ options }) => {
+      const { app, disk, sh, expectSeen, reinstall, follow } = await deploy(
+        (disk) => [
+          bind("./films", "/films", false),
+          "./data:/data",
+          // An absolute path among the temporary files is saved only on request.
+          bind(`${disk}/photos`, "/photos", { method: "freeze" }),
+        ],
+        "mkdir films data $disk/photos; echo saved | tee films/f data/f $disk/photos/f",
+      );
+      await sh("flotilla backup run; echo later | tee films/f data/f $disk/photos/f");
 
-    const output = await reinstall([], ...options);
-    await expectSeen("/films/f /data/f /photos/f", "later later later");
-    expect(output).toContain("It is newer than its backup");
-    expect(output).not.toMatch(/was not restored|--no-copy/);
+      const output = await reinstall([], ...options);
+      await expectSeen("/films/f /data/f /photos/f", "later later later");
+      expect(output).toContain("It is newer than its backup");
+      expect(output).not.toMatch(/was not restored|--no-copy/);
 
-    await follow(output, `${app.directory}/data `);
-    await follow(output, `${disk}/photos `);
-    await expectSeen("/films/f /data/f /photos/f", "later saved saved");
-  });
+      await follow(output, `${app.directory}/data `);
+      await follow(output, `${disk}/photos `);
+      await expectSeen("/films/f /data/f /photos/f", "later saved saved");
+    },
+  );
 
   it("is reached through the links that were lost, or by the hint if it arrives late", async () => {
     const { app, disk, sh, expectSeen, reinstall, follow } = await deploy(
@@ -89,7 +98,7 @@ describe.runIf(canBackUp)("a restore's destination", { timeout: 400_000 * PATIEN
         "./photos:/photos",
         "./media/music:/music",
         "./gone:/gone",
-        unsaved("./late", "/late"),
+        bind("./late", "/late", false),
       ],
       `mkdir -p late $disk/photos $disk/media/music $disk/gone
       ln -s $disk/photos $disk/media $disk/gone .
