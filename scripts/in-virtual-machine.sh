@@ -2,8 +2,8 @@
 # Runs a shell command, here, on Debian's own kernel with systemd as PID 1:
 #   scripts/in-virtual-machine.sh 'npx vitest run test/limits.integration.test.ts'
 # Not every machine has a kernel with all controllers of cgroup v2. The virtual one sees this machine's files,
-# and what it writes is gone with it. It has an empty disk, /dev/vda, no network, and one CPU unless
-# GUEST_CPUS is set. Needs root on Debian 12, and installs the packages of install-vm-tools.sh.
+# and what it writes is gone with it. It has no network, one CPU unless GUEST_CPUS is set, and an empty disk,
+# /dev/vda, or one for each size in GUEST_DISKS. Needs root on Debian 12, and installs the packages of install-vm-tools.sh.
 set -eu
 command=$1
 cpus=${GUEST_CPUS:-1}
@@ -14,23 +14,7 @@ fail() { echo "$*" >&2; exit 1; }
 [ "$(id -u)" = 0 ] || fail "the virtual machine is to read all of this machine's files: needs root"
 sh "$scripts/install-vm-tools.sh"
 
-# Several guests may start at once.
-mkdir -p "$(dirname "$cache")"
-exec 9>"$cache.lock"
-flock 9
-# The kernel is unpacked only: nothing is installed, and this machine boots as before.
-if [ ! -d "$cache/boot" ]; then
-  rm -rf "$cache.partial" && mkdir -p "$cache.partial"
-  apt-get update -qq
-  package=$(apt-cache depends linux-image-cloud-amd64 | sed -n 's/.*Depends: \(linux-image-.*\)/\1/p')
-  (cd "$cache.partial" && apt-get download -qq "$package" && dpkg-deb -x "$package"_*.deb . && rm "$package"_*.deb) ||
-    fail "cannot download Debian's kernel $package"
-  mv "$cache.partial" "$cache"
-fi
-# With this index, a command that links the modules to /lib/modules has them loaded on demand.
-version=$(ls "$cache/lib/modules")
-[ -e "$cache/lib/modules/$version/modules.dep" ] || depmod -b "$cache" "$version"
-exec 9>&-
+sh "$scripts/unpack-debian-kernel.sh" >/dev/null
 
 work=$(mktemp -d)
 files=
@@ -88,7 +72,12 @@ while [ ! -S "$work/files" ]; do
   kill -0 "$files" 2>/dev/null || fail "$(cat "$work/files.log")"
   sleep 0.1
 done
-truncate -s 512M "$work/disk"
+drives=
+for size in ${GUEST_DISKS:-512M}; do
+  disk=$(mktemp "$work/disk.XXXXXX")
+  truncate -s "$size" "$disk"
+  drives="$drives -drive file=$disk,format=raw,if=virtio"
+done
 # A machine that is virtual itself may have a /dev/kvm that runs only kernels made for it.
 if [ -w /dev/kvm ] && grep -qwE "vmx|svm" /proc/cpuinfo; then
   accelerator="-accel kvm"
@@ -103,7 +92,7 @@ fi
 qemu-system-x86_64 $accelerator -cpu qemu64 -smp "$cpus" -m 2G \
   -object memory-backend-memfd,id=memory,size=2G,share=on -numa node,memdev=memory \
   -chardev socket,id=files,path="$work/files" -device vhost-user-fs-pci,chardev=files,tag=host \
-  -drive file="$work/disk",format=raw,if=virtio \
+  $drives \
   -kernel "$cache"/boot/vmlinuz-* -initrd "$work/first.cpio" \
   -append "console=ttyS1 panic=-1 norandmaps mitigations=off" \
   -nodefaults -no-reboot -display none \

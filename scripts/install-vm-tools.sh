@@ -7,8 +7,10 @@ disks="mmdebstrap debian-archive-keyring squashfs-tools dosfstools e2fsprogs btr
 # The managers run on this machine, and in-virtual-machine.sh runs its programs.
 programs="systemd dbus procps openssh-client curl busybox-static crun runc catatonit tini attr caddy
   iproute2 nftables conntrack wireguard-tools wireguard-go docker-registry skopeo umoci
-  nfs-kernel-server samba"
-packages="$emulator $disks $programs"
+  nfs-kernel-server samba restic"
+# For build-zfs.sh.
+compiler="gcc-12 make libc6-dev libelf1"
+packages="$emulator $disks $programs $compiler"
 # dpkg also knows packages that were removed.
 installed=$(dpkg-query --show --showformat='${db:Status-Status}\n' $packages 2>/dev/null | grep -cx installed || :)
 [ "$installed" -ge "$(echo $packages | wc -w)" ] || sh "$(dirname "$0")/apt-install.sh" $packages
