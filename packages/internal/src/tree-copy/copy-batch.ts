@@ -2,6 +2,7 @@ import { lstatSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { copyWithParents, listOf } from "./copy-with-parents.js";
 import { updateLargeFile } from "./large-file.js";
+import { compareAttributes } from "./lost-attributes.js";
 import { DESCRIPTORS, OpenDirectories } from "./open-directories.js";
 import { hasVanished, ProgramError, run } from "./programs.js";
 import { bytesOf, factsOf, isDirectory, type Listing, rawPath, type Version } from "./scan.js";
@@ -13,6 +14,8 @@ export interface Piece {
   readonly path: string;
   /** The content of a large file, which later versions reuse. `path` then has only the attributes. */
   readonly content?: string;
+  /** The name of an extended attribute that the copy lacks. */
+  readonly lostAttribute?: string;
 }
 
 /** Entries of a tree to copy. */
@@ -25,6 +28,8 @@ export interface Batch {
   readonly directory: string;
   /** The directory that has the content of large files, by inode. */
   readonly contents: string;
+  /** The inodes that cannot have such a file: see {@link ambiguousInodes}. */
+  readonly ambiguous: ReadonlySet<string>;
   readonly isLive: boolean;
 }
 
@@ -43,12 +48,13 @@ export async function copyBatch(batch: Batch): Promise<Map<string, Piece>> {
     const version = listing.get(path)!;
     const name = open.locate(path);
     if (name === undefined) continue;
-    const content = await copyIfLarge(name, version, batch.contents);
+    const content = await copyIfLarge(name, version, batch);
     if (content !== undefined) contents.set(path, content);
     if (isDirectory(version)) directories.set(name, path);
     else (content === undefined ? files : largeFiles).set(name, path);
   }
   const pieces = new Map<string, Piece>();
+  const originals = new Map<string, string>();
   const copy = async (kind: string, entries: Map<string, string>, how: Copy): Promise<void> => {
     if (entries.size === 0) return;
     const target = join(directory, kind);
@@ -59,6 +65,7 @@ export async function copyBatch(batch: Batch): Promise<Map<string, Piece>> {
       const content = contents.get(path);
       if (!lstatSync(bytesOf(piece), { throwIfNoEntry: false })) continue;
       pieces.set(path, { path: piece, ...(content && { content }) });
+      originals.set(piece, `${DESCRIPTORS}/${name}`);
     }
   };
   await Promise.all([
@@ -66,17 +73,36 @@ export async function copyBatch(batch: Batch): Promise<Map<string, Piece>> {
     copy("files", files, copyFiles("--reflink=auto")),
     copy("attributes", largeFiles, copyFiles("--attributes-only")),
   ]);
+
+  const lost = await compareAttributes(originals);
+  for (const [path, piece] of pieces) {
+    const lostAttribute = lost.get(piece.path);
+    if (lostAttribute !== undefined) pieces.set(path, { ...piece, lostAttribute });
+  }
   return pieces;
+}
+
+/** Returns the inode numbers that several large files have, as on an NFS export with subvolumes. */
+export function ambiguousInodes(listing: Listing): Set<string> {
+  const versions = new Map<string, Version>();
+  const ambiguous = new Set<string>();
+  for (const version of listing.values()) {
+    const { inode, size } = factsOf(version);
+    if (size < LARGE_BYTES) continue;
+    if ((versions.get(inode) ?? version) !== version) ambiguous.add(inode);
+    versions.set(inode, version);
+  }
+  return ambiguous;
 }
 
 /** Returns the file that has the content now, unless cp has to copy it. */
 async function copyIfLarge(
   name: string,
   version: Version,
-  contents: string,
+  { contents, ambiguous }: Batch,
 ): Promise<string | undefined> {
   const { type, inode, size } = factsOf(version);
-  if (type !== "f" || size < LARGE_BYTES) return undefined;
+  if (type !== "f" || size < LARGE_BYTES || ambiguous.has(inode)) return undefined;
   const content = join(contents, inode);
   const source = bytesOf(`${DESCRIPTORS}/${name}`);
   return (await updateLargeFile(source, inode, content)) ? content : undefined;

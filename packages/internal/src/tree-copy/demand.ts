@@ -1,5 +1,5 @@
 import { lstatSync } from "node:fs";
-import { bytesOf, factsOf, isDirectory, type Listing, type Version } from "./scan.js";
+import { bytesOf, factsOf, isDirectory, isTracked, type Listing, type Version } from "./scan.js";
 
 /** The room that a copy of some entries takes. */
 export interface Demand {
@@ -39,8 +39,9 @@ export function portionOf(root: string, entries: Listing, now: number, roomBytes
   return new Map([...entries].filter(([, version]) => isDirectory(version) || chosen.has(version)));
 }
 
+/** An untracked file is copied only during the pause, like one that is being written. */
 function isInUse(version: Version, now: number): boolean {
-  return factsOf(version).changedAt > now - IN_USE_MS;
+  return !isTracked(version) || factsOf(version).changedAt > now - IN_USE_MS;
 }
 
 function sizesOf(root: string, entries: Listing): Map<Version, number> {

@@ -1,6 +1,8 @@
 // Copies a directory that is in use, so that its writers need to pause only for the last changes.
 export { catchUp } from "./catch-up.js";
 export type { Demand } from "./demand.js";
+export { canCopyInPasses, canCopyLive, FileSystems, tracksWrites } from "./file-systems.js";
+export { findLostAttribute, type LostAttribute } from "./lost-attributes.js";
 export { endPrograms, hasVanished, run } from "./programs.js";
 export {
   bytesOf,
@@ -13,5 +15,4 @@ export {
   type Version,
 } from "./scan.js";
 export { TAR_METADATA } from "./tar-metadata.js";
-export { canCopyLive, tracksWrites } from "./tracks-writes.js";
 export { TreeCopier } from "./tree-copier.js";

@@ -1,5 +1,6 @@
 import { constants, copyFile, type FileHandle, open, rename } from "node:fs/promises";
 import { DESCRIPTORS, hasMoved } from "./open-directories.js";
+import { inodeOf } from "./scan.js";
 
 const BLOCK_BYTES = 1 << 20;
 
@@ -20,7 +21,7 @@ export async function updateLargeFile(
   });
   if (from === undefined) return false;
   const stats = await from.stat({ bigint: true });
-  const isSame = stats.isFile() && `${stats.dev}:${stats.ino}` === inode;
+  const isSame = stats.isFile() && inodeOf(stats) === inode;
   if (!isSame || stats.blocks * 512n < stats.size) return false;
   if (await reflink(from, target)) return true;
   await using to = await open(target, O_CREAT | O_RDWR, 0o600);

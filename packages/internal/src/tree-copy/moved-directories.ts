@@ -5,6 +5,7 @@ import { hasMoved } from "./open-directories.js";
 import {
   bytesOf,
   factsOf,
+  inodeOf,
   isDirectory,
   isExcluded,
   type Listing,
@@ -45,7 +46,7 @@ export function findMovedDirectory(pass: Pass): string | undefined {
       const stats = statsOf(absolute);
       if (stats === undefined || isExcluded(absolute, excluded)) continue;
 
-      const inode = `${stats.dev}:${stats.ino}`;
+      const inode = inodeOf(stats);
       if (factsOf(listing.get(path) ?? "").inode === inode && !missing.has(path)) continue;
 
       copied ??= copiedDirectories(pass);

@@ -1,5 +1,5 @@
 import { closeSync, constants, lstatSync, openSync, realpathSync } from "node:fs";
-import { bytesOf, factsOf, isDirectory, type Listing, splitPath } from "./scan.js";
+import { bytesOf, factsOf, inodeOf, isDirectory, type Listing, splitPath } from "./scan.js";
 
 /** A directory in which each open directory has its descriptor as its name, also for other processes. */
 export const DESCRIPTORS: string = realpathSync("/proc/self/fd");
@@ -28,7 +28,7 @@ export class OpenDirectories implements Disposable {
     const located = `${descriptor}/${name}`;
     const options = { bigint: true, throwIfNoEntry: false } as const;
     const stats = lstatSync(bytesOf(`${DESCRIPTORS}/${located}`), options);
-    return stats && `${stats.dev}:${stats.ino}` === factsOf(version).inode ? located : undefined;
+    return stats && inodeOf(stats) === factsOf(version).inode ? located : undefined;
   }
 
   [Symbol.dispose](): void {

@@ -1,11 +1,14 @@
-import { lstatSync } from "node:fs";
+import { type BigIntStats, lstatSync } from "node:fs";
 import { hasVanished, run } from "./programs.js";
 
 /**
  * One state of an inode, as `TYPE DEVICE:INODE CTIME SIZE`. No program can set a ctime, and every write,
- * rename, link or change of attributes gives the inode a new one.
+ * rename, link or change of attributes gives the inode a new one. Further words may follow.
  */
 export type Version = string;
+
+/** Ends a version whose ctime may miss writes. */
+const UNTRACKED = " untracked";
 
 /**
  * The version at each relative path of a tree. The root is "", and a directory precedes its entries. A
@@ -28,10 +31,15 @@ export async function scan(
     return [...test, "-prune", "-o"];
   });
   const command = ["find", root, ...pruned, "-printf", "%y %D:%i %C@ %s\\0%P\\0"];
-  const output = await run(command, { accepted: isLive ? [0, 1] : [0], tolerates: hasVanished });
+  const output = await run(command, { tolerates: isLive ? mayPass : hasVanished });
   const listing = parseListing(output);
   if (!listing.has("")) throw new Error(`${root} was moved or removed`);
   return listing;
+}
+
+/** Tells whether a later scan may be spared an error of find. A directory that is mounted inside itself stays so. */
+function mayPass(line: string): boolean {
+  return line.startsWith("find: ") && !line.includes("File system loop detected");
 }
 
 /** Tells whether {@link scan} leaves out an absolute path, given in the form that a listing has. */
@@ -47,7 +55,12 @@ export function isExcluded(path: string, excluded: readonly string[]): boolean {
 export function presentVersion(path: string): Version | undefined {
   const stats = lstatSync(bytesOf(path), { bigint: true, throwIfNoEntry: false });
   if (!stats?.isFile()) return undefined;
-  return `f ${stats.dev}:${stats.ino} ${Date.now() / 1_000} ${stats.size}`;
+  return `f ${inodeOf(stats)} ${Date.now() / 1_000} ${stats.size}`;
+}
+
+/** Returns a file's `DEVICE:INODE`, as a version has it. Node makes half of mergerfs's inode numbers negative. */
+export function inodeOf({ dev, ino }: BigIntStats): string {
+  return `${dev}:${BigInt.asUintN(64, ino)}`;
 }
 
 /** Reads pairs of a version and a path, each of which ends with a zero byte. */
@@ -71,6 +84,27 @@ export function factsOf(version: Version): {
   return { type, inode, changedAt: Number(seconds) * 1_000, size: Number(size) };
 }
 
+/** Marks a version as one that may stand for several contents, however old it is. */
+export function untracked(version: Version): Version {
+  return `${version}${UNTRACKED}`;
+}
+
+/** Tells whether a version lacks the mark of {@link untracked}. */
+export function isTracked(version: Version): boolean {
+  return !version.endsWith(UNTRACKED);
+}
+
+/** Gives each directory a version of its own. A bind mount can show one twice, and its copies cannot be links. */
+export function separateDirectories(listing: Map<string, Version>): void {
+  const counts = new Map<Version, number>();
+  for (const [path, version] of listing) {
+    if (!isDirectory(version)) continue;
+    const count = counts.get(version) ?? 0;
+    counts.set(version, count + 1);
+    if (count > 0) listing.set(path, `${version} ${count}`);
+  }
+}
+
 /** File times come from a coarse clock, some have whole seconds, and a write sets them when it begins. */
 export const SLACK_MS = 2_000;
 
@@ -79,7 +113,7 @@ export const SLACK_MS = 2_000;
  * changes no time. After a sync, a file can have such pages only if its ctime is later than the sync's start.
  */
 export function isSettled(version: Version, syncedAt: number): boolean {
-  return factsOf(version).changedAt < syncedAt - SLACK_MS;
+  return isTracked(version) && factsOf(version).changedAt < syncedAt - SLACK_MS;
 }
 
 /** Tells whether a version is that of a directory. */

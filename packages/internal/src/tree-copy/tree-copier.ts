@@ -1,20 +1,23 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { assemble } from "./assemble.js";
-import { copyBatch, type Piece } from "./copy-batch.js";
+import { ambiguousInodes, copyBatch, type Piece } from "./copy-batch.js";
 import { type Demand, demandOf, portionOf } from "./demand.js";
+import { FileSystems } from "./file-systems.js";
+import { type LostAttribute, lostAttribute } from "./lost-attributes.js";
 import { findMovedDirectory } from "./moved-directories.js";
-import { run } from "./programs.js";
 import {
   bytesOf,
   factsOf,
   isDirectory,
   isSettled,
+  isTracked,
   type Listing,
   presentVersion,
   rawPath,
   SLACK_MS,
   scan,
+  separateDirectories,
   splitPath,
   type Version,
 } from "./scan.js";
@@ -28,7 +31,8 @@ const REPLACEMENTS_MAX = 10;
 
 /**
  * Copies a tree in passes. Each pass copies the versions that it has no piece for, so a renamed directory
- * or another name of a file costs nothing. The pieces become a tree only after the last pass.
+ * or another name of a file costs nothing. The pieces become a tree only after the last pass. That
+ * pass also copies all entries of the file systems that are untracked: see {@link FileSystems}.
  */
 export class TreeCopier {
   readonly #source: string;
@@ -43,6 +47,8 @@ export class TreeCopier {
   #survey: Survey = { listing: new Map(), changes: new Map() };
   /** When the latest sync began. */
   #syncedAt = 0;
+  /** See {@link FileSystems.lagMs}. */
+  #lagMs = 0;
   /** The survey comes from {@link TreeCopier.measure}, and no pass has used it yet. */
   #isMeasured = false;
   #batches = 0;
@@ -60,7 +66,6 @@ export class TreeCopier {
 
   /** Returns the room that the first pass needs. */
   async measure(): Promise<Demand> {
-    await this.#sync();
     await this.#scan(true);
     this.#isMeasured = true;
     return demandOf(rawPath(this.#source), this.#survey.changes, this.#syncedAt);
@@ -68,15 +73,13 @@ export class TreeCopier {
 
   /** Copies the changes while writers run. Returns the milliseconds that this took, without the scan. */
   async copyLive(): Promise<number> {
-    if (!this.#isMeasured) {
-      await this.#sync();
-      await this.#scan(true);
-    }
+    if (!this.#isMeasured) await this.#scan(true);
     this.#isMeasured = false;
 
     const start = performance.now();
     this.#deleteOutdated();
-    for (const version of await this.#copyMissing(this.#survey.changes, true)) {
+    const tracked = new Map([...this.#survey.changes].filter(([, version]) => isTracked(version)));
+    for (const version of await this.#copyMissing(tracked, true)) {
       if (!isSettled(version, this.#syncedAt)) this.#unsettled.add(version);
     }
     return performance.now() - start;
@@ -118,6 +121,15 @@ export class TreeCopier {
     await this.#copyReplacements();
   }
 
+  /** Returns an extended attribute that the copies so far lack, because the target's file system refuses it. */
+  findLostAttribute(): LostAttribute | undefined {
+    for (const [path, version] of this.#survey.changes) {
+      const name = this.#pieces.get(version)?.lostAttribute;
+      if (name !== undefined) return lostAttribute(path, name);
+    }
+    return undefined;
+  }
+
   /** Makes the target the tree that the last pass saw, and returns its number of placeholders. It does not sync. */
   async finish(): Promise<number> {
     this.#forgetMissing();
@@ -135,20 +147,29 @@ export class TreeCopier {
 
   /** Makes the finished target the skeleton. Unless its content `isSaved`, the next copy repeats the changes. */
   async keep(isSaved: boolean): Promise<void> {
+    const isExact = (version: Version): boolean =>
+      isSettled(version, this.#syncedAt - this.#lagMs) &&
+      this.#pieces.get(version)?.lostAttribute === undefined;
     await this.#skeleton?.keep(
       this.#survey,
       this.#target,
-      (version) => isSaved && isSettled(version, this.#syncedAt),
+      (version) => isSaved && isExact(version),
     );
   }
 
-  async #sync(): Promise<void> {
-    this.#syncedAt = Date.now();
-    await run(["sync", "--file-system", "--", this.#source]);
-  }
-
+  /** Surveys the source. A live pass syncs it first, so that the later ones notice every write. */
   async #scan(isLive: boolean): Promise<void> {
+    const fileSystems = await FileSystems.of(this.#source, this.#excluded);
+    this.#lagMs = fileSystems.lagMs;
+    if (isLive) {
+      this.#syncedAt = Date.now();
+      await fileSystems.sync();
+    }
+    await fileSystems.reveal({ isPaused: !isLive });
+
     const listing = await scan(this.#source, this.#excluded, isLive);
+    separateDirectories(listing);
+    fileSystems.markUntracked(listing);
     this.#survey = { listing, changes: this.#skeleton?.changesIn(listing) ?? listing };
   }
 
@@ -165,7 +186,10 @@ export class TreeCopier {
     }
 
     const all = [...missing.values()];
-    const shared = { root: rawPath(this.#source), contents: this.#contents, listing, isLive };
+    if (all.length === 0) return [];
+    const ambiguous = ambiguousInodes(listing);
+    const root = rawPath(this.#source);
+    const shared = { root, contents: this.#contents, ambiguous, listing, isLive };
     for (let start = 0; start < all.length; start += BATCH_ENTRIES) {
       const paths = all.slice(start, start + BATCH_ENTRIES);
       const directory = join(this.#work, `${this.#batches++}`);

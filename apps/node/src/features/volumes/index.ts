@@ -36,7 +36,7 @@ import { SNAPSHOT_CAPABILITY, type Snapshot, type SnapshotPool } from "./snapsho
 import { storedVolumes } from "./stored-data.js";
 
 export { type MountTable, readMountTable } from "@flotilla/internal/node";
-export { canCopyLive, tracksWrites } from "@flotilla/internal/tree-copy";
+export { canCopyLive } from "@flotilla/internal/tree-copy";
 export { pack, unpack } from "./archive.js";
 export { allModels, dataIdOf, findVolume, listVolumes, unknownVolume } from "./catalog.js";
 export { moveBlockers } from "./claims.js";

@@ -1,4 +1,5 @@
 import { mkdir, statfs } from "node:fs/promises";
+import type { LostAttribute } from "@flotilla/internal/tree-copy";
 import { type Copy, erase } from "../../data/index.js";
 import { LiveCopy } from "../../volumes/index.js";
 import { errorText, type Job } from "../context.js";
@@ -20,12 +21,20 @@ export interface IncrementalOptions extends Job {
   readonly roomBytes: number;
   readonly skeletons: Skeletons;
   readonly uploader: Pick<Uploader, "hasSnapshot" | "uploadDraft" | "uploadFiles">;
+  /** Receives the reason if the upload will lack an extended attribute that was set just before the pause. */
+  onLoss(reason: string): void;
 }
 
 /** The reason for which an item gets no local copy. */
 export const NO_ROOM = "flotillad's data directory has too little free space";
 /** restic lists all earlier files for each portion. */
 const PORTIONS_MAX = 200;
+
+/** Says why a local copy cannot stand for its files. */
+export function describeLoss({ path, name }: LostAttribute): string {
+  const file = JSON.stringify(path || ".");
+  return `flotillad's data directory cannot store the extended attribute ${JSON.stringify(name)} of ${file}`;
+}
 
 /**
  * Copies only the files that have changed since an item's last backup, and uploads them after the pause.
@@ -47,6 +56,7 @@ export class IncrementalCopy implements Copy {
   async catchUp(): Promise<void> {
     if (this.#live === undefined) await this.#makeChangesFit();
     await this.#live!.catchUp();
+    await this.#checkAttributes();
   }
 
   copyLast(): Promise<void> {
@@ -54,6 +64,8 @@ export class IncrementalCopy implements Copy {
   }
 
   async finish(): Promise<void> {
+    const lost = await this.#live!.findLostAttribute();
+    if (lost !== undefined) this.#options.onLoss(describeLoss(lost));
     await this.#upload({ isDraft: false });
   }
 
@@ -79,9 +91,16 @@ export class IncrementalCopy implements Copy {
       earlierBytes = bytes;
 
       await live.copyPortion(roomBytes);
+      await this.#checkAttributes();
       await this.#upload({ isDraft: true });
       await this[Symbol.asyncDispose]();
     }
+  }
+
+  /** Throws if the copy lacks an extended attribute, while there is time to save the item in another way. */
+  async #checkAttributes(): Promise<void> {
+    const lost = await this.#live!.findLostAttribute();
+    if (lost !== undefined) throw new Error(describeLoss(lost));
   }
 
   /** Starts a copy on the item's skeleton, or on an empty one if the repository lacks its content. */

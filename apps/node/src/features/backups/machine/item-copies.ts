@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { makeDirectories } from "@flotilla/internal/node";
+import { canCopyInPasses, FileSystems, findLostAttribute } from "@flotilla/internal/tree-copy";
 import {
   type CaptureSource,
   type Copy,
@@ -7,10 +8,10 @@ import {
   erase,
   mountsWithin,
 } from "../../data/index.js";
-import { canCopyLive, diskUsage, freeBytes, RESERVE_BYTES } from "../../volumes/index.js";
+import { diskUsage, freeBytes, RESERVE_BYTES } from "../../volumes/index.js";
 import { errorText, type Job } from "../context.js";
 import type { Item } from "../items.js";
-import { IncrementalCopy, NO_ROOM } from "./incremental-copy.js";
+import { describeLoss, IncrementalCopy, NO_ROOM } from "./incremental-copy.js";
 import { livePathOf } from "./item-files.js";
 import type { Method, SaverParts } from "./save-task.js";
 import { Skeletons } from "./skeletons.js";
@@ -101,15 +102,14 @@ export class ItemCopies {
     let copy: Copy | undefined;
     const catchUp = async (): Promise<void> => {
       try {
-        copy ??= await this.#local(item, signal);
+        copy ??= await this.#local(item, direct, signal);
         await copy.catchUp();
       } catch (error) {
         signal.throwIfAborted();
         await copy?.[Symbol.asyncDispose]();
         copy = direct;
         await direct.catchUp();
-        const text = `${item.name} had no local copy, so its changes are uploaded during the freeze: ${errorText(error)}`;
-        await this.#job.report({ type: "status", text });
+        await this.#reportNoCopy(item, errorText(error));
       }
     };
     return {
@@ -120,8 +120,18 @@ export class ItemCopies {
     };
   }
 
-  /** Throws if the item can have no local copy. */
-  async #local(item: Item, signal: AbortSignal): Promise<Copy> {
+  async #reportNoCopy({ name }: Item, reason: string): Promise<void> {
+    const text = `${name} had no local copy, so its changes are uploaded during the freeze: ${reason}`;
+    await this.#job.report({ type: "status", text });
+  }
+
+  /** Records why an item's backup is partial, unless it has a more serious problem, such as a missing journal. */
+  #markPartial({ key }: Item, partial: "changed" | "attributes", text: string): void {
+    if (!this.#uploader.problems.has(key)) this.#uploader.problems.set(key, { text, partial });
+  }
+
+  /** Throws if the item can have no local copy. `direct` takes over if that shows only during the pause. */
+  async #local(item: Item, direct: Copy, signal: AbortSignal): Promise<Copy> {
     const uploader = this.#uploader;
     const source = await livePathOf(this.#machine, item);
     const innerPaths = uploader.excludedPaths(item, source).map((path) => join(source, path));
@@ -131,11 +141,27 @@ export class ItemCopies {
     const spareBytes = (await freeBytes(this.#directory)) - RESERVE_BYTES - this.#promisedBytes;
     const roomBytes = spareBytes * SHARE_OF_FREE;
 
-    if (await canCopyLive(source)) {
+    const fileSystems = await FileSystems.of(source, innerPaths);
+    for (const path of fileSystems.untracked) {
+      const text = `all of ${path} is read during the freeze, because its file system may not record every write`;
+      await this.#job.report({ type: "status", text });
+    }
+
+    if (fileSystems.hasTracked && (await canCopyInPasses(source))) {
       const skeletons = new Skeletons(this.#machine.directory.path);
       const excluded = [...innerPaths, ...uploader.excludedNames(item)];
       const places = { source, target, excluded, skeletons };
-      return new IncrementalCopy({ ...this.#job, ...places, item, roomBytes, uploader, signal });
+      const onLoss = (reason: string): void =>
+        this.#markPartial(item, "attributes", `${reason}; the next backup saves it`);
+      return new IncrementalCopy({
+        ...this.#job,
+        ...places,
+        item,
+        roomBytes,
+        uploader,
+        signal,
+        onLoss,
+      });
     }
 
     // A whole copy can leave nothing out, and the size below is that of only one file system.
@@ -146,14 +172,19 @@ export class ItemCopies {
     this.#promisedBytes += bytes;
 
     const text = `a program outside the cluster changed ${item.name} while it was copied, so the backup may lack files or folders that it renamed`;
-    const markPartial = (): void => {
-      // A missing journal is the more serious problem.
-      if (uploader.problems.has(item.key)) return;
-      uploader.problems.set(item.key, { text, partial: "changed" });
-    };
+    let isUploaded = false;
     return copyInSteps({
-      copyLast: () => copyWhole(source, target, signal, markPartial),
-      finish: () => uploader.uploadFiles(item, "freeze", { localCopy: target, signal }),
+      copyLast: async () => {
+        await copyWhole(source, target, signal, () => this.#markPartial(item, "changed", text));
+        const lost = await findLostAttribute(source, target, signal);
+        if (lost === undefined) return;
+        void this.#reportNoCopy(item, describeLoss(lost));
+        await direct.copyLast();
+        isUploaded = true;
+      },
+      async finish() {
+        if (!isUploaded) await uploader.uploadFiles(item, "freeze", { localCopy: target, signal });
+      },
       [Symbol.asyncDispose]: () => erase(target, new AbortController().signal),
     });
   }

@@ -76,6 +76,7 @@ describe.runIf(canSave)("a machine's share of a backup", { timeout: 120_000 }, (
 
   it("keeps nothing from a freeze during which a writer ran", async () => {
     const { hooks, save, mountTmpfs } = await start({ volumes: ["copied", "uploaded"] });
+    mountTmpfs("uploaded");
     mountTmpfs("uploaded/disk");
     hooks.thaw = () => Promise.reject(new Error("it ran"));
     expect(await save()).toMatchObject({
@@ -84,11 +85,11 @@ describe.runIf(canSave)("a machine's share of a backup", { timeout: 120_000 }, (
     });
   });
 
-  it("makes no local copy of a directory that has another disk mounted below it", async () => {
+  it("uploads a directory that has another disk mounted below it after the freeze", async () => {
     const { steps, save, mountTmpfs } = await start();
     mountTmpfs("data/media");
     await save();
-    expect(steps).toEqual(["draft", "flush", "freeze", "upload", "thaw"]);
+    expect(steps).toEqual(["flush", "freeze", "thaw", "upload"]);
   });
 
   it("shares the free space among copies that write nothing before the pause", async () => {

@@ -17,10 +17,17 @@ export interface Label {
   readonly usedAt: number;
 }
 
+/** Skeletons without this format may lack extended attributes. */
+const FORMAT = 2;
 const LabelSchema = v.pipe(
   v.string(),
   v.parseJson(),
-  v.object({ source: v.string(), snapshot: v.string(), usedAt: v.number() }),
+  v.object({
+    format: v.literal(FORMAT),
+    source: v.string(),
+    snapshot: v.string(),
+    usedAt: v.number(),
+  }),
 );
 const LABEL = "label.json";
 /** Long enough for a monthly schedule. */
@@ -57,7 +64,8 @@ export class Skeletons {
 
   /** Marks a skeleton as usable. It needs no sync, because a torn label counts as none. */
   label(key: string, label: Label): Promise<void> {
-    return writeFile(join(this.directoryOf(key), LABEL), JSON.stringify(label));
+    const text = JSON.stringify({ format: FORMAT, ...label });
+    return writeFile(join(this.directoryOf(key), LABEL), text);
   }
 
   /** Deletes the skeletons that are unusable, long unused, or of data that is gone. No copy may be in progress. */

@@ -1,8 +1,8 @@
 import { join, relative, resolve } from "node:path";
 import type { Writable } from "node:stream";
 import { anySignal } from "@flotilla/internal";
+import { FileSystems } from "@flotilla/internal/tree-copy";
 import { isWithin, NOT_DATA, whileInUse } from "../../data/index.js";
-import { tracksWrites } from "../../volumes/index.js";
 import { errorText, type Job } from "../context.js";
 import type { Item } from "../items.js";
 import { excludesTag } from "../layers.js";
@@ -34,7 +34,7 @@ type Overrides = Partial<Pick<SaveOptions, "signal" | "parent" | "isUrgent" | "p
 interface Problem {
   readonly text: string;
   /** The snapshot's tag. */
-  readonly partial: "yes" | "unknown" | "changed";
+  readonly partial: "yes" | "unknown" | "changed" | "attributes";
 }
 
 /** Uploads the items of one task to the repository, and records the outcome of each. It pauses no unit. */
@@ -200,12 +200,20 @@ export class Uploader {
     const options = { parent: this.#task.parents[item.key], mayVanish, ...common };
 
     // With a parent, restic skips the files whose times are unchanged. Not every file system updates them.
-    if (!(await tracksWrites(path))) {
+    const innerPaths = this.excludedPaths(item, path).map((inner) => join(path, inner));
+    const fileSystems = await FileSystems.of(path, innerPaths);
+    if (fileSystems.untracked.length > 0) {
       return savePath(this.#restic, path, { ...options, parent: undefined });
     }
     const save = (): Promise<Saved> => savePath(this.#restic, path, options);
+    const { signal } = options;
     const isInUse = tags.item === "draft" || tags.method === "live";
-    return isInUse ? whileInUse(path, options.signal, save) : save();
+    if (isInUse) return whileInUse(path, fileSystems, signal, save);
+
+    // Frozen writers keep their mappings, and the next backup must notice their further writes.
+    if (tags.method === "freeze") await fileSystems.sync({ signal });
+    await fileSystems.reveal({ isPaused: true, signal });
+    return save();
   }
 
   /** Returns the tags that name the disks of a real path. Only those count that were mounted throughout. */

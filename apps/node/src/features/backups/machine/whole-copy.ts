@@ -8,7 +8,7 @@ const VANISHED = /No such file or directory|replaced while being copied|Stale fi
 
 /**
  * Copies a file or a tree in one pass, while its units are paused. This is for data whose changes cannot be
- * tracked, as on ZFS or NFS. Files and folders that a program outside the cluster deletes or renames meanwhile
+ * tracked, as on tmpfs or CIFS. Files and folders that a program outside the cluster deletes or renames meanwhile
  * are left out. `onChanged` is called if that may happen.
  */
 export async function copyWhole(

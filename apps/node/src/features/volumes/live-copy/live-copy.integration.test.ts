@@ -8,6 +8,7 @@ import { tracksWrites } from "@flotilla/internal/tree-copy";
 import { waitFor } from "@flotilla/test-support";
 import { canMount } from "@flotilla/test-support/abilities";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { mapFile } from "../../../../test/support/mapped-file.js";
 import { LiveCopy } from "./live-copy.js";
 
 const root = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), "flotilla-live-copy-")));
@@ -46,24 +47,15 @@ getfattr -Rhd -m - -e hex . | awk '/^# file/ { file = $0 } /=/ { print file, $0 
   return sh(directory, script).split("\n").sort();
 }
 
-const [MMAP, READ] = process.arch === "arm64" ? [222, 63] : [9, 0];
+const mappings = [];
+afterAll(() => Promise.all(mappings.map((mapping) => mapping[Symbol.asyncDispose]())));
 
 /** Maps a file. Each call of the result writes to the mapping. */
-function mapFile(path: string): () => Promise<unknown> {
-  const script = `open F, "+<", $ARGV[0]; open R, "/dev/urandom"; $| = 1;
-    my $page = syscall ${MMAP}, 0, 4096, 3, 1, fileno F, 0;
-    while (<STDIN>) { syscall(${READ}, fileno R, $page, 16) == 16 or die $!; print "done" }`;
-  const child = spawn("perl", ["-e", script, path]);
-  mappers.push(child);
-  return () => {
-    child.stdin.write("\n");
-    return once(child.stdout, "data");
-  };
+function writerOf(path: string): () => Promise<unknown> {
+  const mapping = mapFile(path);
+  mappings.push(mapping);
+  return mapping.write;
 }
-const mappers = [];
-afterAll(() => {
-  for (const child of mappers) child.kill();
-});
 
 /** Returns a function that makes one random change to a tree. */
 function changesOf(tree: string, seed: number, writeMapped: () => Promise<unknown>) {
@@ -120,7 +112,7 @@ describe.runIf(canCopy)("a live copy", { timeout: 120_000 }, () => {
     for (const name of [...SEEDS, "links", "skeleton"]) {
       const tree = empty();
       sh(tree, TREE);
-      const writeOnce = mapFile(join(tree, "mapped-once"));
+      const writeOnce = writerOf(join(tree, "mapped-once"));
       await writeOnce();
       trees.set(name, { tree, writeOnce });
     }
@@ -131,7 +123,7 @@ describe.runIf(canCopy)("a live copy", { timeout: 120_000 }, () => {
 
   it.each(SEEDS)("equals a full copy at the pause, with seed %i", async (seed) => {
     const { tree, writeOnce } = trees.get(seed);
-    const change = changesOf(tree, seed, mapFile(join(tree, "mapped")));
+    const change = changesOf(tree, seed, writerOf(join(tree, "mapped")));
     const [target, full] = [empty(), empty()];
     await using copy = new LiveCopy(tree, target, [], signal);
     await copy.catchUp();

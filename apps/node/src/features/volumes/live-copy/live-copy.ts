@@ -1,5 +1,5 @@
 import { createInterface } from "node:readline";
-import { catchUp, type Demand } from "@flotilla/internal/tree-copy";
+import { catchUp, type Demand, type LostAttribute } from "@flotilla/internal/tree-copy";
 import { ownProgram, type Program, startProgram } from "../run-program.js";
 
 /**
@@ -7,8 +7,7 @@ import { ownProgram, type Program, startProgram } from "../run-program.js";
  * result equals `cp --archive` during the pause, except that directories' times lose their nanoseconds.
  * The work is done by another process, which ends with flotillad.
  *
- * The source must be on one file system that gives a file a new ctime for each change, also through a
- * mapping: see `tracksWrites`. It needs root.
+ * Files whose ctime may miss a change are all copied during the pause: see `FileSystems`. It needs root.
  */
 export class LiveCopy implements AsyncDisposable {
   readonly #program: Program;
@@ -55,6 +54,11 @@ export class LiveCopy implements AsyncDisposable {
   /** Copies the last changes. The writers must be paused, and can continue afterwards. */
   async copyLast(): Promise<void> {
     await this.#step("last");
+  }
+
+  /** Returns an extended attribute that the copy lacks so far, because the target's file system refuses it. */
+  async findLostAttribute(): Promise<LostAttribute | undefined> {
+    return (await this.#step<LostAttribute | null>("lost")) ?? undefined;
   }
 
   /** Completes the target without reading the source, and returns its number of placeholders. It does not sync. */

@@ -21,6 +21,7 @@ function runStep(copier: TreeCopier, line: string): Promise<unknown> {
   if (step === "live") return copier.copyLive();
   if (step === "portion") return copier.copyPortion(Number(value));
   if (step === "last") return copier.copyLast();
+  if (step === "lost") return Promise.resolve(copier.findLostAttribute());
   if (step === "keep") return copier.keep(value === "true");
   return copier.finish();
 }

@@ -2,7 +2,7 @@ import { realpath } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { readOutcome } from "@flotilla/client";
-import { canCopyLive } from "@flotilla/internal/tree-copy";
+import { canCopyInPasses, tracksWrites } from "@flotilla/internal/tree-copy";
 import { bodyOf, streamJob } from "../../../api/job-stream.js";
 import type { Call, CallOf, PeerRoute, Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
@@ -21,7 +21,7 @@ export function precopyRoutes(router: Router, context: PeerContext): void {
   async function directoryOf(call: Call): Promise<string> {
     const copy = await beingMoved(call, context);
     const directory = await realpath(await local.expect(copy));
-    if (await canCopyLive(directory)) return directory;
+    if ((await canCopyInPasses(directory)) && (await tracksWrites(directory))) return directory;
     throw new NodeError("bad-request", `the changes of volume ${copy.name} cannot be tracked`);
   }
 

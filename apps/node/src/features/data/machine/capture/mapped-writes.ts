@@ -1,7 +1,9 @@
+import type { FileSystems } from "@flotilla/internal/tree-copy";
 import { runProgram } from "../../../volumes/index.js";
 
 /** The margin for comparing file times, in seconds. They come from a coarse clock, and some have whole seconds. */
 const SLACK_S = 2;
+const HARMLESS = /No such file or directory$|[Ff]ile system loop/;
 
 /**
  * Runs `save` on files that are in use, so that its snapshot can be the parent of another. restic skips
@@ -10,21 +12,22 @@ const SLACK_S = 2;
  */
 export async function whileInUse<T>(
   source: string,
+  fileSystems: FileSystems,
   signal: AbortSignal,
   save: () => Promise<T>,
 ): Promise<T> {
   const since = Math.floor(Date.now() / 1_000) - SLACK_S;
-  await runProgram(["sync", "--file-system", "--", source], signal);
+  await fileSystems.sync({ signal });
+  await fileSystems.reveal({ isPaused: false, signal });
   const saved = await save();
 
   const changed = [source, "-ignore_readdir_race", "-type", "f", "-newerct", `@${since}`];
   // An append-only file cannot be touched, and cannot be mapped for writing either.
   const touch = ["-exec", "sh", "-c", 'touch -ach -- "$@" 2>/dev/null; true', "sh", "{}", "+"];
-  // A directory that vanishes is an error for find, which continues with the others.
+  // A directory that vanishes, or is mounted inside itself, is an error for find, which continues with the others.
   await runProgram(["find", ...changed, ...touch], signal).catch((error: Error) => {
-    const causes = error.message.split("; ");
-    const haveFilesVanished = causes.every((cause) => cause.endsWith("No such file or directory"));
-    if (!haveFilesVanished) throw error;
+    const isHarmless = error.message.split("; ").every((cause) => HARMLESS.test(cause));
+    if (!isHarmless) throw error;
   });
   return saved;
 }
