@@ -27,10 +27,10 @@ export function isFrozen(
     (unreadableOfMachine(view, machineId) !== undefined && isGlobal()) ||
     (file !== undefined && models.get(name, file).model === undefined);
   if (!isUnreadable) return false;
-  const mayBe = (folder: string, isKnown: boolean): boolean =>
-    isKnown || view.unreadable.has(`${folder}/${name}`);
+  const mayBe = (kind: "unit" | "desired" | "schedule", isKnown: boolean): boolean =>
+    isKnown || view.isUnreadable(kind, name);
   return (
-    mayBe("units", file !== undefined) &&
+    mayBe("unit", file !== undefined) &&
     mayBe("desired", (view.desired.get(name)?.value.state ?? "inactive") !== "inactive") &&
     mayBe("schedule", isGlobal() || view.schedule.get(name)?.value.machine === machineId)
   );

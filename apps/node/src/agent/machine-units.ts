@@ -440,7 +440,7 @@ export class MachineUnits {
         failures.forget(name);
         this.#times.forget(name);
         this.#crashes.forget(name);
-        if (!view.units.has(name)) this.#supervision.creations.noteRemoval(name);
+        if (view.isAbsent("unit", name)) this.#supervision.creations.noteRemoval(name);
       },
       onClaimed: () => {
         heldStarts.lookAgain();

@@ -40,6 +40,8 @@ export type ResourceKind =
 /** Such as `volume:shop_db`. */
 export type Resource = `${ResourceKind}:${string}`;
 
+const NAMED_BY_UNITS: ReadonlySet<ResourceKind> = new Set(["volume", "image", "secret", "config"]);
+
 interface Holder {
   /** Follows "in use by" and "waiting for", such as "the checkpoint of revision 3 of project shop". */
   readonly what: string;
@@ -104,10 +106,24 @@ export function claimsByName(view: ClusterView, kind: ResourceKind): Map<string,
   return byName;
 }
 
-/** Returns the claims on a resource. Every deletion asks this, or {@link claimsByName}. */
+/**
+ * Returns the claims on a resource. Every deletion asks this, or {@link claimsByName}. Only this function
+ * also counts the files of units that cannot be read, so a caller of the other needs `view.canReadAll()`.
+ */
 export function claimsOn(view: ClusterView, resource: Resource): Claim[] {
   const kind = resource.slice(0, resource.indexOf(":")) as ResourceKind;
-  return claimsByName(view, kind).get(resource.slice(kind.length + 1)) ?? [];
+  const known = claimsByName(view, kind).get(resource.slice(kind.length + 1)) ?? [];
+  return NAMED_BY_UNITS.has(kind) ? [...known, ...unreadableClaims(view, resource)] : known;
+}
+
+/** Returns a claim for each unreadable record that may have a unit file which names the resource. */
+function unreadableClaims(view: ClusterView, resource: Resource): ReferenceClaim[] {
+  return view.unreadableRecords("unit", "rollout").map(({ key, name }) => ({
+    type: "unit",
+    what: `the unreadable record ${key}`,
+    hint: `update this machine; if the record is damaged, flotilla destroy ${name} removes it`,
+    resources: [resource],
+  }));
 }
 
 /** Tells whether a claim yields to disk pressure and to an explicit request. */

@@ -54,7 +54,7 @@ export class ConcernedMachines {
 }
 
 /** Global units, and the templates of sockets with Accept=yes, have no schedule record. */
-function mayRunAnywhere({ units, unreadable }: RecordCache, name: string): boolean {
-  if (name.includes("@.") || mayBeGlobal(units.get(name)?.value)) return true;
-  return unreadable.size > 0;
+function mayRunAnywhere(view: RecordCache, name: string): boolean {
+  if (name.includes("@.") || mayBeGlobal(view.units.get(name)?.value)) return true;
+  return !view.canReadAll();
 }

@@ -45,7 +45,7 @@ export function recordDeparture(
   at: number,
 ): RequestOp[] {
   const { unit, machine, cause = causeOf(view, unit, machine) } = leaving;
-  if (!view.units.has(unit) || view.unreadable.has(`departures/${unit}`)) return [];
+  if (!view.units.has(unit) || view.isUnreadable("departure", unit)) return [];
   const reason = (REASONS[cause] ?? schedulerReason(leaving.reason)).slice(0, REASON_LENGTH_MAX);
   const from = [{ machine, cause, reason, at }, ...storedDepartures(view, unit)];
   const record = {

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import type { KeyValuePair } from "@flotilla/kv";
+import type { Compare, KeyValuePair } from "@flotilla/kv";
 import { ConcernedMachines } from "./concerned-machines.js";
 import { type RegistryKeys, splitKey } from "./keys.js";
+import type { Lookup, UnreadableRecord } from "./lookup.js";
 import { RecordDecoder } from "./record-decoder.js";
 import { type Records, textOf } from "./records.js";
 import { ViewChanges } from "./view-changes.js";
@@ -19,7 +20,10 @@ const NONE: ReadonlySet<string> = new Set();
 
 /** The decoded records of the cluster registry, with their indexes. `ClusterView` keeps them current. */
 export class RecordCache {
-  /** Records by kind, then by the rest of their key. For machines and states use the fields below. */
+  /**
+   * The readable records by kind, then by the rest of their key. For machines and states use the fields
+   * below. Before deleting anything for lack of a record, ask {@link RecordCache.lookup}.
+   */
   readonly records: RecordMaps;
   readonly units: Map<string, Versioned<Records["unit"]>>;
   readonly desired: Map<string, Versioned<Records["desired"]>>;
@@ -37,15 +41,13 @@ export class RecordCache {
   readonly tokens: Map<string, Versioned<Records["token"]>>;
   /** Unit name → machine ID → state. */
   readonly states: Map<string, Map<string, Versioned<Records["state"]>>> = new Map();
-  /** Keys below the prefix whose value is damaged or has a newer format, such as `desired/web.service`. */
-  readonly unreadable: Set<string> = new Set();
-  /** The text of those records, for workers that may be able to read them. */
-  readonly unreadableValues: Map<string, Versioned<string>> = new Map();
   engine: Versioned<string> | undefined;
   /** Grows when a machine comes, goes or changes, but not with its TTL: overload changes that of every machine. */
   machinesVersion = 0;
 
   readonly #keys: RegistryKeys;
+  /** By the key below the prefix. */
+  readonly #unreadable = new Map<string, UnreadableRecord>();
   readonly #followers: ViewChanges[] = [];
   /** Machine ID → the names of the units that are scheduled to it. */
   readonly #scheduledOn = new Map<string, Set<string>>();
@@ -72,6 +74,43 @@ export class RecordCache {
     this.tokens = this.records.token;
   }
 
+  /** Tells whether a record is present, absent or unreadable. A state's name is `UNIT/MACHINE`. */
+  lookup<K extends keyof Records>(kind: K, name: string): Lookup<Records[K]> {
+    const key = Buffer.from(this.#keys.of(kind, name));
+    const at = (revision: number): Compare => ({ key, target: "mod", result: "equal", revision });
+
+    const record = this.#readable(kind, name);
+    if (record) return { type: "present", record, unchanged: at(record.modRevision) };
+
+    const unreadable = this.#unreadable.get(this.#pathOf(kind, name));
+    if (unreadable === undefined) return { type: "absent", unchanged: at(0) };
+    return { type: "unreadable", record: unreadable, unchanged: at(unreadable.modRevision) };
+  }
+
+  /** Tells whether {@link RecordCache.lookup} would answer `absent`. */
+  isAbsent(kind: keyof Records, name: string): boolean {
+    return this.#readable(kind, name) === undefined && !this.isUnreadable(kind, name);
+  }
+
+  /** Tells whether {@link RecordCache.lookup} would answer `unreadable`. */
+  isUnreadable(kind: keyof Records, name: string): boolean {
+    return this.#unreadable.size > 0 && this.#unreadable.has(this.#pathOf(kind, name));
+  }
+
+  /** Lists the unreadable records of these kinds, or of all kinds if none is given. */
+  unreadableRecords(...kinds: readonly (keyof Records)[]): UnreadableRecord[] {
+    const all = [...this.#unreadable.values()];
+    return kinds.length === 0 ? all : all.filter(({ kind }) => kinds.includes(kind));
+  }
+
+  /**
+   * Tells whether the maps of these kinds, or of all kinds if none is given, leave no record out. Only
+   * then do they show that nothing refers to an object.
+   */
+  canReadAll(...kinds: readonly (keyof Records)[]): boolean {
+    return this.#unreadable.size === 0 || this.unreadableRecords(...kinds).length === 0;
+  }
+
   /**
    * Sets the one listener that gets the key, below the prefix, of each record that changes. It gets
    * undefined before a listing replaces all records.
@@ -89,7 +128,7 @@ export class RecordCache {
     for (const [unit, states] of this.states) {
       for (const machine of states.keys()) yield `${kinds.state.folder}/${unit}/${machine}`;
     }
-    yield* this.unreadable;
+    yield* this.#unreadable.keys();
   }
 
   /** Returns a tracker of which records have changed. It cannot be unsubscribed. */
@@ -112,8 +151,7 @@ export class RecordCache {
   protected replaceAll(kvs: readonly Entry[]): void {
     for (const map of Object.values(this.records)) map.clear();
     this.#onRecord?.(undefined);
-    this.unreadable.clear();
-    this.unreadableValues.clear();
+    this.#unreadable.clear();
     this.machines.clear();
     this.states.clear();
     this.engine = undefined;
@@ -140,11 +178,13 @@ export class RecordCache {
     concerned.note(this, kind, name, machine);
     const record = versioned(kv && this.#decoder.decode(kind, kv.value));
     const id = rest.join("/");
-    const path = `${folder}/${id}`;
-    const unreadable = record === undefined ? versioned(kv && textOf(kv.value)) : undefined;
-    if (unreadable !== undefined) this.unreadable.add(path);
-    else this.unreadable.delete(path);
-    remember(this.unreadableValues, path, unreadable);
+    const path = this.#pathOf(kind, id);
+    if (kv === undefined || record !== undefined) this.#unreadable.delete(path);
+    else {
+      const { createRevision, modRevision } = kv;
+      const text = textOf(kv.value);
+      this.#unreadable.set(path, { kind, name: id, key: path, text, createRevision, modRevision });
+    }
     this.#onRecord?.(path);
     if (kind !== "state") {
       if (kind === "schedule") this.#index(id, false);
@@ -157,6 +197,16 @@ export class RecordCache {
       remember(this.states, name, byMachine.size === 0 ? undefined : byMachine);
     }
     concerned.note(this, kind, name, machine);
+  }
+
+  #readable<K extends keyof Records>(kind: K, name: string): Versioned<Records[K]> | undefined {
+    if (kind !== "state") return this.records[kind].get(name);
+    const [unit = "", machine = ""] = name.split("/");
+    return this.states.get(unit)?.get(machine) as Versioned<Records[K]> | undefined;
+  }
+
+  #pathOf(kind: keyof Records, name: string): string {
+    return `${this.#keys.kinds[kind].folder}/${name}`;
   }
 
   /** Adds a unit to the set of the machine that it is scheduled to, or removes it. */

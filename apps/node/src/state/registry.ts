@@ -268,8 +268,7 @@ export class Registry {
   }
 
   async destroy(name: string): Promise<void> {
-    const exists = this.#view.units.has(name) || this.#view.unreadable.has(`units/${name}`);
-    if (!exists) throw unknownUnit(name);
+    if (this.#view.isAbsent("unit", name)) throw unknownUnit(name);
     refuseDashboardUnit("destroy", name);
     refusePodContainer(name, this.#view);
     const result = await this.#store.txn({ compare: [], success: destroyOps(this.#keys, name) });

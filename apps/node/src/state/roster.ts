@@ -13,14 +13,15 @@ export function wasRemoved({ records }: ClusterView, id: string): boolean {
 }
 
 /** Returns the machines that have joined or registered, hold no lease and were not removed, by name. */
-export function downMachines({ machines, records, unreadable }: ClusterView): DownMachine[] {
+export function downMachines(view: ClusterView): DownMachine[] {
+  const { machines, records } = view;
   const down: DownMachine[] = [];
   for (const id of new Set([...records.member.keys(), ...records.roster.keys()])) {
     const member = records.member.get(id)?.value;
     const listed = records.roster.get(id)?.value;
     const known = member ?? listed;
     if (known === undefined || member?.removed) continue;
-    if (machines.has(id) || unreadable.has(`machines/${id}`)) continue;
+    if (machines.has(id) || view.isUnreadable("machine", id)) continue;
     const since = listed?.downSince;
     down.push({ id, name: known.name, ip: known.ip, ...(since !== undefined && { since }) });
   }

@@ -16,7 +16,7 @@ export type { UnitRun };
 export function runOf(view: ClusterView, unit: string, machine?: string): UnitRun {
   const desired = view.desired.get(unit)?.value;
   const hash = view.units.get(unit)?.value.hash;
-  if (hash === undefined || isUnreadable(view, "desired", unit)) return { type: "unknown" };
+  if (hash === undefined || view.isUnreadable("desired", unit)) return { type: "unknown" };
   const launch = launchOf(view, unit, machine ? fileOn(view, unit, machine)?.hash : hash);
   if (desired === undefined) return { type: "created" };
   if (launch === undefined) return notLaunched(desired, statesOf(view, unit, machine));
@@ -25,7 +25,7 @@ export function runOf(view: ClusterView, unit: string, machine?: string): UnitRu
     const { machine, at, inputs } = finished;
     return { type: "succeeded", launch, as: "job", machine, at, ...(inputs && { inputs }) };
   }
-  if (isUnreadable(view, "finished", unit)) return { type: "unknown" };
+  if (view.isUnreadable("finished", unit)) return { type: "unknown" };
   const isTimed = timedRunOf(view, unit) !== undefined;
   return recordedExit(desired, launch, isTimed) ?? reported(statesOf(view, unit, machine), launch);
 }
@@ -154,8 +154,4 @@ function statesOf(view: ClusterView, unit: string, machine: string | undefined):
 
 function isUp({ active }: StateRecord): boolean {
   return active !== "inactive" && active !== "failed";
-}
-
-function isUnreadable({ unreadable }: ClusterView, folder: string, unit: string): boolean {
-  return unreadable.size > 0 && unreadable.has(`${folder}/${unit}`);
 }

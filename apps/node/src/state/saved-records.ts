@@ -52,10 +52,24 @@ export function recordsToSave(source: SavedRecordsSource): SavedRecord[] {
       if (isKept || (kind === "desired" && needed.has(name))) add(keys.of(kind, name), record);
     }
   }
+  // Otherwise they would count as absent after a reboot, and a held route would open.
+  for (const { kind, name, text, createRevision, modRevision } of view.unreadableRecords()) {
+    const isKept = !BY_UNIT.has(kind) || units.has(name) || (hasStore && kind === "unit");
+    if (isKept) add(keys.of(kind, name), { value: jsonOrText(text), createRevision, modRevision });
+  }
   for (const name of units) {
     for (const [machine, state] of view.states.get(name) ?? []) {
       if (machine !== machineId) add(keys.state(name, machine), state);
     }
   }
   return saved;
+}
+
+/** Returns a value whose JSON is as unreadable as `text`. */
+function jsonOrText(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
 }

@@ -11,7 +11,7 @@ const NOWHERE = undefined;
 /** Each state belongs to one launched instance of db@.service, and has revision 10. */
 function isMet(condition: string, states: readonly (object | undefined)[], since = 0): boolean {
   const records = { units: new Map(), desired: new Map(), states: new Map(), finished: new Map() };
-  const view = { ...records, unreadable: new Set() };
+  const view = { ...records, isUnreadable: () => false };
   for (const [i, value] of states.entries()) {
     const name = `db@${i}.service`;
     view.units.set(name, { value: { hash: "h" } });

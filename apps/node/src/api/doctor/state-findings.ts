@@ -30,8 +30,8 @@ export function stateFindings(
       explains: displacedBy(view, id).map((where) => ({ codes: ["unit-unplaced"], where })),
     };
   });
-  const unreadable = [...view.unreadable].map(
-    (key): KnownFinding => ({
+  const unreadable = view.unreadableRecords().map(
+    ({ key }): KnownFinding => ({
       severity: "warning",
       code: "unreadable-record",
       where: "cluster",

@@ -1,6 +1,7 @@
 import type { ClusterView, Versioned } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import type { Audience, FollowedRecord, Followers, Link } from "../../state/kinds/kind.js";
+import type { UnreadableRecord } from "../../state/lookup.js";
 import type { FeedRecord } from "../../state/record-feed.js";
 import { encodeRecord, type Records } from "../../state/records.js";
 import { EVERYONE, machineTopic, unitTopic, withTemplate } from "../../state/topics.js";
@@ -112,12 +113,12 @@ export class FeedRecords {
   }
 
   #index(key: string): void {
-    const { view, keys, rules } = this.#source;
-    const { kind, name, record } = this.#find(key);
+    const { keys, rules } = this.#source;
+    const { kind, name, record, unreadable } = this.#find(key);
     if (kind === undefined) return;
     const isAdded = (rule: FollowerRules): boolean => kind in rule;
     if (keys.kinds[kind].followers === "managers" && !rules.some(isAdded)) return;
-    const { modRevision } = record ?? view.unreadableValues.get(key) ?? {};
+    const { modRevision } = record ?? unreadable ?? {};
     if (modRevision === this.#revisions.get(key) && !this.#distrusts) return;
     this.#lines.delete(key);
     if (modRevision === undefined) {
@@ -147,25 +148,29 @@ export class FeedRecords {
 
   #encode(key: string): string {
     const { view } = this.#source;
-    const { kind, record } = this.#find(key);
-    const { value, createRevision, modRevision } =
+    const { kind, record, unreadable } = this.#find(key);
+    const { createRevision, modRevision } = record ?? unreadable ?? view.engine!;
+    const value =
       kind !== undefined && record !== undefined
-        ? { ...record, value: encodeRecord(kind, record.value as never) }
-        : (view.unreadableValues.get(key) ?? view.engine!);
+        ? encodeRecord(kind, record.value as never)
+        : (unreadable?.text ?? view.engine!.value);
     return `${JSON.stringify([key, createRevision, modRevision, value] satisfies FeedRecord)}\n`;
   }
 
   #find(key: string): {
     readonly kind: keyof Records | undefined;
     readonly name: string;
-    readonly record: Versioned<unknown> | undefined;
+    readonly record?: Versioned<unknown>;
+    readonly unreadable?: UnreadableRecord;
   } {
     const { view, keys } = this.#source;
-    const [folder = "", unit = "", machine = ""] = key.split("/", 3);
+    const [folder = ""] = key.split("/", 1);
     const kind = keys.kindIn(folder);
     const name = key.slice(folder.length + 1);
-    if (kind === "state") return { kind, name, record: view.states.get(unit)?.get(machine) };
-    return { kind, name, record: kind && view.records[kind].get(name) };
+    const found = kind && view.lookup(kind, name);
+    if (found?.type === "present") return { kind, name, record: found.record };
+    if (found?.type === "unreadable") return { kind, name, unreadable: found.record };
+    return { kind, name };
   }
 }
 

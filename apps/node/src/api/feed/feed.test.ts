@@ -62,7 +62,7 @@ describe("a worker's view", () => {
       "desired/new.service": { format: 2 },
     });
     expect(keysOf(view)).toEqual(["desired/g.service", "desired/new.service", "units/g.service"]);
-    expect([...view.unreadable]).toEqual(["desired/new.service"]);
+    expect(view.unreadableRecords()).toMatchObject([{ key: "desired/new.service" }]);
   });
 
   it("has the dependencies of its units, but not theirs", async () => {
@@ -146,10 +146,10 @@ describe("a worker's view", () => {
       await Promise.all(Array.from({ length: 12 }, () => write(pick(changes)())));
       await view.refresh();
       await using listed = (await addWorker("w")).view;
-      expect([view.records, view.states, view.unreadable]).toEqual([
+      expect([view.records, view.states, new Set(view.unreadableRecords())]).toEqual([
         listed.records,
         listed.states,
-        listed.unreadable,
+        new Set(listed.unreadableRecords()),
       ]);
     }
   });

@@ -42,7 +42,7 @@ async function movingLater(
     ),
     rollouts: new Map(),
     finished: new Map(),
-    unreadable: new Set(),
+    isUnreadable: () => false,
     scheduledOn: () => new Set(["next.service"]),
   };
   const counts: number[] = [];

@@ -83,14 +83,15 @@ export function isDeferred(action: Action, view: ClusterView): boolean {
 
 /** The plan was made without a record that this version cannot read, so this action may be wrong. */
 function isFrozen({ unit, machine }: Action, view: ClusterView): boolean {
-  if (view.unreadable.size === 0) return false;
+  if (view.canReadAll()) return false;
   if (unreadableOfUnit(view, unit) !== undefined) return true;
   const current = view.schedule.get(unit)?.value.machine;
   if (current === undefined) return unreadableOfMachine(view, machine) !== undefined;
   if ((view.desired.get(unit)?.value.state ?? "inactive") === "inactive") return false;
   if (unreadableOfMachine(view, current) !== undefined) return true;
   // The unit may be leaving only because a neighbour that it needs is missing from the plan.
-  return [...view.unreadable].some((key) => view.states.get(key.split("/")[1] ?? "")?.has(current));
+  const names = view.unreadableRecords().map(({ name }) => name.split("/")[0] ?? "");
+  return names.some((name) => view.states.get(name)?.has(current));
 }
 
 /**

@@ -7,7 +7,7 @@ const changes = ({ live = {}, roster = {}, member = {} }) =>
     {
       machines: mapOf(live),
       records: { roster: mapOf(roster), member: mapOf(member) },
-      unreadable: new Set(),
+      isUnreadable: () => false,
     },
     77,
   );

@@ -17,9 +17,10 @@ type Change = readonly [id: string, record: Records["roster"] | undefined];
 
 /** Returns the changes that bring the roster up to date with the live machines. */
 export function rosterChanges(
-  { machines, records, unreadable }: Pick<ClusterView, "machines" | "records" | "unreadable">,
+  view: Pick<ClusterView, "machines" | "records" | "isUnreadable">,
   now: number,
 ): Change[] {
+  const { machines, records } = view;
   const changes: Change[] = [];
   for (const [id, { value }] of machines) {
     const { name, ip } = value;
@@ -31,12 +32,12 @@ export function rosterChanges(
     } = records.roster.get(id)?.value ?? { name: "", ip: "" };
     const isCurrent =
       known.name === name && known.ip === ip && wasInPlace === inPlace && downSince === undefined;
-    if (isCurrent || unreadable.has(`roster/${id}`)) continue;
+    if (isCurrent || view.isUnreadable("roster", id)) continue;
     changes.push([id, { ...known, name, ip, ...(inPlace && { inPlace }) }]);
   }
   const down: [id: string, since: number][] = [];
   for (const [id, { value }] of records.roster) {
-    if (machines.has(id) || unreadable.has(`machines/${id}`)) continue;
+    if (machines.has(id) || view.isUnreadable("machine", id)) continue;
     if (records.member.get(id)?.value.removed) changes.push([id, undefined]);
     else if (value.downSince === undefined) changes.push([id, { ...value, downSince: now }]);
     else down.push([id, value.downSince]);

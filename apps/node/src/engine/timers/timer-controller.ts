@@ -65,7 +65,7 @@ export class TimerController implements Controller {
     if (timer === undefined || launch === undefined) return undefined;
     const starts = [name, timer.unit];
     const isUnreadable = starts.some((unit) => unreadableOfUnit(view, unit) !== undefined);
-    if (isUnreadable || view.unreadable.has(`timers/${name}`)) return undefined;
+    if (isUnreadable || view.isUnreadable("timer", name)) return undefined;
     const now = this.#now();
     const known = view.timers.get(name)?.value;
     if (known?.launch !== launch) {

@@ -71,6 +71,8 @@ export class Updater {
 
   async step(): Promise<void> {
     const { view, ownership, deploymentsOf, now } = this.#options;
+    // An update would deploy, and forget the images of, only the services that it can read.
+    if (!view.canReadAll("project", "unit", "autoUpdate", "autoUpdateSettings")) return;
     const createdAt = ownership.project(this.#project)?.createdAt;
     const stored = view.records.autoUpdate.get(this.#project)?.value;
     if (stored && stored.project !== createdAt) return this.#write(undefined);

@@ -135,7 +135,7 @@ export function unplacedPaths(known: Known, machine: string): Item[] {
  * {@link listItems} no longer has may still exist, or may be lost, so its backups must not expire.
  */
 export function deletedVolumes(known: Known): (key: string) => boolean {
-  if (known.view.unreadable.size > 0) return () => false;
+  if (!known.view.canReadAll()) return () => false;
   const kept = listVolumes(known).filter(({ state }) => state !== "deleting");
   const names = new Set(kept.map(({ name }) => name));
   return (key) => key.startsWith(volumeKey("")) && !names.has(key.split(":")[1] ?? "");

@@ -116,7 +116,7 @@ it("removes a damaged unit", async () => {
   const { admin, view, put, kinds } = await startExposed();
   await put("unit", DASHBOARD_UNIT, { content: 1 });
   await admin.dashboard.unexpose();
-  expect([...view.unreadable]).toEqual([]);
+  expect(view.unreadableRecords()).toEqual([]);
   expect(kinds()).toEqual(["token"]);
 });
 

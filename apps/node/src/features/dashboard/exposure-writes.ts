@@ -92,9 +92,9 @@ async function commit(options: WriteOptions, plan: () => Change): Promise<void> 
 }
 
 /** Returns the revision of the dashboard's unit, or 0 if it does not exist. */
-function unitRevision({ units, unreadableValues }: ClusterView): number {
-  const stored = units.get(DASHBOARD_UNIT) ?? unreadableValues.get(`units/${DASHBOARD_UNIT}`);
-  return stored?.modRevision ?? 0;
+function unitRevision(view: ClusterView): number {
+  const unit = view.lookup("unit", DASHBOARD_UNIT);
+  return unit.type === "absent" ? 0 : unit.record.modRevision;
 }
 
 /** Returns the deletions of the links and logins that were made up to a revision. */

@@ -1,11 +1,12 @@
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../errors.js";
 import { JobError } from "../../job-error.js";
-import { claimFence, describeHolders } from "../../state/claims.js";
+import { claimFence, claimsOn, describeHolders, isWeak } from "../../state/claims.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
 import { deleteOp, isThere, putOp, touchOp, unchanged } from "../../state/registry.js";
+import { refuseUnreadable } from "../../state/unreadable.js";
 import type { Catalog, FoundImage } from "./catalog.js";
 import type { ImageSummary } from "./jobs.js";
 import { neededImages } from "./pins.js";
@@ -209,7 +210,7 @@ export class CatalogWriter {
       await view.refresh();
       const found = catalog.find(name);
       const isLast = found.tag === undefined || catalog.tagsOf(found.digest).length === 1;
-      const claims = neededImages(view).get(found.digest) ?? [];
+      const claims = claimsOn(view, `image:${found.digest}`).filter((claim) => !isWeak(claim));
       if (isLast && claims[0] !== undefined) {
         const message = `cannot remove ${name}: it is in use by ${describeHolders(claims)}`;
         throw new JobError("in-use", message, claims[0].hint);
@@ -224,6 +225,7 @@ export class CatalogWriter {
   async prune(all: boolean): Promise<Removed> {
     const { catalog, view, keys } = this.#options;
     await view.refresh();
+    refuseUnreadable(view.unreadableRecords()[0]?.key);
     const result: Removed = { untagged: [], deleted: [] };
     for (const digest of [...view.records.image.keys()]) {
       const isKept = (): boolean =>
@@ -241,9 +243,10 @@ export class CatalogWriter {
     const users = neededImages(view);
     for (const name of [...view.records.imageCopy.keys()]) {
       const [digest = "", machine = ""] = name.split("/");
-      if (view.machines.has(machine) || view.records.image.has(digest) || users.has(digest))
-        continue;
-      await this.#write([], [deleteOp(keys.of("imageCopy", name))]);
+      const owners = [view.lookup("machine", machine), view.lookup("image", digest)];
+      if (owners.some(({ type }) => type !== "absent") || users.has(digest)) continue;
+      const compare = owners.map((owner) => owner.unchanged);
+      await this.#write(compare, [deleteOp(keys.of("imageCopy", name))]);
     }
     return result;
   }
@@ -251,6 +254,7 @@ export class CatalogWriter {
   /** Removes an image that the view shows with no tag and no user. Returns false if it has changed. */
   async removeUnused(digest: string): Promise<boolean> {
     const { catalog, view } = this.#options;
+    if (!view.canReadAll()) return false;
     if (catalog.isTagged(digest) || neededImages(view).has(digest)) return false;
     return (await this.#delete({ digest })) !== undefined;
   }

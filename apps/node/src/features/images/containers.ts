@@ -129,6 +129,7 @@ export class Containers {
     for (const name of hasOthers ? loadedUnits() : []) kept.add(idOf(name));
     const unused = [...this.#layers].filter((id) => !kept.has(id));
     if (!view.include("layers", unused.map(layerTopic)) || unused.length === 0) return;
+    if (!view.canReadAll()) return;
     // A Compose container that has no machine, as after a reboot or a finished job, may return.
     for (const [name, { value }] of view.units) {
       if (!view.schedule.has(name) && isFromCompose(value.content)) kept.add(idOf(name));

@@ -12,7 +12,7 @@ import { imageTopic } from "./followers.js";
 import type { ImageService } from "./image-service.js";
 import type { ImageLocation, JobOptions } from "./jobs.js";
 import type { Logins } from "./logins.js";
-import { hasUnreadableUsers, imageUsers } from "./pins.js";
+import { imageUsers } from "./pins.js";
 import { sourcesTopic } from "./sources.js";
 
 /** The parts that a machine's images depend on. */
@@ -123,13 +123,13 @@ export class LocalImages {
 
   #unrecorded(): string[] {
     const { view, catalog } = this.#options;
-    return catalog.ownCopies().filter((digest) => !view.records.image.has(digest));
+    return catalog.ownCopies().filter((digest) => view.isAbsent("image", digest));
   }
 
   /** Whether the view shows every unit that uses one of these images. A worker has to ask for them. */
   #knowsUsers(digests: readonly string[]): boolean {
     const { view } = this.#options;
-    return view.include("unrecorded images", digests.map(imageTopic)) && !hasUnreadableUsers(view);
+    return view.include("unrecorded images", digests.map(imageTopic)) && view.canReadAll();
   }
 
   /**

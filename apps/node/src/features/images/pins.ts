@@ -32,11 +32,6 @@ export function pinnedImages(content: string): Map<string, string> {
   );
 }
 
-/** A record of a newer version may refer to any image. */
-export function hasUnreadableUsers({ unreadable }: Pick<ClusterView, "unreadable">): boolean {
-  return [...unreadable].some((key) => /^(images|image-tags|units|rollouts)\//.test(key));
-}
-
 /** Returns the units that use each digest. A rollout's record counts for both of its versions. */
 export function imageUsers(
   view: Pick<ClusterView, "units" | "rollouts">,

@@ -1,7 +1,10 @@
 import { expect, it } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";
+import { ClusterView } from "../../state/cluster-view.js";
+import { recordsToSave } from "../../state/saved-records.js";
 import { ClusterRoutes } from "./cluster-routes.js";
 import { INGRESS_FOLLOWERS, PROXY_TOPIC } from "./followers.js";
+import { isRevoked, revocationKey } from "./revoked-routes.js";
 import { routeName } from "./route-table.js";
 
 const file = (...rules: string[]) =>
@@ -12,6 +15,11 @@ async function cluster() {
   const routes = new ClusterRoutes(view, models);
   return {
     models,
+    view,
+    keys,
+    put,
+    damage: async (kind, name: string) =>
+      view.reaches((await store.put(keys.of(kind, name), "{")).revision),
     submit: (name: string, content: string) => put("unit", name, { content, hash: content }),
     write: async (name: string, text: string) =>
       view.reaches((await store.put(keys.unit(name), text)).revision),
@@ -74,3 +82,51 @@ it.each([
     expect(routes()).toMatchObject([{ claims: [{ owner }] }]);
   },
 );
+
+const openIn = (routes) => routes.flatMap(({ rule, closed }) => (closed ? [] : routeName(rule)));
+
+async function withUnreadableHold() {
+  const state = await cluster();
+  await state.submit("other.service", file("a.test 1", "b.test 1"));
+  await state.submit("admin.service", file("a.test/admin 1 allow=::1"));
+  const { rule } = state.routes().find((route) => route.rule.path === "/admin");
+  await state.put("ingressHold", "shop", { deployment: "1", rules: [rule] });
+  await state.submit("admin.service", file());
+  expect(openIn(state.routes())).toEqual(["a.test", "b.test"]);
+  await state.damage("ingressHold", "shop");
+  return state;
+}
+
+it("closes the hosts of a hold that has become unreadable", async () => {
+  const { routes } = await withUnreadableHold();
+  expect(openIn(routes())).toEqual(["b.test"]);
+});
+
+it("closes all routes for a hold that it has never read, also after a reboot without the store", async () => {
+  const { view, keys, models } = await withUnreadableHold();
+  expect(openIn(new ClusterRoutes(view, models).table().routes)).toEqual([]);
+
+  const planner = { globalUnits: () => [] };
+  const rebooted = new ClusterView({ keys });
+  rebooted.showSaved(
+    recordsToSave({ view, keys, models, planner, machineId: "m1", hasStore: true }),
+  );
+  const { routes } = new ClusterRoutes(rebooted, models).table();
+  expect(routes).toHaveLength(2);
+  expect(openIn(routes)).toEqual([]);
+});
+
+it("closes the routes with allow= while the trusted proxies are unknown", async () => {
+  const { submit, damage, routes } = await cluster();
+  await submit("a.service", file("a.test 1", "a.test/admin 1 allow=10.0.0.0/8"));
+  await damage("ingressProxySettings", "cluster");
+  expect(openIn(routes())).toEqual(["a.test"]);
+});
+
+it("keeps a route revoked while its revocation is unreadable", async () => {
+  const { submit, damage, routes, view } = await cluster();
+  await submit("a.service", file("a.test redirect=https://b.test"));
+  const [{ rule }] = routes();
+  await damage("ingressRevocation", revocationKey(rule));
+  expect(isRevoked(view, rule)).toBe(true);
+});

@@ -20,6 +20,7 @@ import { dashboardBackends, isDashboardUnit } from "./dashboard-route.js";
 import { isTemplate, withoutSuperseded } from "./idle-templates.js";
 import { isProtected, stricter } from "./protection.js";
 import { buildRoutes, type Hold, type Route, type RouteTable, routeName } from "./route-table.js";
+import { UnknownProtection } from "./unknown-protection.js";
 
 /** The claims in one record, and the revision that created it. */
 interface FileClaims {
@@ -32,6 +33,7 @@ export class ClusterRoutes {
   readonly #view: ClusterView;
   readonly #models: UnitModels;
   readonly #units: TrackedNames;
+  readonly #unknown: UnknownProtection;
   #cached: { readonly version: string; readonly table: RouteTable } | undefined;
   #last = new Map<string, FileClaims>();
   #instances = { version: -1, byTemplate: new Map<string, string[]>() };
@@ -39,6 +41,7 @@ export class ClusterRoutes {
   constructor(view: ClusterView, models: UnitModels) {
     this.#view = view;
     this.#models = models;
+    this.#unknown = new UnknownProtection(view);
     this.#units = new TrackedNames(view, "units", (name) => this.#claimsOf(name).length > 0);
   }
 
@@ -78,17 +81,17 @@ export class ClusterRoutes {
 
   /** The current routes. */
   table(): RouteTable {
-    const { units, rollouts, records, unreadableValues } = this.#view;
+    const { units, rollouts, records } = this.#view;
     const version = [
       ...[...this.#units.current()].map(
         (name) => `${name} ${units.get(name)?.modRevision} ${rollouts.get(name)?.modRevision}`,
       ),
-      ...[...records.ingressHold, ...unreadableValues].map(
-        ([name, { modRevision }]) => `${name} ${modRevision}`,
-      ),
+      ...[...records.ingressHold].map(([name, { modRevision }]) => `${name} ${modRevision}`),
+      ...this.#view.unreadableRecords().map(({ key, modRevision }) => `${key} ${modRevision}`),
     ].join();
     if (this.#cached?.version !== version) {
-      this.#cached = { version, table: buildRoutes(this.claims(), this.holds()) };
+      const { routes, conflicts } = buildRoutes(this.claims(), this.holds());
+      this.#cached = { version, table: { routes: this.#unknown.close(routes), conflicts } };
     }
     return this.#cached.table;
   }
@@ -179,15 +182,14 @@ export class ClusterRoutes {
 
   /** Returns the claims by the name of their record. A damaged record keeps those that it last had. */
   #files(): Map<string, FileClaims> {
-    const { units, unreadableValues } = this.#view;
+    const { units } = this.#view;
     const files = new Map<string, FileClaims>();
     for (const name of this.#units.current()) {
       files.set(name, { age: units.get(name)?.createRevision ?? 0, claims: this.#claimsOf(name) });
     }
-    for (const [key, { value, createRevision: age }] of unreadableValues) {
-      const name = key.replace(/^units\//, "");
-      if (name === key || !isValidUnitName(name)) continue;
-      const content = contentIn(value);
+    for (const { name, text, createRevision: age } of this.#view.unreadableRecords("unit")) {
+      if (!isValidUnitName(name)) continue;
+      const content = contentIn(text);
       const claims = content
         ? ownClaims(name, claimsIn(name, content))
         : this.#last.get(name)?.claims;

@@ -14,11 +14,8 @@ export function revocationKey(rule: IngressRule): string {
 }
 
 /** Tells whether the leader has closed a route because its project has lost the host name. */
-export function isRevoked({ records }: ClusterView, rule: IngressRule): boolean {
-  const revocations = records.ingressRevocation;
-  return (
-    revocations.size > 0 && answersWithoutBackend(rule) && revocations.has(revocationKey(rule))
-  );
+export function isRevoked(view: ClusterView, rule: IngressRule): boolean {
+  return answersWithoutBackend(rule) && !view.isAbsent("ingressRevocation", revocationKey(rule));
 }
 
 /** Returns the rule that a proxy serves. That of a revoked route has no backends, so it answers 503. */

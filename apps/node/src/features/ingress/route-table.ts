@@ -17,6 +17,8 @@ export interface Route {
   readonly project?: string | undefined;
   /** The reason why it may have no backends. It exists so that no other route gets its requests. */
   readonly closed?: Reason;
+  /** It is closed because a record that may protect a part of it is unreadable. */
+  readonly isSuspended?: boolean;
 }
 
 /** A protected route that a deployment adds, removes or moves, or whose service `rm` has removed. */

@@ -44,9 +44,22 @@ export function machinesOfPool(pool: string, view: ClusterView): [string, PoolMa
     .map(([name, { value }]) => [name, value]);
 }
 
-const DECISIVE = /^(pools|pool-status|pool-machines|members|machines|sticky|volume[\w-]*)\//;
+const DECISIVE = [
+  "pool",
+  "poolStatus",
+  "poolMachine",
+  "member",
+  "machine",
+  "sticky",
+  "volume",
+  "volumeName",
+  "volumeCopy",
+  "volumeMove",
+  "volumeSnapshots",
+  "volumeLease",
+] as const;
 
 /** Returns a record that cannot be read and without which a pool might delete the wrong server. */
 export function unreadableForPools(view: ClusterView): string | undefined {
-  return [...view.unreadable].find((key) => DECISIVE.test(key));
+  return view.unreadableRecords(...DECISIVE)[0]?.key;
 }

@@ -79,8 +79,7 @@ export class ProjectController implements Controller {
     const { view, ownership } = this.#options;
     const [kind, name = ""] = id.split(/\/(.*)/) as [ProjectResourceKind, string];
     const record = ownership.project(project);
-    // An unreadable record may be a resource, or name one.
-    if (view.unreadable.size > 0) return false;
+    if (!view.canReadAll()) return false;
     if (record === undefined) return true;
     // The project could not claim an adopted host name again.
     if (kind === "host" && !record.grants.hosts.some((one) => coversHost(one, name))) return false;

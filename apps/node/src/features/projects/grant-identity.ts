@@ -33,14 +33,23 @@ function identityOf(view: ClusterView, id: string): string | undefined {
   return (owner && projectIdentity(view, owner)) ?? storedIdentity(view, id);
 }
 
+/** Tells whether a record that gives the resource `KIND/NAME` its identity or its owner is unreadable. */
+function isUnreadable(view: ClusterView, id: string): boolean {
+  const [kind, name = ""] = id.split(/\/(.*)/);
+  if (view.isUnreadable("owner", id)) return true;
+  if (kind === "volume")
+    return view.isUnreadable(kind, name) || view.isUnreadable("volumeName", name);
+  const hasRecord = kind === "secret" || kind === "config" || kind === "project";
+  return hasRecord && view.isUnreadable(kind, name);
+}
+
 /** Tells whether the resource `KIND/NAME` is no longer the one that the project was granted. */
 export function hasLapsed(view: ClusterView, { granted }: ProjectRecord, id: string): boolean {
   const identity = granted?.[id];
-  // An unreadable record may be that of the resource or of its owner.
-  if (identity === undefined || view.unreadable.has(id.replace("/", "s/"))) return false;
+  if (identity === undefined || isUnreadable(view, id)) return false;
   const [, project] = /^project:([^:]+)/.exec(identity) ?? [];
   if (project === undefined) return storedIdentity(view, id) !== identity;
-  if (view.unreadable.has(`projects/${project}`)) return false;
+  if (view.isUnreadable("project", project)) return false;
   const owner = view.records.owner.get(id)?.value.project ?? project;
   return owner !== project || projectIdentity(view, project) !== identity;
 }

@@ -108,7 +108,7 @@ export class Ownership {
     }
     if (isReserved(kind, name)) return "its name is reserved for Flotilla";
     if (!inNamespace(project, kind, name)) return `its name is outside project ${project}`;
-    const isDamaged = this.#options.view.unreadable.has(`owners/${resourceId({ kind, name })}`);
+    const isDamaged = this.#options.view.isUnreadable("owner", resourceId({ kind, name }));
     if (owner !== undefined || isDamaged) return "it belongs to another project";
     if (this.exists(kind, name)) return "it exists outside the project";
     // Otherwise shop could take shop_a_data before shop_a needs it.

@@ -5,7 +5,7 @@ import { NodeError } from "../../errors.js";
 import { type GuardedWrite, nested, transactions } from "../../state/guarded-writes.js";
 import { encodeRecord } from "../../state/records.js";
 import { deleteOp, isThere, putOp, unchanged } from "../../state/registry.js";
-import { refuseUnreadable } from "../../state/unreadable.js";
+import { readOrRefuse } from "../../state/unreadable.js";
 import { REQUEST_BYTES } from "../../store/node-store.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import type { FeatureContext } from "../feature.js";
@@ -69,8 +69,7 @@ export class ProjectWriter {
     const { store, keys, view } = this.#options;
     const key = keys.of("project", name);
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      refuseUnreadable(view.unreadable.has(`projects/${name}`) ? `projects/${name}` : undefined);
-      const known = view.records.project.get(name);
+      const known = readOrRefuse(view, "project", name);
       if (known === undefined) throw unknownProject(name);
       const { record, also = [] } = await change(known.value);
       if (record === known.value) return;

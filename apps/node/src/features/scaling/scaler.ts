@@ -20,7 +20,7 @@ import {
   unitHash,
 } from "../../state/registry.js";
 import type { NamedFile } from "../../state/unit-resolver.js";
-import { refuseUnreadable, unreadableOfUnit } from "../../state/unreadable.js";
+import { readOrRefuse, refuseUnreadable, unreadableOfUnit } from "../../state/unreadable.js";
 import { REQUEST_BYTES } from "../../store/node-store.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import { fileOf, numberedInstances, templateOfInstance } from "./instances.js";
@@ -115,8 +115,7 @@ export class Scaler {
   #head(change: ScaleChange): GuardedWrite {
     const { keys, view } = this.#options;
     const { template, decision } = change;
-    const unreadable = `autoscalers/${template}`;
-    refuseUnreadable(view.unreadable.has(unreadable) ? unreadable : undefined);
+    readOrRefuse(view, "autoscaler", template);
     refuseUnreadable(unreadableOfUnit(view, template));
     const key = keys.of("autoscaler", template);
     const known = view.records.autoscaler.get(template);

@@ -107,7 +107,7 @@ async function openSecrets(
   async function prune(): Promise<void> {
     await memory.prune("units", isUp);
     // A machine whose lease expired still runs its units, and needs their values to restart them.
-    if (!view.machines.has(machineId)) return;
+    if (!view.machines.has(machineId) || !view.canReadAll()) return;
     let needed: Set<string> | undefined;
     await memory.prune("values", (id) => {
       needed ??= delivery.neededOn(machineId);

@@ -6,9 +6,9 @@ import { currentProgress, type VolumeState } from "./rules.js";
 
 /** Returns what the view shows of a volume, or undefined if one of its records is missing or unreadable. */
 export function stateOf(view: ClusterView, name: string): VolumeState | undefined {
-  const { records, unreadable } = view;
+  const { records } = view;
   const home = records.volume.get(name)?.value;
-  if (home === undefined || unreadable.has(`standby-reports/${home.machine}`)) return undefined;
+  if (home === undefined || view.isUnreadable("standbyReport", home.machine)) return undefined;
   const reported = records.standbyReport.get(home.machine)?.value.volumes;
   const [id, record] =
     [...records.volumeMove].find(
@@ -17,9 +17,7 @@ export function stateOf(view: ClusterView, name: string): VolumeState | undefine
   return {
     home,
     progress: currentProgress(home, reported?.find((one) => one.name === name)?.progress),
-    isLeased: leaseNames(home.machine).some(
-      (lease) => records.volumeLease.has(lease) || unreadable.has(`volume-leases/${lease}`),
-    ),
+    isLeased: leaseNames(home.machine).some((lease) => !view.isAbsent("volumeLease", lease)),
     move: id === undefined || record === undefined ? undefined : { ...record.value, id },
   };
 }

@@ -81,7 +81,7 @@ export class ReleaseStore {
     const expired = others
       .sort((a, b) => b.publishedAt - a.publishedAt)
       .slice(RELEASES_MAX - 1)
-      .filter((other) => !inUse.includes(other.version));
+      .filter((other) => view.canReadAll("update") && !inUse.includes(other.version));
     const { revision } = await store.txn({
       compare: [unchanged(key, view.records.release.get(id)?.modRevision ?? 0)],
       success: [
@@ -124,7 +124,7 @@ export class ReleaseStore {
   async collect(): Promise<void> {
     const { view } = this.#context;
     for (const name of await readdir(this.#directory).catch(() => [])) {
-      if (view.records.release.has(name) || view.unreadable.has(`releases/${name}`)) continue;
+      if (!view.isAbsent("release", name)) continue;
       const { mtimeMs } = await stat(this.#path(name));
       if (Date.now() - mtimeMs > ORPHAN_MS) await rm(this.#path(name), { force: true });
     }

@@ -17,6 +17,7 @@ export function watchEmptyCopies(context: VolumeContext, local: LocalVolumes): A
   const { view, store, keys, machineId, log } = context;
 
   function isAbandoned(copy: VolumeCopy, unit: string): boolean {
+    if (!view.canReadAll()) return false;
     const isDraining = view.machines.get(machineId)?.value.availability === "draining";
     const isHere = view.scheduledOn(machineId).has(unit) || view.states.get(unit)?.has(machineId);
     const isMoving = activeMove(view, { units: [unit], volumes: [copy.name] }) !== undefined;

@@ -120,7 +120,9 @@ export class LocalVolumes implements AsyncDisposable {
   /** Deletes a copy that was prepared and never took effect. */
   async abandon(copy: CopyName): Promise<void> {
     const { store, keys, view, machineId } = this.#context;
-    if (view.records.volume.get(copy.name)?.value.id === copy.id) return;
+    const home = view.lookup("volume", copy.name);
+    if (home.type === "unreadable") return;
+    if (home.type === "present" && home.record.value.id === copy.id) return;
     await this.disk.delete(copy);
     // The scan at startup may have reported it.
     await store.delete(keys.of("volumeCopy", copyKey(copy, machineId)));

@@ -79,7 +79,7 @@ function staysOnMachine({ to, volumes }: VolumeMove): boolean {
 }
 
 function dataTie(model: UnitModel, view: ClusterView): Tie | undefined {
-  const { records, machines, schedule, unreadable } = view;
+  const { records, machines, schedule } = view;
   if (records.volumeMove.size === 0 && !hasHome(model)) return undefined;
   const unit = model.name.name;
   const volumes = volumesOf(model);
@@ -89,11 +89,12 @@ function dataTie(model: UnitModel, view: ClusterView): Tie | undefined {
     const change = staysOnMachine(move) ? "switched to another copy on" : "moved to";
     return { reason: `its data is being ${change} ${target}` };
   }
-  const keys = [...volumes.map((name) => `volumes/${name}`), `sticky/${unit}`];
-  const damaged = keys.find((key) => unreadable.has(key));
+  const damaged = view
+    .unreadableRecords("volume", "sticky")
+    .find(({ kind, name }) => (kind === "volume" ? volumes.includes(name) : name === unit));
   if (damaged !== undefined) {
     const machine = schedule.get(unit)?.value.machine;
-    return { ...(machine && { machine }), reason: `the record ${damaged} cannot be read` };
+    return { ...(machine && { machine }), reason: `the record ${damaged.key} cannot be read` };
   }
   const homes = volumes.flatMap((name): Required<Tie>[] => {
     const home = records.volume.get(name)?.value;

@@ -173,7 +173,7 @@ function removedMeanwhile(
 ): Item[] {
   const { view } = director;
   const failed = outcomes.filter((one) => ("error" in one ? !one.isDeleted : one.incomplete));
-  if (failed.length === 0 || view.unreadable.size > 0) return [];
+  if (failed.length === 0 || !view.canReadAll()) return [];
 
   const listed = new Set(listItems(director).map(({ key }) => key));
   // The data of a machine that is gone is lost, and not removed.
@@ -191,10 +191,11 @@ async function prune(
 ): Promise<void> {
   const { view, keys } = director;
   // A restore holds no lock, and may be reading any snapshot.
-  if (view.records.backupOperation.has("restore")) return;
+  if (!view.isAbsent("backupOperation", "restore")) return;
   const current = new Set([CLUSTER, ...listItems(director).map(({ key }) => key)]);
-  const exists = (key: string): boolean => current.has(key) || view.unreadable.size > 0;
+  const exists = (key: string): boolean => current.has(key) || !view.canReadAll();
   const lacksDisk = (key: string): boolean =>
+    view.isUnreadable("backupResult", key) ||
     view.records.backupResult.get(key)?.value.lostMounts !== undefined;
   const isDeleted = deletedVolumes(director);
   const ids = expired(present, { lineage, keep, isDeleted, lacksDisk }).map(({ id }) => id);

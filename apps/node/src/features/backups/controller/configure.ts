@@ -210,6 +210,7 @@ async function deleteUnusedCredentials(
   { view, keys, store }: BackupContext,
   { commit }: Operation,
 ): Promise<void> {
+  if (!view.canReadAll("backupSettings", "backupOperation")) return;
   const used = [settingsOf(view), view.records.backupOperation.get("restore")?.value].map(
     (one) => `${valueKey(keys, CREDENTIALS)}${one?.credentials}/`,
   );

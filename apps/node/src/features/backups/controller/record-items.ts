@@ -48,7 +48,7 @@ export async function recordItems(
       const [item, stored] = [items.get(name), view.records.backupItem.get(name)];
       const next = item && recordOf(context, item, stored?.value, now);
       // The item's unit may be among the records that cannot be read.
-      const mayExist = next === undefined && view.unreadable.size > 0;
+      const mayExist = next === undefined && !view.canReadAll();
       if (mayExist || isDeepStrictEqual(next, stored?.value)) return [];
       const key = keys.of("backupItem", name);
       const write = next ? putOp(key, encodeRecord("backupItem", next)) : deleteOp(key);

@@ -75,8 +75,7 @@ export class Settler {
       case "discarded":
         return false;
       case "ready": {
-        const isProjectUnreadable = view.unreadable.has(`projects/${record.project}`);
-        if (isOfLiveProject(view, record) || isProjectUnreadable) return false;
+        if (isOfLiveProject(view, record) || !view.canReadAll()) return false;
         return claimsOn(view, `checkpoint:${id}`).length === 0;
       }
       case "taking": {
@@ -97,6 +96,10 @@ export class Settler {
 
     const partsToDelete = record.state === "discarded" ? record.parts : [];
     const machines = machinesOf({ ...record, parts: partsToDelete });
+    // A machine that is neither up nor down counts as removed, and its work is given up.
+    if (!view.canReadAll("machine", "member", "roster")) {
+      return machines.filter((machine) => view.machines.has(machine));
+    }
     const down = downMachines(view).map((machine) => machine.id);
     return machines.filter((machine) => !down.includes(machine));
   }

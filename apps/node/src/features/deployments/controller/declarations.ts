@@ -2,7 +2,7 @@ import { isActiveDeployment } from "@flotilla/client";
 import { Attempts } from "../../../engine/attempts.js";
 import { type CommitContext, commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import { deleteOp, unchanged } from "../../../state/registry.js";
+import { deleteOp } from "../../../state/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import {
   concluded,
@@ -79,15 +79,15 @@ export class DeclarationController implements Controller {
     const { view, keys, deployments } = options;
     if (deployments.list(project).some(({ record }) => isActiveDeployment(record))) return;
 
-    const stored = view.records.declaration.get(project);
-    const isRemoved =
-      !view.records.project.has(project) && !view.unreadable.has(`projects/${project}`);
+    const owner = view.lookup("project", project);
+    const stored = view.lookup("declaration", project);
     const key = keys.of("declaration", project);
     const conclude = (reading: Reading): Declaration =>
       withoutPending(project, reading, deployments);
-    const write = isRemoved
-      ? { compare: [unchanged(key, stored?.modRevision ?? 0)], success: [deleteOp(key)] }
-      : await declarationWrite(project, conclude, options);
+    const write =
+      owner.type === "absent"
+        ? { compare: [owner.unchanged, stored.unchanged], success: [deleteOp(key)] }
+        : await declarationWrite(project, conclude, options);
     if (write.success.length > 0) await commit(options, leadership, write);
   }
 }

@@ -64,8 +64,10 @@ export class DeploymentController implements Controller {
     if (stored === undefined) return undefined;
 
     // The deployments of a removed project are deleted.
-    if (!view.records.project.has(project) && !view.unreadable.has(`projects/${project}`)) {
-      await commit(this.#options, leadership, { success: deployments.deletions(stored) });
+    const owner = view.lookup("project", project);
+    if (owner.type === "absent") {
+      const success = deployments.deletions(stored);
+      await commit(this.#options, leadership, { compare: [owner.unchanged], success });
       return undefined;
     }
     if (!isActiveDeployment(stored.record)) return undefined;

@@ -52,12 +52,12 @@ export function holdController(
   const { keys, view, deployments } = options;
   return {
     async run(leadership) {
+      await endHoldsOfRemovedProjects(options, leadership);
       for (const [project, { value, modRevision }] of [...view.records.ingressHold]) {
-        const isRemoved = !view.records.project.has(project);
-        if (!isRemoved && !hasSucceeded(deployments, project, value.deployment)) continue;
+        if (!hasSucceeded(deployments, project, value.deployment)) continue;
 
         const key = keys.of("ingressHold", project);
-        const remaining = isRemoved ? [] : (value.earlier ?? []);
+        const remaining = value.earlier ?? [];
         const record = { ...value, deployment: NO_DEPLOYMENT, rules: remaining, earlier: [] };
         const write =
           remaining.length === 0 ? deleteOp(key) : putOp(key, encodeRecord("ingressHold", record));
@@ -69,6 +69,23 @@ export function holdController(
       return undefined;
     },
   };
+}
+
+async function endHoldsOfRemovedProjects(
+  options: CommitContext & { readonly view: ClusterView },
+  leadership: number,
+): Promise<void> {
+  const { keys, view } = options;
+  const unreadable = view.unreadableRecords("ingressHold").map(({ name }) => name);
+  for (const project of [...view.records.ingressHold.keys(), ...unreadable]) {
+    const owner = view.lookup("project", project);
+    if (owner.type !== "absent") continue;
+
+    await commit(options, leadership, {
+      compare: [owner.unchanged, view.lookup("ingressHold", project).unchanged],
+      success: [deleteOp(keys.of("ingressHold", project))],
+    });
+  }
 }
 
 function hasSucceeded(deployments: DeploymentLog, project: string, id: string): boolean {

@@ -85,6 +85,53 @@ async function start() {
   return { ...world, routes, answer, watch, deployIn, putUnit };
 }
 
+describe("a path that a failed deployment holds", () => {
+  async function startHeld() {
+    const world = await start();
+    const { view, store, keys } = world;
+    await world.up([web, admin]);
+    const db = service("db", { act: "fail" });
+    const office = serving("office", [ADMIN_PATH], { needs: { db: "healthy" } });
+    await world.up([web, db, office], { remove: ["admin"] });
+    await world.tick();
+    expect(world.answer("a.test/admin")).toBe("closed");
+    async function damage(kind) {
+      await view.reaches((await store.put(keys.of(kind, "shop"), "{")).revision);
+      await world.tick();
+    }
+    return { ...world, damage };
+  }
+
+  it("stays closed while the project's record is unreadable", async () => {
+    const world = await startHeld();
+    await world.damage("project");
+    expect(world.answer("a.test/admin")).toBe("closed");
+  });
+
+  it("keeps its hold if the project returns before the deletion", async () => {
+    const { view, store, keys } = await startHeld();
+    const key = keys.of("project", "shop");
+    const { value } = await store.get(key);
+    await view.reaches((await store.delete(key)).revision);
+    const late = { txn: (request) => store.put(key, value).then(() => store.txn(request)) };
+    const deployments = { find: () => undefined };
+    await holdController({ view, keys, store: late, deployments }).run(view.engine.createRevision);
+    expect(view.records.ingressHold.has("shop")).toBe(true);
+  });
+
+  it("stays closed while the hold is unreadable, until an up of the whole project", async () => {
+    const world = await startHeld();
+    await world.damage("ingressHold");
+    expect(world.answer("a.test/admin")).toBe("closed");
+    await world.up([serving("web", ["a.test 81"])], { partial: true });
+    await world.tick();
+    expect(world.answer("a.test/admin")).toBe("closed");
+    await world.up([serving("web", ["a.test 81"])], { remove: ["db"] });
+    await world.tick();
+    expect(world.answer("a.test/admin")).toBe("shop-web@.service");
+  });
+});
+
 describe("a protected path", () => {
   it("keeps its route while its service has no replica", async () => {
     const world = await start();

@@ -143,7 +143,8 @@ export class RouteGuard {
     ];
 
     // A plan that ends a hold must be submitted, even if no service changes.
-    const endsHold = holds.length < allHolds.length;
+    const isHoldUnreadable = this.#options.view.isUnreadable("ingressHold", project);
+    const endsHold = holds.length < allHolds.length || (isHoldUnreadable && coversProject(request));
     const settled = program.plan.settled && !endsHold;
     const plan = {
       ...program.plan,
@@ -151,7 +152,11 @@ export class RouteGuard {
       settled,
       ...(changes.length > 0 && { routes: changes }),
     };
-    return { ...planned, program: { ...program, plan }, held };
+    const reviewed = { ...planned, program: { ...program, plan } };
+
+    // An unreadable hold may protect any path, so only a request that states all routes replaces it.
+    if (isHoldUnreadable && !coversProject(request)) return reviewed;
+    return { ...reviewed, held };
   }
 
   /** Throws NodeError if a route that a plan adds is taken. */

@@ -40,8 +40,7 @@ export interface Scope {
 export function unusedFiles(source: FileSource, scope?: Scope): GeneratedFile[] {
   const { view, vault } = source;
   const byProject = generatedFiles(source, scope?.project);
-  // An unreadable record may refer to any file.
-  if (byProject.size === 0 || view.unreadable.size > 0) return [];
+  if (byProject.size === 0 || !view.canReadAll()) return [];
 
   const claims = { secret: claimsByName(view, "secret"), config: claimsByName(view, "config") };
   return [...byProject].flatMap(([project, files]) => {

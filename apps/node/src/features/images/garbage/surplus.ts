@@ -1,6 +1,6 @@
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { Catalog } from "../catalog.js";
-import { hasUnreadableUsers, imageUsers } from "../pins.js";
+import { imageUsers } from "../pins.js";
 import { COPIES } from "../replicas.js";
 
 /**
@@ -26,7 +26,7 @@ export function surplusCopies(
     const keepers = holders.filter(isKeeper).slice(0, COPIES);
     return holders.includes(machineId) && keepers.length === COPIES ? [[digest, keepers]] : [];
   });
-  if (copies.length === 0 || hasUnreadableUsers(view)) return new Map();
+  if (copies.length === 0 || !view.canReadAll()) return new Map();
   const isHere = (unit: string): boolean =>
     expectedUnits.includes(unit) ||
     schedule.get(unit)?.value.machine === machineId ||

@@ -4,7 +4,7 @@ import { claimsByName } from "../../../state/claims.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { type Catalog, hasProjectTag } from "../catalog.js";
 import type { CatalogWriter } from "../catalog-writer.js";
-import { hasUnreadableUsers, neededImages, pinnedImages } from "../pins.js";
+import { neededImages, pinnedImages } from "../pins.js";
 import { digestsOfProjects } from "../project-tags.js";
 import type { SignatureStore } from "../trust/signature-store.js";
 import { isUnderPressure } from "./disk-level.js";
@@ -61,7 +61,7 @@ export class UnusedImages implements Controller {
     const isFirst = leadership !== this.#leadership;
     this.#leadership = leadership;
     if (isFirst) this.#seen.clear();
-    if (view.records.image.size === 0 || hasUnreadableUsers(view)) return undefined;
+    if (view.records.image.size === 0 || !view.canReadAll()) return undefined;
     const due = this.#due(time, isFirst).slice(0, REMOVALS_MAX);
     for (const [digest, revision] of due) {
       if (view.records.image.get(digest)?.modRevision !== revision) continue;

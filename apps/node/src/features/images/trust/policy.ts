@@ -12,15 +12,15 @@ export function trustKeyName(key: Pick<TrustedKey, "prefix" | "fingerprint">): s
 }
 
 /** Returns the cluster's trust policy. A record that cannot be read allows nothing. */
-export function policyOf({ records, unreadable }: ClusterView): TrustInfo {
+export function policyOf(view: ClusterView): TrustInfo {
+  const { records } = view;
   const keys = [...records.trustKey].map(([name, { value }]) => keyOf(name, value));
-  for (const name of unreadable) {
-    if (!name.startsWith("trust-keys/")) continue;
-    keys.push(keyOf(name.slice("trust-keys/".length), { type: "unreadable", key: "", addedAt: 0 }));
+  for (const { name } of view.unreadableRecords("trustKey")) {
+    keys.push(keyOf(name, { type: "unreadable", key: "", addedAt: 0 }));
   }
   const requireSignatures =
     records.trustSettings.get(TRUST_SETTINGS)?.value.requireSignatures ??
-    unreadable.has(`trust-settings/${TRUST_SETTINGS}`);
+    view.isUnreadable("trustSettings", TRUST_SETTINGS);
   return { keys, requireSignatures };
 }
 

@@ -60,14 +60,14 @@ export class SignatureStore {
   /** Deletes the signatures of images that the cluster neither has nor uses. */
   async sweep(): Promise<void> {
     const { store, keys, view } = this.#options;
-    // A unit record of a newer version may refer to any image.
-    if (view.records.signature.size === 0 || view.unreadable.size > 0) return;
+    if (view.records.signature.size === 0 || !view.canReadAll()) return;
     const users = imageUsers(view);
     for (const [name, { modRevision }] of [...view.records.signature]) {
       const [digest = ""] = name.split("/");
-      if (view.records.image.has(digest) || users.has(digest)) continue;
+      const image = view.lookup("image", digest);
+      if (image.type !== "absent" || users.has(digest)) continue;
       const key = keys.of("signature", name);
-      const compare = [unchanged(keys.of("image", digest), 0), unchanged(key, modRevision)];
+      const compare = [image.unchanged, unchanged(key, modRevision)];
       await store.txn({ compare, success: [deleteOp(key)] });
     }
   }

@@ -75,12 +75,12 @@ export class CertificateController implements Controller {
       const job = this.#jobs.get(host);
       if (job?.isOrder && job.attempt !== wanted?.attempt) job.abort.abort();
       if (job !== undefined || (wanted ?? known) === undefined) continue;
-      if (view.unreadable.has(`ingress-certificates/${host}`)) continue;
+      if (view.isUnreadable("ingressCertificate", host)) continue;
       const state = { host, known, leadership };
       const action = nextAction(wanted, known?.value ?? {}, context);
       if (action.type === "wait") wakeAt = Math.min(wakeAt, action.until);
       else if (action.type === "delete" || rule === undefined || wanted === undefined) {
-        this.#start(state, undefined, () => certificates.delete(state));
+        if (view.canReadAll()) this.#start(state, undefined, () => certificates.delete(state));
       } else if (action.type === "fall-back") {
         this.#start(state, undefined, () => this.#fallBack(state, rule));
       } else if (wanted.source === "acme" && isTrial(view)) {

@@ -27,6 +27,7 @@ export function guardUnit(options: GuardUnitOptions): Controller {
       const rules = exposedRules(routes.table().routes);
       const content = rules.length > 0 && mayHaveOlder(view) ? guardFile(rules) : undefined;
       if (content === view.units.get(GUARD_UNIT)?.value.content) return undefined;
+      if (content === undefined && !view.canReadAll()) return undefined;
       const [unit, desired] = [keys.unit(GUARD_UNIT), keys.desired(GUARD_UNIT)];
       const success =
         content === undefined

@@ -44,7 +44,7 @@ export function loginController(options: LoginControllerOptions): Controller {
         const [next, current] = [wanted.get(name), known.get(name)?.value].map(
           (record) => record && encodeRecord("ingressLogin", record),
         );
-        if (next === current) return [];
+        if (next === current || (next === undefined && !view.canReadAll())) return [];
         const key = keys.of("ingressLogin", name);
         return next === undefined ? deleteOp(key) : putOp(key, next);
       });

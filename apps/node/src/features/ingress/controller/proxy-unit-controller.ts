@@ -36,6 +36,7 @@ export class ProxyUnitController implements Controller {
     const known = view.units.get(INGRESS_UNIT);
     if (isNeeded === (known !== undefined)) return;
     if (unreadableOfUnit(view, INGRESS_UNIT) !== undefined) return;
+    if (!isNeeded && !view.canReadAll()) return;
     const content = caddyUnit();
     const desired = encodeRecord("desired", { state: "launched", run: randomUUID() });
     const success = isNeeded

@@ -31,8 +31,12 @@ export function revocationController(options: RevocationControllerOptions): Cont
       const wanted = new Map(revoked.map(({ rule }) => [revocationKey(rule), rule.host]));
       const known = view.records.ingressRevocation;
       const keyOf = (name: string): string => keys.of("ingressRevocation", name);
+      // An unreadable revocation is written again while it is wanted, and ends like any other.
+      const unreadable = view.unreadableRecords("ingressRevocation").map(({ name }) => name);
+      const areGrantsKnown = view.unreadableRecords().length === unreadable.length;
+      const ended = [...known.keys(), ...unreadable].filter((name) => !wanted.has(name));
       const success = [
-        ...[...known.keys()].flatMap((name) => (wanted.has(name) ? [] : deleteOp(keyOf(name)))),
+        ...(areGrantsKnown ? ended : []).map((name) => deleteOp(keyOf(name))),
         ...[...wanted].flatMap(([name, host]) =>
           known.has(name) ? [] : putOp(keyOf(name), encodeRecord("ingressRevocation", { host })),
         ),

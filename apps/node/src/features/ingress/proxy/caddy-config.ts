@@ -29,6 +29,8 @@ export interface CaddyInput {
   readonly waitMs: number | undefined;
   /** By route name. */
   readonly logins: ReadonlyMap<string, Login>;
+  /** The names of the routes that answer 503 because their protection is unknown. */
+  readonly suspended?: ReadonlySet<string>;
   readonly settings: IngressSettings;
   /** The path of the access log. */
   readonly logFile: string;
@@ -83,6 +85,7 @@ export function caddyConfig(input: CaddyInput): CaddyConfig {
     guarded: rules.filter(isProtected),
     wholeHosts: new Set(hostsOf(rules.filter(({ path }) => path === "/"))),
     logins: input.logins,
+    suspended: input.suspended,
   };
   const select = (rule: IngressRule): object[] => routeHandlers(rule, context);
   const logFile = settings.accessLog === false ? undefined : input.logFile;

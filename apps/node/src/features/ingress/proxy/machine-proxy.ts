@@ -312,6 +312,9 @@ export class MachineProxy {
       logins: new Map(
         ids.flatMap(([name, id = ""]) => (logins.has(id) ? [[name, logins.get(id)!]] : [])),
       ),
+      suspended: new Set(
+        all.filter((route) => route.isSuspended).map(({ rule }) => routeName(rule)),
+      ),
       settings,
       logFile: join(this.logDirectory, ACCESS_LOG),
       loggers: loggerNames(all),

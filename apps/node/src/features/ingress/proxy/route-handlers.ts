@@ -24,6 +24,11 @@ export interface RouteContext extends Forwarding {
   readonly wholeHosts: ReadonlySet<string>;
   /** By route name. A route with `basic-auth=` that has none is closed. */
   readonly logins: ReadonlyMap<string, Login>;
+  /**
+   * The names of the routes whose protection is unknown. An empty folder would not keep them closed,
+   * because their backends return before the configuration that has the protection.
+   */
+  readonly suspended?: ReadonlySet<string> | undefined;
 }
 
 /** Event streams are left out, because Caddy 2.6 would buffer them. */
@@ -39,6 +44,8 @@ const COMPRESSIBLE = [
  * follow all others. A route without options has one handler.
  */
 export function routeHandlers(rule: IngressRule, context: RouteContext): object[] {
+  if (context.suspended?.has(routeName(rule))) return [respond(503, "This route is closed.\n")];
+
   const { redirect, path } = rule;
   const strip = rule.strip && path !== "/" ? [{ handler: "rewrite", strip_path_prefix: path }] : [];
   const select = [{ handler: "vars", route: routeFolder(rule) }, ...strip];

@@ -58,8 +58,7 @@ export class NetworkController implements Controller {
     const { store, view, planner } = this.#options;
     if (view.records.networkPeer.size === 0 || view.engine?.createRevision !== leadership) return;
     // Leasing around a record that this version cannot read could assign its value twice.
-    if ([...view.unreadable].some((key) => /^(network|network-addresses|subnets)\//.test(key)))
-      return;
+    if (!view.canReadAll("networkSettings", "networkAddress", "subnet")) return;
     this.#readUnits();
     const slowMachines = planner.slowMachines();
     const revision = [networkRevision(view), ...slowMachines].join();
@@ -122,6 +121,7 @@ export class NetworkController implements Controller {
       peers: valuesOf(peers, (peer) => peer),
       services: new Set([
         ...[...this.#servicesOf.values()].flat(),
+        ...(view.canReadAll("unit", "attachment") ? [] : current.services.keys()),
         ...attachments.flatMap(({ networks }) => servicesIn(networks)),
       ]),
       subnets: this.#subnets(),
@@ -155,7 +155,7 @@ export class NetworkController implements Controller {
     const peers = [...view.records.networkPeer.keys()].filter((id) => this.#isRemoved(id));
     const attachments = [...view.records.attachment.keys()].filter((key) => {
       const machine = machineOfAttachment(key);
-      return !view.machines.has(machine) && !slowMachines.includes(machine);
+      return view.isAbsent("machine", machine) && !slowMachines.includes(machine);
     });
     return [
       ...peers.map((id) => deleteOp(keys.of("networkPeer", id))),
@@ -165,7 +165,8 @@ export class NetworkController implements Controller {
 
   #isRemoved(machine: string): boolean {
     const { view } = this.#options;
-    return view.records.member.get(machine)?.value.removed === true && !view.machines.has(machine);
+    const isRemoved = view.records.member.get(machine)?.value.removed === true;
+    return isRemoved && view.isAbsent("machine", machine);
   }
 
   #differences<Kind extends "subnet" | "serviceAddress" | "networkAddress">(

@@ -21,7 +21,7 @@ function cluster({
     desired: new Map(),
     finished: new Map(),
     states: new Map(),
-    unreadable: new Set(),
+    isUnreadable: () => false,
     machines: table({ m: { name: "n1", capabilities } }),
     records: {
       networkSettings: table({ cluster: { range: "10.210.0.0/16" } }),

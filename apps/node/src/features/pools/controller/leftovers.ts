@@ -13,14 +13,15 @@ const SWEEP_MS = 60_000;
  * a machine out, so it goes last, and only when the machine's certificate has expired.
  */
 export function leftoverKeys(
-  { records }: ClusterView,
+  view: ClusterView,
   keys: RegistryKeys,
   expiredBefore: number,
 ): string[] {
+  const { records } = view;
   const deleted = new Map<string, number>();
   for (const [id, { value }] of records.member) {
     const { removedAt, poolMachine = "" } = value;
-    if (removedAt !== undefined && !records.poolMachine.has(poolMachine))
+    if (removedAt !== undefined && view.isAbsent("poolMachine", poolMachine))
       deleted.set(id, removedAt);
   }
   if (deleted.size === 0) return [];

@@ -138,7 +138,7 @@ export class PoolApi {
   async #find(name: string): Promise<Versioned<Pool> | undefined> {
     const { view } = this.#options;
     await view.refresh();
-    if (!view.unreadable.has(`pools/${name}`)) return view.records.pool.get(name);
+    if (!view.isUnreadable("pool", name)) return view.records.pool.get(name);
     throw conflict(`the record of the pool ${name} cannot be read`, "upgrade this manager");
   }
 

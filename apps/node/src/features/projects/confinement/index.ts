@@ -121,7 +121,7 @@ export class Confinement {
     for (const { reference, place } of this.#referencesOf(project, unit, content)) {
       const { kind } = reference;
       const name = kind === "port" ? portsOf(reference) : ownedName(kind, reference.name);
-      if (kind === "unit" || view.unreadable.has(`owners/${kind}/${name}`)) continue;
+      if (kind === "unit" || view.isUnreadable("owner", `${kind}/${name}`)) continue;
       const isListed = kind === "image" && images.some((one) => ownedName(kind, one) === name);
       if (!isListed && this.#whyNot(project, reference) === undefined) continue;
       // The proxy always uses the current value of a secret.

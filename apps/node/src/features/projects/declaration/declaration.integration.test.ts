@@ -210,6 +210,6 @@ describe("with earlier releases", () => {
       "done",
       ["warning: a.test/admin loses its protection (allow)"],
     ]);
-    expect(world.view.unreadableValues.get("declarations/shop").value).toBe('{"format":2}');
+    expect(world.view.lookup("declaration", "shop").record.text).toBe('{"format":2}');
   });
 });

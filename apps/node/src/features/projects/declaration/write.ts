@@ -36,7 +36,7 @@ export async function declarationWrite(
   const next = change(await loadDeclaration(project, source));
   const { createdAt, revision = 0 } = owner.value;
   const value = encodeRecord("declaration", { ...next, createdAt, revision });
-  const isUnreadable = view.unreadable.has(`declarations/${project}`);
+  const isUnreadable = view.isUnreadable("declaration", project);
   const isStored = !isUnreadable && Buffer.byteLength(value) <= BYTES_MAX;
   const canWait = isStored && allManagersDeclare(source);
   const record = withOlderSettings(owner.value, next, canWait ? undefined : next.pending);

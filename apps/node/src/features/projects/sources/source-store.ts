@@ -48,7 +48,9 @@ export class SourceStore {
    * because the next deployment may be about to declare them.
    */
   async prune(project: string, reservedAt: number): Promise<void> {
-    const { store, keys } = this.#cluster;
+    const { store, keys, view } = this.#cluster;
+    if (view.isUnreadable("declaration", project)) return;
+
     const prefix = sourcesPrefix(keys, project);
     const { key, rangeEnd = key } = noneUnder(prefix);
     const { kvs } = await store.range(key, { rangeEnd, keysOnly: true });

@@ -63,11 +63,14 @@ export class RestartController implements Controller {
     const { value: record, modRevision } = stored;
     const isRunning = record.phase === "running";
     const next = isRunning ? this.#decide(name, record, modRevision) : undefined;
-    const isOrphan = !isRunning && !record.parts.some(({ unit }) => view.units.has(unit));
+    const isOrphan = !isRunning && record.parts.every(({ unit }) => view.isAbsent("unit", unit));
     if (next === undefined && !isOrphan) return isRunning ? POLL_MS : undefined;
     const key = keys.of("restart", name);
+    // One part stands for all, which may be more than a transaction can compare.
+    const gone = isOrphan ? record.parts.slice(0, 1) : [];
+    const stillGone = gone.map(({ unit }) => view.lookup("unit", unit).unchanged);
     const { succeeded, revision } = await commit(this.#options, leadership, {
-      compare: [unchanged(key, modRevision)],
+      compare: [unchanged(key, modRevision), ...stillGone],
       success: [next ? putOp(key, encodeRecord("restart", next)) : deleteOp(key)],
     });
     if (!succeeded || next === undefined) return 0;

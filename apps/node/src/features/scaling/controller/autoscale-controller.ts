@@ -83,9 +83,10 @@ export class AutoscaleController implements Controller {
   async #forgetIfGone(template: string, leadership: number): Promise<void> {
     const { keys, view } = this.#options;
     const record = view.records.autoscaler.get(template);
-    if (record === undefined || view.units.has(template)) return;
+    if (record === undefined || !view.isAbsent("unit", template)) return;
     const stem = template.slice(0, template.indexOf("@") + 1);
     if ([...view.units.keys()].some((name) => name.startsWith(stem))) return;
+    if (!view.canReadAll("unit")) return;
     const key = keys.of("autoscaler", template);
     await commit(this.#options, leadership, {
       compare: [unchanged(key, record.modRevision), noneUnder(keys.unit(stem))],

@@ -126,6 +126,7 @@ export class SecretController implements Controller {
   /** Deletes the unused versions of one secret. The write starts the next pass. */
   async #collect(leadership: number): Promise<void> {
     const { keys, view } = this.#options;
+    if (!view.canReadAll()) return;
     for (const kind of ["secret", "config"] as const) {
       let claims: ReadonlyMap<string, unknown> | undefined;
       const isClaimed = (value: string): boolean => {
@@ -133,8 +134,7 @@ export class SecretController implements Controller {
         return claims.has(value);
       };
       for (const [name, { value, modRevision }] of view.records[kind]) {
-        // An unreadable unit or rollout may use any version.
-        if (value.versions.length === 1 || hasUnreadableUsers(view)) continue;
+        if (value.versions.length === 1) continue;
         const reference = referenceOf(kind, name);
         // Most versions have a unit, which is known without reading every file again.
         const running = new Set(
@@ -168,8 +168,4 @@ export class SecretController implements Controller {
     const compare = [...noNewUses(keys, view), ...guards];
     return (await commit(this.#options, leadership, { compare, success })).succeeded;
   }
-}
-
-function hasUnreadableUsers(view: ClusterView): boolean {
-  return [...view.unreadable].some((key) => /^(units|rollouts)\//.test(key));
 }

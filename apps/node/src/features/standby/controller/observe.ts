@@ -72,7 +72,7 @@ export function obstacle(
 
 function primaryOf(view: ClusterView, machine: string): GroupFacts["primary"] {
   const record = view.machines.get(machine)?.value;
-  if (record === undefined) return view.unreadable.has(`machines/${machine}`) ? "up" : "down";
+  if (record === undefined) return view.isUnreadable("machine", machine) ? "up" : "down";
   if (!record.schedulable) return "leaving";
   return record.availability === "draining" ? "draining" : "up";
 }

@@ -4,7 +4,7 @@ import { backgroundTask } from "../../../background-task.js";
 import { withLimit } from "../../../limited.js";
 import { RetryDelay } from "../../../retry-delay.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, isThere, putOp, unchanged } from "../../../state/registry.js";
+import { deleteOp, isThere, putOp } from "../../../state/registry.js";
 import { LeaseTtl, type TtlBounds } from "../../../store/lease-ttl.js";
 import type { ResizableLease } from "../../../store/resizable-lease.js";
 import type { ResizableLeases } from "../../../store/resizable-leases.js";
@@ -269,11 +269,10 @@ export class VolumeLease implements AsyncDisposable {
     const key = keys.of("standbyReport", machineId);
     const leaseKey = keys.of("volumeLease", leaseNames(machineId)[0]);
     // A report that was delayed must not replace its successor.
-    const stored = view.records.standbyReport.get(machineId)?.modRevision;
-    const isDamaged = view.unreadable.has(`standby-reports/${machineId}`);
+    const stored = view.lookup("standbyReport", machineId);
     const { succeeded, revision } = await store.txn(
       {
-        compare: [isThere(leaseKey), ...(isDamaged ? [] : [unchanged(key, stored ?? 0)])],
+        compare: [isThere(leaseKey), stored.unchanged],
         success: [putOp(key, encodeRecord("standbyReport", report)), ...writes],
       },
       { signal },

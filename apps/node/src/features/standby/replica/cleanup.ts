@@ -21,11 +21,10 @@ export function startCleanup(
   let seenIn = new Map<string, number>();
 
   function isNeedless(name: string): boolean {
-    if (!view.connected) return false;
+    if (!view.connected || !view.canReadAll()) return false;
     const state = stateOf(view, name);
     if (state) return mayForget(state, machineId, view.machines.has(state.home.machine));
-    const isGone = !view.records.volume.has(name) && !view.unreadable.has(`volumes/${name}`);
-    return isGone && seenIn.get(name) === view.watches;
+    return view.isAbsent("volume", name) && seenIn.get(name) === view.watches;
   }
 
   async function pass(): Promise<void> {

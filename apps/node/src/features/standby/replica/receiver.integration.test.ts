@@ -22,7 +22,12 @@ it("a promotion does not wait for a transfer whose primary has gone silent", asy
     delete: async () => {},
     reserve: async () => void setImmediate(hasBegun),
   };
-  const view = { records, unreadable: new Set(), reaches: async () => {} };
+  const view = {
+    records,
+    isUnreadable: () => false,
+    isAbsent: (kind, name) => !records[kind].has(name),
+    reaches: async () => {},
+  };
   const context = { view, machineId: "standby", volumes: { pool } };
   const receiver = new Receiver(context, { settle: async () => {} });
   const handlers = new Map();

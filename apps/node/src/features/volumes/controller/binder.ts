@@ -12,6 +12,7 @@ import { nameOfMachine } from "../../../state/roster.js";
 import { hasHome, isSticky, modelOf, volumesOf } from "../../../state/ties.js";
 import { TrackedNames } from "../../../state/tracked-names.js";
 import type { UnitModels } from "../../../state/unit-models.js";
+import { unreadableOfUnit } from "../../../state/unreadable.js";
 import { keptCopies, newCopyId } from "../copies.js";
 import { awaitsFirstStart } from "../first-start.js";
 import { activeMove } from "../placement.js";
@@ -58,13 +59,14 @@ export class Binder {
     const { view, keys } = this.#options;
     for (const name of [...this.#withHome.current()]) await this.#bind(name, leadership);
     for (const [name, { value, modRevision }] of [...view.records.sticky]) {
+      if (unreadableOfUnit(view, name) !== undefined) continue;
       const model = this.#model(name);
       const isGone =
         model === undefined || isLeftOver(view.units.get(name)?.value.content ?? "", view);
       const isPermanent = isGone ? !value.untilStart : isSticky(model);
       if (isPermanent || awaitsFirstStart(name, value, view)) continue;
       const key = keys.of("sticky", name);
-      const compare = [unchanged(key, modRevision)];
+      const compare = [unchanged(key, modRevision), view.lookup("unit", name).unchanged];
       await commit(this.#options, leadership, { compare, success: [deleteOp(key)] });
     }
   }
@@ -74,8 +76,8 @@ export class Binder {
     const model = this.#model(unit);
     const placed = view.schedule.get(unit)?.value.machine;
     if (model === undefined || placed === undefined) return;
-    const volumes = volumesOf(model).filter((name) => this.#isUnbound("volume", name));
-    const isNewlySticky = isSticky(model) && this.#isUnbound("sticky", unit);
+    const volumes = volumesOf(model).filter((name) => view.isAbsent("volume", name));
+    const isNewlySticky = isSticky(model) && view.isAbsent("sticky", unit);
     if (volumes.length === 0 && !isNewlySticky) return;
     if (activeMove(view, { units: [unit], volumes }) !== undefined) return;
     // Data without a record is from an earlier cluster, or newer than a restored store.
@@ -96,12 +98,6 @@ export class Binder {
     const all = [...this.#withHome.current()].flatMap((name) => this.#model(name) ?? []);
     const own = { units: [model.name.name], volumes: volumesOf(model) };
     return chooseHome(view, planner.current(), own, all, placed) ?? placed;
-  }
-
-  #isUnbound(kind: "volume" | "sticky", name: string): boolean {
-    const { view, keys } = this.#options;
-    const key = keys.of(kind, name).slice(keys.prefix.length);
-    return !view.records[kind].has(name) && !view.unreadable.has(key);
   }
 
   /** Rejects if the record was not written, so that no plan follows without it. */

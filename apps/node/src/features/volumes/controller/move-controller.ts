@@ -43,12 +43,13 @@ export class MoveController implements Controller {
   /** A machine that was removed from the cluster never confirms a deletion. */
   async #forgetUnreachableDiscards(leadership: number): Promise<void> {
     const { view, keys } = this.#options;
+    if (!view.canReadAll("machine", "member", "roster")) return;
     for (const [name, { value, modRevision }] of view.records.volumeCopy) {
       const machine = value.discard ? name.slice(name.indexOf("/") + 1) : undefined;
       if (machine === undefined || view.machines.has(machine)) continue;
       if (downMachines(view).some(({ id }) => id === machine)) continue;
       const key = keys.of("volumeCopy", name);
-      const compare = [unchanged(key, modRevision)];
+      const compare = [unchanged(key, modRevision), view.lookup("machine", machine).unchanged];
       await commit(this.#options, leadership, { compare, success: [deleteOp(key)] });
       return;
     }

@@ -15,7 +15,7 @@ import { nameOfMachine } from "../../../state/roster.js";
 import { isCompletedJob, runOf } from "../../../state/run.js";
 import { hasHome, modelOf, volumesOf } from "../../../state/ties.js";
 import { isFromCompose } from "../../../state/unit-models.js";
-import { refuseUnreadable } from "../../../state/unreadable.js";
+import { readOrRefuse } from "../../../state/unreadable.js";
 import {
   findMachine,
   findVolume,
@@ -309,9 +309,7 @@ function refuseClaimed({ view }: VolumeContext, name: string, holder: string | u
 
 /** Refuses a group that is being moved, and returns the writes that forget its failed moves. */
 export function clearMoves({ view, keys }: VolumeContext, group: DataGroup): RequestOp[] {
-  for (const name of group.volumes) {
-    refuseUnreadable(view.unreadable.has(`volumes/${name}`) ? `volumes/${name}` : undefined);
-  }
+  for (const name of group.volumes) readOrRefuse(view, "volume", name);
   const running = activeMove(view, group);
   if (running !== undefined) {
     const message = `a move to ${nameOfMachine(view, running.to)} is in progress`;
