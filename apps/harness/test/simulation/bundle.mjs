@@ -10,6 +10,8 @@ const PROGRAMS = {
   store: `export { startStore } from "./packages/kv/src/index.ts";`,
   daemon: `export { createNode } from "./${NODE}/daemon/node.ts";
     export { loadConfig } from "./${NODE}/config/load-config.ts";
+    export { FEATURE_KINDS } from "./${NODE}/daemon/features.ts";
+    export { registryKeys } from "./${NODE}/state/keys.ts";
     export { JobError } from "./${NODE}/job-error.ts";`,
   cli: `export { main } from "./apps/cli/src/main.ts";`,
 };

@@ -37,6 +37,8 @@ export class Cluster {
   readonly machines: Machine[];
   readonly laptop: Host;
   readonly registry = new Registry();
+  /** The daemon's table of the kinds of records, once one has started. */
+  kinds: Record<string, { folder: string }> = {};
   readonly #kernel: Kernel;
   readonly #product: Product;
   readonly #options: ClusterOptions;
@@ -59,6 +61,11 @@ export class Cluster {
 
   get isWhole(): boolean {
     return this.machines.every(({ node }) => node !== undefined);
+  }
+
+  /** The store, without a machine's delay. */
+  get store() {
+    return this.#store.local;
   }
 
   get leader(): Machine | undefined {
@@ -132,7 +139,9 @@ export class Cluster {
     const daemon = new Process(machine);
     const names = this.machines.map(({ name }) => name);
     const edges = {};
-    const { createNode, loadConfig, JobError } = this.#product.load("daemon", daemon, edges);
+    const program = this.#product.load("daemon", daemon, edges);
+    const { createNode, loadConfig, JobError } = program;
+    this.kinds = program.registryKeys("/", program.FEATURE_KINDS).kinds;
     Object.assign(
       edges,
       storeEdge(this.#store, daemon, names),

@@ -21,6 +21,8 @@ export type Step =
   | { type: "restart-leader" }
   | { type: "fill-disk"; machine: string; freeMiB: number }
   | { type: "free-disks" }
+  /** Damages the records of each kind in turn, or of the given kinds. See `damage.ts`. */
+  | { type: "damage-records"; kinds?: readonly string[] }
   | { type: "wait"; seconds: number }
   /** Hours pass at once. Unless all machines are suspended meanwhile, only the date changes. */
   | { type: "skip"; hours: number; suspends: boolean };

@@ -3,6 +3,7 @@ import { EventEmitter } from "node:events";
 import { Applications } from "./application.js";
 import { Cluster, DATA_DIRECTORY, type Machine } from "./cluster.js";
 import { Command } from "./command.js";
+import { damageRecords } from "./damage.js";
 import { type Host, Kernel } from "./kernel/host.js";
 import type { Product } from "./product.js";
 import { dockerfileOf, filesOf, type Project, type Release, tagOf } from "./project.js";
@@ -287,6 +288,9 @@ export class World extends EventEmitter {
       case "free-disks":
         for (const machine of machines) this.#freeDisk(machine);
         return;
+      case "damage-records":
+        this.#fault("damage_records");
+        return damageRecords(this, step.kinds);
       case "wait":
         return this.#wait(step.seconds);
       case "skip":
