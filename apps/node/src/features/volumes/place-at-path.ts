@@ -1,4 +1,4 @@
-import { lstat, mkdir, rename } from "node:fs/promises";
+import { link, lstat, mkdir, rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { makeDirectories, syncPath } from "@flotilla/internal/node";
 import { ifMissing } from "./files.js";
@@ -43,10 +43,21 @@ export async function placeAtPath(
     let kept = keptPathOf(path, copyId);
     while (await exists(kept)) kept += "~";
     await rename(path, kept).catch(ifMissing(undefined));
-    await rename(data, path);
+    await takeName(data, path);
     await syncPath(dirname(path));
   } finally {
     await eraseStaging();
+  }
+}
+
+/** Gives staged data a name. Throws if another program has just created a file there, which a rename would replace. */
+async function takeName(data: string, path: string): Promise<void> {
+  try {
+    await link(data, path);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EEXIST") throw error;
+    // A directory has no links, and some file systems have none.
+    await rename(data, path);
   }
 }
 
