@@ -141,6 +141,10 @@ function parseSetup(type: "init" | "join", argv: readonly string[]): Invocation 
       .option("--backup <id>", "with --restore-from: the backup to restore (default: the newest)")
       .option("--no-data", "with --restore-from: restore no volumes; their units wait")
       .option(
+        "--skip-damaged",
+        "with --restore-from: restore the readable files of a damaged backup, and name the others",
+      )
+      .option(
         "--trial",
         "with --restore-from: hold back floating addresses, alerts, pools and schedules until `flotilla backup resume`",
         false,
@@ -202,21 +206,29 @@ function restoreFromOf(command: Command): { restoreFrom?: Omit<RestoreFrom, "env
     backup,
     data,
     trial,
+    skipDamaged,
   } = command.opts<{
     restoreFrom?: string;
     passwordFile?: string;
     backup?: string;
     data: boolean;
     trial: boolean;
+    skipDamaged?: true;
   }>();
-  if (repository === undefined && (passwordFile ?? backup) === undefined && data && !trial)
+  if (
+    repository === undefined &&
+    (passwordFile ?? backup ?? skipDamaged) === undefined &&
+    data &&
+    !trial
+  )
     return {};
   if (repository === undefined || passwordFile === undefined) {
     command.error(
       "error: a restore needs both '--restore-from <repository>' and '--password-file <file>'",
     );
   }
-  return { restoreFrom: { repository, passwordFile, backup, skipData: !data, isTrial: trial } };
+  const restoreFrom = { repository, passwordFile, backup, skipData: !data, isTrial: trial };
+  return { restoreFrom: skipDamaged ? { ...restoreFrom, skipDamaged } : restoreFrom };
 }
 
 /** Adds the daemon's options, parses, and returns those given. An option without help is hidden. */

@@ -125,6 +125,17 @@ export interface PostBackupRestore {
   readonly as?: string;
   /** The name or ID of the machine, for new volumes and in place of one that is down. */
   readonly machine?: string;
+  /** Restores the readable files of a damaged backup. The result then has `missing`. Default: damage fails the restore. */
+  readonly skipDamaged?: boolean;
+}
+
+/** The files that a restore lacks, because they are damaged in the backup. */
+export interface MissingFiles {
+  readonly count: number;
+  /** The first 20 relative paths. A directory whose entries are unknown counts once, and ends with a slash. */
+  readonly paths: readonly string[];
+  /** The file that lists all of them, on the machine that has the data. */
+  readonly list: string;
 }
 
 /** A volume or path that was restored. */
@@ -139,6 +150,8 @@ export interface RestoredData {
   readonly replaced?: string;
   /** The command that deletes the replaced copy of a volume, and no other. */
   readonly removal?: string;
+  /** Present if `skipDamaged` has left files out. */
+  readonly missing?: MissingFiles;
 }
 
 /** Selects the backup that has a dump or a file. */

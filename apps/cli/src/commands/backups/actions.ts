@@ -88,7 +88,7 @@ export async function restore(
   volume: string | undefined,
   options: PostBackupRestore & Quiet,
 ): Promise<void> {
-  const { project, backup, as, machine } = options;
+  const { project, backup, as, machine, skipDamaged } = options;
   if ((volume === undefined) === (project === undefined)) {
     const hint = "flotillad init --restore-from restores a whole cluster";
     throw new CliError("give either a volume or --project", { hint, exitCode: 2 });
@@ -98,8 +98,14 @@ export async function restore(
     warn("Interrupted. The cluster continues the restore, and keeps the data that it replaces.");
     warn("  hint: flotilla backup status shows it until it has ended");
   });
-  const request = { volume, project, backup, as, machine } as PostBackupRestore;
-  await output.show(await api.backups.restore(request, progress), restoredText);
+  const request = { volume, project, backup, as, machine, skipDamaged } as PostBackupRestore;
+  const restored = await api.backups.restore(request, progress);
+  await output.show(restored, restoredText);
+  if (restored.some(({ missing }) => missing)) {
+    throw new CliError("the restore is partial: it lacks the damaged files", {
+      hint: "look for them in the earlier data, or in another backup with flotilla backup cat --backup ID",
+    });
+  }
 }
 
 /** `flotilla backup dump`. */

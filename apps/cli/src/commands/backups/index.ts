@@ -80,9 +80,10 @@ export function addBackups(program: Command, context: ContextOf, environment: En
       .option("-p, --project <name>", "restore all data of this Compose project")
       .option("--backup <id>", "the backup to restore; default: the newest")
       .option("--as <name>", "restore as a new volume, or into another project such as staging")
+      .option("--machine <machine>", "the machine for new volumes, or in place of one that is down")
       .option(
-        "--machine <machine>",
-        "the machine for new volumes, or in place of one that is down",
+        "--skip-damaged",
+        "restore the readable files of a damaged backup, and name the others",
       ),
   );
   add(

@@ -1,4 +1,10 @@
-import type { BackupFile, BackupItemStatus, BackupStatus, RestoredData } from "@flotilla/client";
+import type {
+  BackupFile,
+  BackupItemStatus,
+  BackupStatus,
+  MissingFiles,
+  RestoredData,
+} from "@flotilla/client";
 import { table } from "../../output/table.js";
 import { ago, bytes, longTime } from "../../output/times.js";
 import { printable } from "../images/printable.js";
@@ -90,11 +96,24 @@ export function filesText(files: readonly BackupFile[]): string {
 
 /** Describes a restore, and how to keep or undo it. */
 export function restoredText(restored: readonly RestoredData[]): string {
-  const lines = restored.flatMap(({ name, machineName, backup, time, replaced, removal }) => {
-    const done = `Restored ${name} on ${machineName} from backup ${backup} of ${longTime(time)}`;
-    if (replaced === undefined) return [done];
-    const kept = `  The earlier data is kept as ${replaced}`;
-    return [done, removal === undefined ? kept : `${kept}; ${removal} deletes it`];
-  });
+  const lines = restored.flatMap(
+    ({ name, machineName, backup, time, replaced, removal, missing }) => {
+      const verb = missing ? "Partly restored" : "Restored";
+      const done = [
+        `${verb} ${name} on ${machineName} from backup ${backup} of ${longTime(time)}`,
+        ...(missing ? missingLines(missing, machineName) : []),
+      ];
+      if (replaced === undefined) return done;
+      const kept = `  The earlier data is kept as ${replaced}`;
+      return [...done, removal === undefined ? kept : `${kept}; ${removal} deletes it`];
+    },
+  );
   return lines.map((line) => `${printable(line)}\n`).join("");
+}
+
+function missingLines({ count, paths, list }: MissingFiles, machineName: string): string[] {
+  const lines = [`  Damaged, and not restored (listed in ${list} on ${machineName}):`];
+  for (const path of paths) lines.push(`    ${path}`);
+  if (count > paths.length) lines.push(`    and ${count - paths.length} more`);
+  return lines;
 }

@@ -13,6 +13,7 @@ export interface RestoreFrom {
   readonly passwordFile: string;
   readonly backup: string | undefined;
   readonly skipData: boolean;
+  readonly skipDamaged?: boolean;
   readonly isTrial: boolean;
   /** The process's environment, which has the credentials of the repository's storage. */
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -22,7 +23,7 @@ const PASSED_ON = /^((HTTPS?|NO)_PROXY|SSL_CERT_FILE|SSH_AUTH_SOCK)$/i;
 
 /** Restores a backup's data on this machine, and returns the files that the cluster starts from. */
 export async function restoreFrom(
-  { repository, passwordFile, backup, skipData, isTrial, environment }: RestoreFrom,
+  { repository, passwordFile, backup, skipData, skipDamaged, isTrial, environment }: RestoreFrom,
   directory: DataDirectory,
   name: string,
 ): Promise<Recovery> {
@@ -41,6 +42,7 @@ export async function restoreFrom(
     repository: { location, password, environment: variables as Record<string, string> },
     backup,
     skipData,
+    skipDamaged,
     isTrial,
     dataDirectory: resolve(directory.path),
     machine: { id: directory.machineId, directoryId: directory.directoryId, name },

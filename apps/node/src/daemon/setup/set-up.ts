@@ -6,6 +6,7 @@ import { messageOf } from "@flotilla/internal";
 import { type DataDirectory, openDataDirectory } from "../../config/data-directory.js";
 import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
+import { requireWholeRecovery } from "../../features/backups/index.js";
 import { checkPorts } from "../../features/operations/index.js";
 import { hasSlots, setUpSlots } from "../../features/updates/index.js";
 import { findProgram } from "../../find-program.js";
@@ -74,6 +75,16 @@ export async function setUp(
   const dataDirectory = resolve(given.load()["data-dir"]);
   const enrollment = new Enrollment(dataDirectory);
   const run: Run = { command, token, given, environment, dataDirectory, enrollment };
+  const daemon = await setUpAndStart(run, path);
+
+  // In the foreground, the exit status is the daemon's.
+  const maySkip = command.type === "init" && command.restoreFrom?.skipDamaged;
+  if (maySkip && daemon === undefined) await requireWholeRecovery(dataDirectory);
+  return daemon;
+}
+
+async function setUpAndStart(run: Run, path: string): Promise<ForegroundDaemon | undefined> {
+  const { command, dataDirectory, enrollment } = run;
   const client = createClient({ endpoints: [`unix://${join(dataDirectory, "api.sock")}`] });
 
   const directory = openUnlessRunning(dataDirectory);

@@ -2,7 +2,7 @@ import { type FindingCode, type KnownFinding, machineDown } from "@flotilla/clie
 import { isTrial } from "../../state/trial.js";
 import { PRUNE } from "./controller/back-up.js";
 import { UNKNOWN, unknownHint } from "./controller/unknown-snapshots.js";
-import { VERIFY } from "./controller/verify.js";
+import { DAMAGED, knownDamage, VERIFY } from "./damage.js";
 import { CLUSTER, type Known, listItems } from "./items.js";
 import { ELSEWHERE_HINT, isOnMachine } from "./location.js";
 import { lostMountsHint } from "./lost-mounts.js";
@@ -53,9 +53,17 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
       : "there is no good one";
   const state = resultOf(CLUSTER);
   const isLate = isOverdue(settings.schedule, settings.since, state, now);
-  if (state?.error !== undefined) {
+  const damage = knownDamage(view);
+  if (damage !== undefined) {
+    const what =
+      "the repository is damaged; backups are partial until it is repaired, and none expires until it is verified";
+    add("error", "backup-verify-failed", what, damage.steps);
+  }
+  // That finding explains the backups which the damage makes partial.
+  const isExplained = damage !== undefined && state?.error === DAMAGED;
+  if (state?.error !== undefined && !isExplained) {
     add("error", "backup-failed", `the backup failed: ${state.error}; ${age(state)}`, RETRY_HINT);
-  } else if (isLate) {
+  } else if (isLate && !isExplained) {
     add(
       "error",
       "backup-overdue",
@@ -102,7 +110,7 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
     });
   }
   const [verified, pruned] = [resultOf(VERIFY)?.error, resultOf(PRUNE)?.error];
-  if (verified !== undefined && verified !== state?.error) {
+  if (damage === undefined && verified !== undefined && verified !== state?.error) {
     const hint = "fix the cause, then run flotilla backup verify";
     add("error", "backup-verify-failed", `the backups cannot be verified: ${verified}`, hint);
   }

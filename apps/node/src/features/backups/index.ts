@@ -21,6 +21,7 @@ import { BACKUP_CAPABILITY, BACKUP_KINDS } from "./records.js";
 import { resticVersion } from "./restic/program.js";
 import { backupRoutes } from "./routes.js";
 
+export { requireWholeRecovery } from "./recovery/losses.js";
 export { type Recovery, recover } from "./recovery/recover.js";
 export { resticVersion } from "./restic/program.js";
 export { HELD_BACK, isPaused } from "./settings.js";

@@ -75,6 +75,18 @@ const result = fields({
   ),
   /** Snapshots that restic saved although they lack files. They are never restored. */
   incomplete: v.exactOptional(v.array(v.string())),
+  /** Only for `verify`: the damage that it has found. It stays until a verification passes. */
+  damage: v.exactOptional(
+    fields({
+      /** When that verification began. */
+      foundAt: v.number(),
+      /** The first of the packs that exist with wrong content, and the number of all. */
+      packs: v.array(v.string()),
+      packCount: v.number(),
+      /** The hint that says how to repair it. */
+      steps: v.string(),
+    }),
+  ),
 });
 
 const item = fields({

@@ -51,6 +51,7 @@ const RestoreSchema = v.strictObject({
   backup: optionalText,
   as: optionalText,
   machine: optionalText,
+  skipDamaged: v.exactOptional(v.boolean()),
 });
 
 const NDJSON = { "content-type": "application/x-ndjson" };

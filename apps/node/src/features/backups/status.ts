@@ -1,7 +1,7 @@
 import type { BackupItemStatus, BackupStatus } from "@flotilla/client";
 import { nameOfMachine } from "../../state/roster.js";
 import { isTrial } from "../../state/trial.js";
-import { VERIFY } from "./controller/verify.js";
+import { VERIFY } from "./damage.js";
 import { CLUSTER, type Known, listItems, listOmitted } from "./items.js";
 import { isOnMachine } from "./location.js";
 import { dueAt, scheduledSince } from "./schedule.js";

@@ -7,6 +7,7 @@ import { deleteOp, putOp } from "../../../state/registry.js";
 import { isWithin } from "../../data/index.js";
 import { errorText } from "../context.js";
 import { openRestic } from "../credentials.js";
+import { DAMAGED, type DamageResponse, knownDamage, respondToDamage } from "../damage.js";
 import { CLUSTER, deletedVolumes, type Item, listItems } from "../items.js";
 import { lostMountsHint, markLostMounts } from "../lost-mounts.js";
 import { hostPathOf } from "../machine/item-files.js";
@@ -77,7 +78,13 @@ export async function backUp(
     await using restic = await openRestic(director, settings.credentials, "owner", signal);
     if (movedItems.length > 0) await noteMoved(restic, tags, movedItems, operation);
     const earlier = await listSnapshots(restic, signal);
-    const all = await saveAll(director, restic, { settings, tags, items, earlier }, operation);
+    const damage = await respondToDamage(view, restic, intent.results, signal);
+    const all = await saveAll(
+      director,
+      restic,
+      { settings, tags, items, earlier, damage },
+      operation,
+    );
 
     const { snapshots, unlabelled } = await readListing(restic, signal);
     const present = markLostMounts(judgeWithResults(view, settings, snapshots));
@@ -89,6 +96,10 @@ export async function backUp(
     await reportUnknown(view, settings, [...unknown, ...unlabelled], operation);
     return errors;
   });
+  const damage = knownDamage(view);
+  if (damage !== undefined && [...failures.values()].some(({ error }) => error === DAMAGED)) {
+    throw new NodeError("failed", `the backup is partial: ${DAMAGED}`, { hint: damage.steps });
+  }
   if (failures.size > 0) throw failureOf(failures, items);
 }
 
@@ -129,15 +140,18 @@ async function saveAll(
     tags: BackupTags;
     items: readonly Item[];
     earlier: readonly Snapshot[];
+    damage: DamageResponse;
   },
   operation: Operation,
 ): Promise<ItemOutcome[]> {
-  const { settings, tags, items } = backup;
+  const { settings, items } = backup;
+  const { isPartial, rereads } = backup.damage;
+  const tags = isPartial ? { ...backup.tags, partial: "damaged" } : backup.tags;
   const newest = newestByItem(backup.earlier, { ...tags, time: Number.POSITIVE_INFINITY });
   const parents = new Map(
     [...newest].flatMap(([key, { id, format }]) => (format ? [[key, id] as const] : [])),
   );
-  const outcomes = await saveItems(director, { tags, items, parents }, operation);
+  const outcomes = await saveItems(director, { tags, items, parents, rereads }, operation);
 
   const removed = removedMeanwhile(director, items, outcomes);
   for (const { name } of removed) {
@@ -155,14 +169,16 @@ async function saveAll(
     const judged = judgeWithResults(director.view, settings, all).filter(
       ({ lineage }) => lineage === tags.lineage,
     );
-    return saveCluster(director, restic, { tags: lastTags, judged }, operation);
+    const savesAllImages = rereads.includes(CLUSTER);
+    return saveCluster(director, restic, { tags: lastTags, judged, savesAllImages }, operation);
   };
   const state = await saveState().then(
     (saved) => [{ key: CLUSTER, ...saved }],
     (error: unknown) => [{ key: CLUSTER, error: errorText(error) }],
   );
   operation.signal.throwIfAborted();
-  return [...state, ...data];
+  const all = [...state, ...data];
+  return isPartial ? all.map((one) => ("error" in one ? one : { problem: DAMAGED, ...one })) : all;
 }
 
 /** Lists the items that could not be saved because a command has removed them since the backup began. */
@@ -190,6 +206,8 @@ async function prune(
   { signal, report, record, commit, startedAt }: Operation,
 ): Promise<void> {
   const { view, keys } = director;
+  // Until the repository passes a verification, any snapshot may have the last good copy of a file.
+  if (knownDamage(view) !== undefined) return;
   // A restore holds no lock, and may be reading any snapshot.
   if (!view.isAbsent("backupOperation", "restore")) return;
   const current = new Set([CLUSTER, ...listItems(director).map(({ key }) => key)]);

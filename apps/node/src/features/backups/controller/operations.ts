@@ -57,7 +57,7 @@ type ResultChange =
   | Failure;
 
 /** A failed attempt. `incomplete` is the ID of a snapshot that it has left. */
-export interface Failure extends Pick<Result, "lostMounts" | "unknown"> {
+export interface Failure extends Pick<Result, "lostMounts" | "unknown" | "damage"> {
   readonly error: string;
   readonly incomplete?: string;
 }
@@ -285,8 +285,10 @@ export class Operations {
     const next: Result = { ...known, attemptedAt: Date.now(), failures: 0 };
     delete next.lostMounts;
     delete next.unknown;
-    if ("last" in outcome) next.last = outcome.last;
-    else if ("missing" in outcome) next.missing = true;
+    if ("last" in outcome) {
+      next.last = outcome.last;
+      delete next.damage;
+    } else if ("missing" in outcome) next.missing = true;
     else {
       const { incomplete, ...failure } = outcome;
       Object.assign(next, failure, { failures: known.failures + 1 });

@@ -1,4 +1,4 @@
-import type { PostBackupRestore, RestoredData } from "@flotilla/client";
+import type { MissingFiles, PostBackupRestore, RestoredData } from "@flotilla/client";
 import { anySignal } from "@flotilla/internal";
 import type { RequestOp } from "@flotilla/kv";
 import type { Report } from "../../../api/job-stream.js";
@@ -152,24 +152,36 @@ export async function restoreSnapshots(
       // A deleted volume becomes the project's again. Otherwise the next deployment adopts it.
       await projects.ownership.claim(project!, type, name).catch(() => undefined);
     }
-    const earlier = await replaceAll(director, steps, operation);
+    const { earlier, missing } = await replaceAll(director, steps, request, operation);
     await view.refresh();
     for (const { project, service } of jobsOn(director, steps)) {
       const text = `the restored data may lack the work of job ${service}; the next up of project ${project} runs it again`;
       await report({ type: "warning", text });
     }
-    return steps.map((step) =>
-      describe(director, step, earlier.get(`${step.machine}/${step.link ?? step.name}`)),
-    );
+    return steps.map((step) => {
+      const kept = earlier.get(`${step.machine}/${step.link ?? step.name}`);
+      const restored = describe(director, step, kept);
+      const lacking = missing.get(step);
+      return lacking ? { ...restored, missing: lacking } : restored;
+    });
   });
 }
 
-/** Replaces the data of all steps at once. Returns the paths that keep replaced files, by `MACHINE/NAME`. */
+/** The outcome of {@link replaceAll}. */
+interface Replaced {
+  /** The paths that keep replaced files, by `MACHINE/NAME`. */
+  readonly earlier: ReadonlyMap<string, readonly string[]>;
+  /** The damaged files that were skipped. */
+  readonly missing: ReadonlyMap<Step, MissingFiles>;
+}
+
+/** Replaces the data of all steps at once. */
 async function replaceAll(
   director: Director,
   steps: readonly Step<Snapshot>[],
+  { skipDamaged = false }: PostBackupRestore,
   operation: Operation,
-): Promise<Map<string, readonly string[]>> {
+): Promise<Replaced> {
   const { view, data } = director;
   const id = newCopyId();
   const targets = new Map(steps.map((step) => [targetOf(step), step]));
@@ -182,7 +194,8 @@ async function replaceAll(
       ),
     );
   const { repository } = requireSettings(view);
-  return data.replace({
+  const missing = new Map<Step, MissingFiles>();
+  const earlier = await data.replace({
     id,
     project: steps.find(({ item }) => item?.project)?.item?.project ?? "",
     holder: operation.holder,
@@ -200,12 +213,21 @@ async function replaceAll(
       const step = targets.get(target)!;
       const { volume, path, parents } = step.snapshot;
       const isSamePlace = (volume ?? path) === step.name;
-      const task = { id, record, target, layers: step.layers, ...(isSamePlace && { parents }) };
-      await download(director, step, operation, () =>
+      const task = {
+        id,
+        record,
+        target,
+        layers: step.layers,
+        skipDamaged,
+        ...(isSamePlace && { parents }),
+      };
+      const skipped = await download(director, step, operation, () =>
         director.runTask(step.machine, "stage", task, operation),
       );
+      if (skipped) missing.set(step, skipped);
     },
   });
+  return { earlier, missing };
 }
 
 async function download<T>(

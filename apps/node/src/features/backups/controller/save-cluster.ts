@@ -17,15 +17,23 @@ import type { Operation } from "./operations.js";
 /** The name of an image's archive in its snapshot. */
 export const IMAGE_FILE = "image.tar";
 
+/** The inputs of {@link saveCluster}. */
+interface StateRequest {
+  readonly tags: BackupTags;
+  /** The snapshots of the lineage. */
+  readonly judged: readonly Judged[];
+  /** Saves even the images that have a snapshot, because a repair may have cost them blobs. */
+  readonly savesAllImages: boolean;
+}
+
 /**
  * Saves the store and the cluster key, and each image that neither a registry nor the repository
  * has. An image that cannot be saved does not keep the rest out, and is returned as `problem`.
- * `judged` has the snapshots of the lineage.
  */
 export async function saveCluster(
   context: BackupContext,
   restic: Restic,
-  { tags, judged }: { readonly tags: BackupTags; readonly judged: readonly Judged[] },
+  { tags, judged, savesAllImages }: StateRequest,
   operation: Operation,
 ): Promise<Saved & { readonly problem?: string }> {
   const { view, config, secrets, images } = context;
@@ -48,7 +56,7 @@ export async function saveCluster(
   let problem: string | undefined;
   const whole = judged.filter(({ item, content }) => item === "image" && content !== "rewritten");
   for (const digest of digests) {
-    if (whole.some((one) => one.images === digest)) continue;
+    if (!savesAllImages && whole.some((one) => one.images === digest)) continue;
     const label = `image ${digest.slice(7, 19)}`;
     try {
       await saveStream(

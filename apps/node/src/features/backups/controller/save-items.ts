@@ -21,6 +21,8 @@ export interface SaveRequest {
   readonly items: readonly Item[];
   /** The previous snapshots, by the items' keys. */
   readonly parents: ReadonlyMap<string, string>;
+  /** The keys of the items whose files must all be read. */
+  readonly rereads?: readonly string[];
 }
 
 /** The result of one attempt at a group. */
@@ -127,14 +129,18 @@ class GroupSaver {
     });
     const job = { ...operation, signal: anySignal([operation.signal, interruption.signal]) };
     try {
+      const rereads = items
+        .map(({ key }) => key)
+        .filter((key) => this.#request.rereads?.includes(key));
       const parents = items.flatMap(({ key }) => {
         const parent = this.#request.parents.get(key);
-        return parent === undefined ? [] : [[key, parent] as const];
+        return parent === undefined || rereads.includes(key) ? [] : [[key, parent] as const];
       });
       const task: SaveTask = {
         tags: this.#request.tags,
         items,
         parents: Object.fromEntries(parents),
+        rereads,
         hadFiles: items.flatMap(({ key }) => {
           const last = view.records.backupResult.get(key)?.value.last;
           // A result that was taken from the repository has no size.

@@ -1,10 +1,11 @@
 import { messageOf } from "@flotilla/internal";
+import { VERIFY } from "../damage.js";
 import { CLUSTER, listItems } from "../items.js";
 import { dueAt, scheduledSince } from "../schedule.js";
 import { isPaused, settingsOf } from "../settings.js";
 import { backUp } from "./back-up.js";
 import type { Director } from "./director.js";
-import { VERIFY, verify } from "./verify.js";
+import { verify } from "./verify.js";
 
 /** Starts the backup or verification that is due, on the leader. It does not wait for its end. */
 export async function startWhatIsDue(director: Director, now: number): Promise<void> {

@@ -1,15 +1,13 @@
-import { createInterface } from "node:readline";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { openRestic } from "../credentials.js";
+import { recordOfDamage, VERIFY } from "../damage.js";
 import { CLUSTER, listItems } from "../items.js";
+import { checkData } from "../restic/check.js";
+import type { Damage } from "../restic/damage-messages.js";
 import { isAmong, listSnapshots, type Snapshot } from "../restic/snapshots.js";
-import { LONG_MS } from "../restic/transfer.js";
 import { requireActive } from "../settings.js";
 import type { Director } from "./director.js";
-
-/** The key of the result of verifying the repository. */
-export const VERIFY = "verify";
 
 /** Reads all data in the repository back, and checks that it has each item's last backup. */
 export async function verify(director: Director, report: Report): Promise<void> {
@@ -30,15 +28,19 @@ export async function verify(director: Director, report: Report): Promise<void> 
         hint: "find out what deleted it, and run flotilla backup run",
       });
     }
-    await restic.run(["check", "--read-data"], {
-      signal,
-      limitMs: LONG_MS,
-      async read(output) {
-        for await (const text of createInterface({ input: output })) {
-          if (/packs$/.test(text)) await report({ type: "status", text });
-        }
-      },
-    });
-    await record(VERIFY, { last: { at: startedAt } });
+
+    const found = await checkData(restic, signal, (text) => report({ type: "status", text }));
+    if (found === undefined) return await record(VERIFY, { last: { at: startedAt } });
+
+    const damage = await recordOfDamage(restic, repository, found, { signal, startedAt });
+    const error = `repository ${repository} is damaged: ${summaryOf(found)}`;
+    await record(VERIFY, { error, damage });
+    throw new NodeError("failed", error, { hint: damage.steps });
   });
+}
+
+function summaryOf({ corruptPacks, truncatedPacks, lostPacks }: Damage): string {
+  const count = corruptPacks.length + truncatedPacks.length + lostPacks.length;
+  if (count === 0) return "some snapshots refer to data that it no longer has";
+  return `${count === 1 ? "a pack file is" : `${count} pack files are`} corrupt or missing`;
 }

@@ -1,13 +1,15 @@
 import { chmod, lstat, mkdtemp, realpath, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { NodeError } from "../../../errors.js";
-import { below, mountsWithin, resolvePath } from "../../data/index.js";
+import { below, isWithin, mountsWithin, resolvePath, subpathIn } from "../../data/index.js";
 import { FILE_ENTRY, RESERVE_BYTES, runProgram, type SnapshotPool } from "../../volumes/index.js";
 import type { Layer } from "../layers.js";
 import { walkFiles } from "../restic/files.js";
+import { orReadableSize } from "../restic/find.js";
 import type { Restic } from "../restic/restic.js";
+import { restoreReadable, TotalLossError } from "../restic/salvage.js";
 import { restoreSparse } from "../restic/sparse.js";
-import { escapePattern, ROOT, restoreFiles } from "../restic/transfer.js";
+import { ROOT } from "../restic/transfer.js";
 import { graft, keepingTimes } from "./graft.js";
 
 /** The limits on the space that a restore takes. */
@@ -18,42 +20,61 @@ export interface Space {
   readonly dataDirectory?: string;
 }
 
-/** Fills an empty directory from snapshots, and syncs it. A single file becomes its `FILE_ENTRY`. */
+/**
+ * Fills an empty directory from snapshots, and syncs it. A single file becomes its `FILE_ENTRY`. Returns the
+ * relative paths that it lacks because they are damaged, which the caller must refuse or report.
+ */
 export async function fillFromLayers(
   restic: Restic,
   layers: readonly Layer[],
   directory: string,
   signal: AbortSignal,
   { pool, dataDirectory }: Space = {},
-): Promise<void> {
+): Promise<string[]> {
   const reserve = async (bytes: number): Promise<void> => {
     if (pool !== undefined && (await isSubvolume(directory))) return pool.reserve(bytes);
     await requireRoom(directory, bytes, dataDirectory);
   };
   if (layers[0]?.to !== "") await chmod(directory, 0o755);
+
+  let missing: string[] = [];
   for (const layer of layers) {
-    if (layer.to === "" && layer.from === undefined) {
-      await restoreSparse(restic, layer.id, directory, signal, reserve);
-    } else await addLayer(restic, layer, await realpath(directory), signal, reserve);
+    const isWhole = layer.to === "" && layer.from === undefined;
+    const damaged = isWhole
+      ? await restoreSparse(restic, layer.id, directory, signal, reserve)
+      : await addLayer(restic, layer, await realpath(directory), signal, reserve);
+    if (layer.file && damaged.length > 0) throw new TotalLossError();
+
+    // A layer replaces all that earlier ones have at its place.
+    missing = missing.filter((path) => !isWithin(path, layer.to));
+    missing = missing.concat(
+      damaged.map((path) => join(layer.to, subpathIn(layer.from ?? "", path))),
+    );
   }
   await runProgram(["sync", "--file-system", directory], signal);
+  return missing;
 }
 
-/** restic restores a file only at its path in the snapshot, so it is moved from there. */
+/** restic restores a file only at its path in the snapshot, so it is moved from there. Returns the damaged paths. */
 async function addLayer(
   restic: Restic,
   { id, file, from, to }: Layer,
   directory: string,
   signal: AbortSignal,
   reserve: (bytes: number) => Promise<void>,
-): Promise<void> {
+): Promise<string[]> {
   const scratch = await keepingTimes(directory, () => mkdtemp(join(directory, ".flotilla-layer-")));
-  if (from === undefined) await restoreSparse(restic, id, scratch, signal, reserve);
-  else await restorePart(restic, id, from, scratch, signal, reserve);
+  const damaged =
+    from === undefined
+      ? await restoreSparse(restic, id, scratch, signal, reserve)
+      : await restorePart(restic, id, from, scratch, signal, reserve);
+  if (file && damaged.length > 0) throw new TotalLossError();
+
   const source = below(scratch, from ?? (file ? FILE_ENTRY : ""));
   const target = below(directory, to === "" && file ? FILE_ENTRY : to);
   await Promise.all([source, target].map((path) => requireNoLink(dirname(path))));
   await graft({ root: scratch, path: source }, { root: directory, path: target }, signal);
+  return damaged;
 }
 
 async function restorePart(
@@ -63,21 +84,23 @@ async function restorePart(
   directory: string,
   signal: AbortSignal,
   reserve: (bytes: number) => Promise<void>,
-): Promise<void> {
+): Promise<string[]> {
   let bytes: number | undefined;
   const add = (file: { readonly bytes: number }): void => {
     bytes = (bytes ?? 0) + file.bytes;
   };
-  await walkFiles(restic, snapshot, subpath, add, signal);
+  try {
+    await walkFiles(restic, snapshot, subpath, add, signal);
+  } catch (error) {
+    bytes = await orReadableSize(restic, snapshot, `/${ROOT}/${subpath}`, signal)(error);
+  }
   if (bytes === undefined) {
     throw new NodeError("not-found", `the backup has no ${subpath}`, {
       hint: "flotilla backup files lists what it has, and --backup chooses another",
     });
   }
   await reserve(bytes);
-  const options = ["--include", escapePattern(`/${ROOT}/${subpath}`)];
-  if (restic.version >= 15) options.push("--sparse");
-  await restoreFiles(restic, snapshot, directory, signal, options);
+  return await restoreReadable(restic, snapshot, directory, signal, { subpath });
 }
 
 /** Containers have written these files, so a link may lead anywhere on the machine. */

@@ -13,6 +13,8 @@ export interface SaveTask {
   readonly parents: Readonly<Record<string, string>>;
   /** The keys of the items whose last backup was not empty. */
   readonly hadFiles?: readonly string[];
+  /** The keys of the items that must build on no skeleton, because the repository may have lost its content. */
+  readonly rereads?: readonly string[];
   /** The result of the first pass. There is none if no item can need a stop. */
   readonly drafts?: Drafts;
 }

@@ -1,4 +1,4 @@
-import { type ImageProgress, readOutcome } from "@flotilla/client";
+import { type ImageProgress, type MissingFiles, readOutcome } from "@flotilla/client";
 import { anySignal, findUnfinishedUpdate, isOneOf, messageOf } from "@flotilla/internal";
 import * as v from "valibot";
 import { streamJob } from "../../../api/job-stream.js";
@@ -26,7 +26,8 @@ interface Tasks {
   locate: { takes: object; gives: boolean };
   draft: { takes: SaveTask; gives: Drafts };
   save: { takes: SaveTask; gives: ItemOutcome[] };
-  stage: { takes: StageTask; gives: null };
+  /** Returns the damaged files that it has skipped. */
+  stage: { takes: StageTask; gives: MissingFiles | null };
 }
 
 /** Runs a task on any machine, with a version of the credentials. */
@@ -89,7 +90,10 @@ export function startTasks(router: Router, parts: SaverParts): RunTask {
     // The manager's listing may be older than a link or a rename, which decide whom to pause.
     await parts.data.places.refresh([machineId]);
     await using restic = await openRestic(parts, credentials, "machine", job.signal);
-    if (type === "save") return await new Saver(parts, restic, task, job).run();
+    if (type === "save") {
+      await resetSkeletons(parts, task, job.signal);
+      return await new Saver(parts, restic, task, job).run();
+    }
     if (type === "draft") return await new Saver(parts, restic, task, job).draft();
     if (type === "stage") return await stageHere(parts, restic, task, job);
     if (type === "locate") return await isNetworkMount(restic.location);
@@ -122,6 +126,16 @@ export function startTasks(router: Router, parts: SaverParts): RunTask {
       },
     );
   };
+}
+
+/** Makes the next copy of each item that has to be read again a full one. */
+async function resetSkeletons(
+  { directory }: BackupContext,
+  { rereads = [] }: SaveTask,
+  signal: AbortSignal,
+): Promise<void> {
+  const skeletons = new Skeletons(directory.path);
+  for (const key of rereads) await skeletons.reset(key, signal);
 }
 
 /** Deletes the btrfs snapshots and temporary files of a daemon that was killed. */

@@ -10,6 +10,8 @@ export interface RecoveryOptions {
   readonly backup: string | undefined;
   /** Leaves all volumes and paths in the repository. Their units wait. */
   readonly skipData: boolean;
+  /** Restores the readable data of a damaged backup. */
+  readonly skipDamaged?: boolean | undefined;
   /** The original cluster may still run, so the new one must not act in its name. */
   readonly isTrial: boolean;
   readonly dataDirectory: string;

@@ -7,6 +7,7 @@ import { IMAGE_FILE } from "../controller/save-cluster.js";
 import { workDirectory } from "../credentials.js";
 import { CLUSTER } from "../items.js";
 import { newestComplete, partialWarnings } from "../partial.js";
+import { isStreamDamaged } from "../restic/check.js";
 import { redact } from "../restic/errors.js";
 import { Restic } from "../restic/restic.js";
 import {
@@ -17,6 +18,7 @@ import {
   withoutIncomplete,
 } from "../restic/snapshots.js";
 import { readStream, restoreFiles } from "../restic/transfer.js";
+import { Losses } from "./losses.js";
 import { type RecoveryOptions, rethrowFor } from "./options.js";
 import { describeMachines, editRecords, forgetLinks, listWorkers } from "./rehome.js";
 import { restoreItems } from "./restore-items.js";
@@ -45,12 +47,15 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     say(`Restoring cluster ${state.cluster} from backup ${state.backup} of ${state.began}.`);
     const directory = join(restic.scratch, CLUSTER);
     await mkdir(directory);
-    await restoreFiles(restic, state.id, directory, signal);
+    await restoreFiles(restic, state.id, directory, signal).catch(
+      rethrowFor("the cluster's state"),
+    );
     const manifest = await unsealState(directory, repository.password);
 
     const good = withoutIncomplete(all, manifest.incomplete);
     const notes: string[] = [];
-    const images = await restoreImages(restic, manifest, all, options, notes);
+    const losses = new Losses(options, notes);
+    const images = await restoreImages(restic, manifest, all, options, notes, losses);
     const newest =
       options.backup === undefined ? newestComplete(good, state) : newestByItem(good, state);
 
@@ -67,7 +72,12 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
       await forgetLinks(savedStore, manifest, staleLinks);
       const workers = await listWorkers(savedStore, manifest);
       const machines = await describeMachines(savedStore, manifest, state.time);
-      const data = await restoreItems(restic, { items, newest, workers, machines }, options);
+      const data = await restoreItems(
+        restic,
+        { items, newest, workers, machines },
+        options,
+        losses,
+      );
       notes.push(...data.notes);
       for (const { name, reason } of manifest.omitted ?? []) {
         notes.push(`${name} is in no backup: ${reason}.`);
@@ -84,6 +94,8 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
       };
       notes.push(...(await editRecords(savedStore, restored)));
     });
+
+    await losses.save();
 
     const clusterKey = join(directory, "cluster.key");
     await writeFile(clusterKey, manifest.clusterKey, { mode: 0o600 });
@@ -127,6 +139,7 @@ async function restoreImages(
   all: readonly Snapshot[],
   { dataDirectory, say }: RecoveryOptions,
   notes: string[],
+  losses: Losses,
 ): Promise<string[]> {
   const loaded: string[] = [];
   for (const digest of manifest.images) {
@@ -139,10 +152,15 @@ async function restoreImages(
     say(`Restoring ${name}`);
     const load = (archive: AsyncIterable<Uint8Array>) =>
       loadImageArchive(dataDirectory, digest, archive);
-    await readStream(restic, snapshot.id, IMAGE_FILE, load, new AbortController().signal).catch(
-      rethrowFor(name),
-    );
-    loaded.push(digest);
+    const { signal } = new AbortController();
+    try {
+      await readStream(restic, snapshot.id, IMAGE_FILE, load, signal);
+      loaded.push(digest);
+    } catch (error) {
+      if (!(await isStreamDamaged(restic, snapshot.id, IMAGE_FILE, signal)))
+        rethrowFor(name)(error);
+      await losses.skip(name, "Build or load it again.").catch(rethrowFor(name));
+    }
   }
   return loaded;
 }

@@ -4,13 +4,14 @@ import { isWithin, splitName } from "../../data/index.js";
 import { VolumeDisk } from "../../volumes/index.js";
 import { restoreCommand } from "../controller/restore-advice.js";
 import { type Item, volumeKey } from "../items.js";
-import { hasFiles } from "../layers.js";
+import { hasFiles, type Layer } from "../layers.js";
 import { fillFromLayers } from "../machine/fill.js";
 import { hostPathOf } from "../machine/item-files.js";
 import { createParents } from "../machine/parent-directories.js";
 import type { Restic } from "../restic/restic.js";
 import type { Snapshot } from "../restic/snapshots.js";
 import { layersOfItem } from "./item-layers.js";
+import { acceptMissing, type Losses } from "./losses.js";
 import { type RecoveryOptions, rethrowFor } from "./options.js";
 import { PathRestorer } from "./path-restorer.js";
 import { Progress } from "./progress.js";
@@ -40,6 +41,7 @@ export async function restoreItems(
   restic: Restic,
   saved: SavedData,
   options: RecoveryOptions,
+  losses: Losses,
 ): Promise<RestoredItems> {
   const { signal } = new AbortController();
   const wantsSnapshots = (name: string): boolean =>
@@ -52,7 +54,11 @@ export async function restoreItems(
   const restorer = new ItemRestorer(restic, disk, saved, options);
   const placed = saved.items.filter((item) => item.machine !== "");
   for (const item of placed.sort(outermostFirst)) {
-    await restorer.restore(item).catch(rethrowFor(item.name));
+    const restore = async (): Promise<readonly Layer[] | undefined> => {
+      await restorer.restore(item);
+      return restorer.downloads.get(item.key);
+    };
+    await losses.watch(item.name, restore).catch(rethrowFor(item.name));
   }
   return restorer;
 }
@@ -67,6 +73,8 @@ function outermostFirst(a: Item, b: Item): number {
 class ItemRestorer implements RestoredItems {
   readonly copies = new Map<string, NewCopy>();
   readonly notes: string[] = [];
+  /** The layers that each item was filled from, in this attempt or an earlier one, by its key. */
+  readonly downloads = new Map<string, readonly Layer[]>();
   readonly #restic: Restic;
   readonly #disk: VolumeDisk;
   readonly #saved: SavedData;
@@ -185,11 +193,15 @@ class ItemRestorer implements RestoredItems {
   /** Returns the function that downloads an item into a directory, and notes the files that it will lack. */
   #fillerOf(item: Item, pool?: VolumeDisk["pool"]): (directory: string) => Promise<void> {
     const { layers, lacking } = layersOfItem(item, this.#saved.items, this.#newest);
+    this.downloads.set(item.key, layers);
     for (const inner of lacking) {
       this.notes.push(`${item.name} was restored without ${inner}, whose files are in no backup.`);
     }
     const { signal } = new AbortController();
-    return (directory) => fillFromLayers(this.#restic, layers, directory, signal, { pool });
+    return async (directory) => {
+      const missing = await fillFromLayers(this.#restic, layers, directory, signal, { pool });
+      await acceptMissing(layers, missing, this.#options);
+    };
   }
 
   #noteNoFiles({ type, name, method, path }: Item, dump: Snapshot | undefined): void {

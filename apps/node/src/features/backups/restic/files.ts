@@ -3,6 +3,7 @@ import type { Readable } from "node:stream";
 import type { BackupFile } from "@flotilla/client";
 import * as v from "valibot";
 import { below, isWithin, subpathIn } from "../../data/index.js";
+import { ResticError } from "./errors.js";
 import type { Restic } from "./restic.js";
 import { LONG_MS, ROOT } from "./transfer.js";
 
@@ -53,7 +54,10 @@ export async function findFile(
   const visit = (file: BackupFile): void => {
     if (file.path === "") found = file;
   };
-  await list(restic, [snapshot], subpath, visit, signal);
+  await list(restic, [snapshot], subpath, visit, signal).catch((error: unknown) => {
+    // restic also loads the directories beside and inside it, which may be damaged.
+    if (found === undefined || !(error instanceof ResticError)) throw error;
+  });
   return found;
 }
 

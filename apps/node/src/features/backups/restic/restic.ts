@@ -28,6 +28,8 @@ export interface RunOptions {
   readonly write?: (input: Writable) => Promise<void>;
   /** Consumes the standard output, which is otherwise returned. */
   readonly read?: (output: Readable, touch: () => void) => Promise<void>;
+  /** Also gets the error output, whole and as bytes. */
+  readonly readErrors?: (chunk: Buffer) => void;
   /** A file or directory that restic sees as `entry` of its working directory. */
   readonly mount?: { readonly source: string; readonly entry: string };
   /** Runs at normal priority, because a stopped service waits for it. */
@@ -162,6 +164,7 @@ export class Restic implements AsyncDisposable {
       if (line.trim() !== "" && errors.length < LINES_MAX) errors.push(plainError(line));
       if (isHopeless(line, errors)) giveUp();
     });
+    if (options.readErrors) child.stderr.on("data", options.readErrors);
     child.stdin.on("error", () => undefined);
     let isClosed = false;
     void (write?.(child.stdin) ?? Promise.resolve()).then(

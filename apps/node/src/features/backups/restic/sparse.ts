@@ -1,12 +1,15 @@
-import { chmod, chown } from "node:fs/promises";
+import { chmod, chown, rm } from "node:fs/promises";
 import { basename, dirname, join, normalize } from "node:path";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { makeDirectories } from "@flotilla/internal/node";
 import * as v from "valibot";
 import { runProgram, startProgram } from "../../volumes/index.js";
+import { ResticError } from "./errors.js";
+import { orReadableSize, scanFind } from "./find.js";
 import type { Restic } from "./restic.js";
-import { escapePattern, LONG_MS, ROOT, readStream, restoreFiles, sizeOf } from "./transfer.js";
+import { restoreReadable } from "./salvage.js";
+import { ROOT, readStream, sizeOf } from "./transfer.js";
 
 /** The zeros of a file in a snapshot, and the ID of its directory's tree. */
 interface Holes {
@@ -48,34 +51,27 @@ async function findHoles(
   signal: AbortSignal,
 ): Promise<Map<string, Holes>> {
   const found = new Map<string, Holes>();
-  // The output is one line, with an object for each blob.
-  async function read(output: Readable): Promise<void> {
-    let rest = "";
-    for await (const chunk of output.setEncoding("utf8")) {
-      const text = rest + chunk;
-      rest = text;
-      for (const { 0: all, 1: quoted = "", 2: tree = "", index } of text.matchAll(MATCH)) {
-        const path: string = JSON.parse(quoted);
-        found.set(path, { bytes: (found.get(path)?.bytes ?? 0) + ZEROS_BYTES, tree });
-        rest = text.slice(index + all.length);
-      }
-    }
-  }
-  const args = ["find", "--no-lock", "--json", "--blob", "--snapshot", snapshot, ZEROS];
-  await restic.run(args, { signal, read, limitMs: LONG_MS, isUrgent: true });
+  const add = ([, quoted = "", tree = ""]: RegExpMatchArray): void => {
+    const path: string = JSON.parse(quoted);
+    found.set(path, { bytes: (found.get(path)?.bytes ?? 0) + ZEROS_BYTES, tree });
+  };
+  await scanFind(restic, ["--blob", "--snapshot", snapshot, ZEROS], MATCH, add, signal);
   return found;
 }
 
-/** Restores a snapshot of files with their holes. `reserve` first gets the bytes that they will take. */
+/**
+ * Restores a snapshot of files with their holes, and returns the damaged paths as {@link restoreReadable} does.
+ * `reserve` first gets the bytes that the files will take.
+ */
 export async function restoreSparse(
   restic: Restic,
   snapshot: string,
   directory: string,
   signal: AbortSignal,
   reserve: (bytes: number) => Promise<void>,
-): Promise<void> {
+): Promise<string[]> {
   const [size, holes] = await Promise.all([
-    sizeOf(restic, snapshot, signal),
+    sizeOf(restic, snapshot, signal).catch(orReadableSize(restic, snapshot, `/${ROOT}`, signal)),
     findHoles(restic, snapshot, signal),
   ]);
   const hasOption = restic.version >= 15;
@@ -87,9 +83,19 @@ export async function restoreSparse(
       saved.reduce((left, { bytes }) => left - bytes, size),
     ),
   );
-  for (const file of alone) await writeAlone(restic, snapshot, file, directory, signal);
-  const excluded = alone.flatMap(({ path }) => ["--exclude", escapePattern(path)]);
-  await restoreFiles(restic, snapshot, directory, signal, hasOption ? ["--sparse"] : excluded);
+
+  const excluded: string[] = [];
+  for (const file of alone) {
+    try {
+      await writeAlone(restic, snapshot, file, directory, signal);
+      excluded.push(file.path);
+    } catch (error) {
+      if (!(error instanceof ResticError)) throw error;
+      // The restore of the other files tells damage from any other cause.
+      await rm(join(directory, file.path.slice(ROOT.length + 1)), { force: true });
+    }
+  }
+  return await restoreReadable(restic, snapshot, directory, signal, { excluded });
 }
 
 /**

@@ -143,14 +143,12 @@ export async function restoreFiles(
   snapshot: string,
   directory: string,
   signal: AbortSignal,
-  options: readonly string[] = [],
+  options: readonly string[] = ["--include", `/${ROOT}`],
+  readErrors: RunOptions["readErrors"] = () => undefined,
 ): Promise<void> {
   const mount = { source: directory, entry: ROOT };
-  const included = options.some((one) => one === "--exclude" || one === "--include")
-    ? []
-    : ["--include", `/${ROOT}`];
-  const args = ["restore", "--no-lock", "--target", ".", ...included, ...options, snapshot];
-  await restic.run(args, { signal, mount, limitMs: LONG_MS, isUrgent: true });
+  const args = ["restore", "--no-lock", "--target", ".", ...options, snapshot];
+  await restic.run(args, { signal, readErrors, mount, limitMs: LONG_MS, isUrgent: true });
 }
 
 /** Passes the file `name` of a snapshot to `read`. Rejects if the file is incomplete. */
