@@ -19,13 +19,17 @@ function setUp() {
     }
   }
   async function inspect(facts) {
-    const expected = { time: 1, walk, apart: [join(root, "data/inner/db")], wasAlone: true };
+    const time = Date.parse("2021-01-01");
+    const expected = { time, walk, apart: [join(root, "data/inner/db")], wasAlone: true };
     return (await inspectPath(join(root, "data"), { ...expected, ...facts })).kind;
   }
   return { root, sh, inspect };
 }
 
-const ORIGINAL = { time: Number.POSITIVE_INFINITY };
+/** A backup that began after the folder was made, and before `LATER` changes it. */
+const ORIGINAL = { time: Date.parse("2100-01-01") };
+const LATER = "touch -d 2101-01-01";
+const LIBRARY = "cd saved; touch -d 2020-02-02 $(seq 20) .; cd ..";
 const UNSAVED = { walk: undefined };
 const COPY = "cp -a saved data";
 
@@ -34,7 +38,17 @@ describe("the files at a path of a restored cluster", () => {
     ["are missing", ":", {}, "nothing"],
     ["are a bare mount point", "mkdir -p data/lost+found", ORIGINAL, "nothing"],
     ["are unchanged", COPY, ORIGINAL, "survivor"],
-    ["have all changed", "cp -r saved data", ORIGINAL, "survivor"],
+    ["have all changed", `${COPY}; ${LATER} data/a data/sub/b`, ORIGINAL, "survivor"],
+    ["have changed and shrunk", `${LIBRARY}; mkdir data; ${LATER} data/a`, ORIGINAL, "survivor"],
+    ["were checked out before the backup", "cp -r saved data", ORIGINAL, "other"],
+    ["are a checkout's placeholder", `${LIBRARY}; mkdir data; touch data/a`, ORIGINAL, "other"],
+    ["are an unfinished copy", `${LIBRARY}; mkdir data; cp -a saved/a data`, {}, "other"],
+    [
+      "are a stale copy with a new file",
+      `${LIBRARY}; ${COPY}; touch -d 2019-01-01 data/a; touch data/c`,
+      {},
+      "other",
+    ],
     ["are a copy with later work", `${COPY}; rm data/a; touch data/c`, {}, "survivor"],
     ["are a fresh checkout", "cp -r saved data", {}, "other"],
     ["are stale", `${COPY}; touch -d 2019-01-01 data/a`, ORIGINAL, "other"],

@@ -7,12 +7,16 @@ import type { BackupFile } from "@flotilla/client";
 import { below, isWithin, requireWhole } from "../../data/index.js";
 import { isEmpty, isMissing } from "../machine/host-paths.js";
 
-/** Counts the entries of a backup by what a path has in their place. */
+/** Counts the regular files of a backup by what a path has in their place. */
 export interface Comparison {
   same: number;
+  /** They were written after the backup began. */
   newer: number;
+  /** They differ, although they were written before it. The original folder has no such files. */
   older: number;
   missing: number;
+  /** A file or directory was changed after the backup began. */
+  hasLaterWork: boolean;
 }
 
 /** What is at a path. A survivor has a `comparison` if its backup has files. */
@@ -44,18 +48,24 @@ export async function inspectPath(path: string, expected: Expected): Promise<Fou
   if (!isWhole) return { kind: "other" };
 
   const isOriginal = await existedAtBackup(path, expected);
-  const comparison = expected.walk && (await compare(path, expected.walk));
+  const comparison = expected.walk && (await compare(path, expected.walk, expected.time));
   if (comparison === undefined) {
     if (isOriginal) return { kind: "survivor" };
     if (!(await hasOwnFiles(path, expected.apart))) return { kind: "nothing" };
     return { kind: expected.wasAlone ? "survivor" : "other" };
   }
 
-  // A copy that has kept the files' times is as good as the original.
-  const { same, newer, older, missing } = comparison;
-  const isRelated = isOriginal || same > 0;
-  const isBehind = newer === 0 && older + missing > 0;
-  return isRelated && !isBehind ? { kind: "survivor", comparison } : { kind: "other" };
+  const isContinued = isOriginal && comparison.newer > 0 && comparison.older === 0;
+  return isContinued || isUpToDate(comparison)
+    ? { kind: "survivor", comparison }
+    : { kind: "other" };
+}
+
+/** Tells whether files are those of the backup, apart from later work. A copy that has kept their times counts. */
+function isUpToDate({ same, newer, older, missing, hasLaterWork }: Comparison): boolean {
+  if (!hasLaterWork) return older === 0 && missing === 0;
+  // Work deletes some files, and imports others with their old times. A stale or unfinished copy lacks more.
+  return same > 0 && older <= newer && missing <= same + newer;
 }
 
 async function existedAtBackup(path: string, { time, isLocal }: Expected): Promise<boolean> {
@@ -66,30 +76,35 @@ async function existedAtBackup(path: string, { time, isLocal }: Expected): Promi
   return stats.birthtimeMs > 0 && stats.birthtimeMs < time;
 }
 
-/** Compares by modification times. Resolves to undefined if the backup is only an empty directory. */
+/** Compares by modification times. Resolves to undefined if the backup has no regular file. */
 async function compare(
   path: string,
   walk: NonNullable<Expected["walk"]>,
+  backupTime: number,
 ): Promise<Comparison | undefined> {
-  const comparison = { same: 0, newer: 0, older: 0, missing: 0 };
-  let hasContent = false;
-  await walk(async (file) => {
-    hasContent ||= file.path !== "" || file.type !== "directory";
+  const comparison = { same: 0, newer: 0, older: 0, missing: 0, hasLaterWork: false };
+  let hasFiles = false;
+  await walk(async (saved) => {
+    // Not every copy keeps the times of links and devices.
+    if (saved.type !== "file" && saved.type !== "directory") return;
     // restic lists a name that is not UTF-8 with this character, so it cannot be looked up.
-    if (file.path.includes("\uFFFD")) return;
-    const present = await lstat(below(path, file.path)).catch(() => undefined);
-    const state = present === undefined ? "missing" : ageOf(present, file);
-    if (state !== undefined) comparison[state] += 1;
+    if (saved.path.includes("\uFFFD")) return;
+
+    const present = await lstat(below(path, saved.path)).catch(() => undefined);
+    const age = present === undefined ? "missing" : ageOf(present, saved, backupTime);
+    if (age === "newer") comparison.hasLaterWork = true;
+    if (saved.type === "directory") return;
+    hasFiles = true;
+    comparison[age] += 1;
   });
-  return hasContent ? comparison : undefined;
+  return hasFiles ? comparison : undefined;
 }
 
-/** Compares whole seconds, as archives keep them. Not every copy keeps the times of links and devices. */
-function ageOf(present: Stats, saved: BackupFile): keyof Comparison | undefined {
-  if (saved.type !== "file" && saved.type !== "directory") return undefined;
+/** Compares whole seconds, as archives keep them. */
+function ageOf(present: Stats, saved: BackupFile, backupTime: number): "same" | "newer" | "older" {
   const seconds = Math.floor(present.mtimeMs / 1_000) - Math.floor(saved.modifiedAt / 1_000);
   if (seconds === 0) return "same";
-  return seconds > 0 ? "newer" : "older";
+  return seconds > 0 && present.mtimeMs >= backupTime ? "newer" : "older";
 }
 
 /** Tells whether a path has more than other data, and the directories that lead to that. */

@@ -156,12 +156,13 @@ export class Survivors {
         : `${used}. It has no backup with readable files.`;
     }
 
-    const { newer, missing } = comparison;
-    const age = newer > 0 ? "is newer than" : "matches";
-    const lack = missing > 0 ? `, and lacks ${missing} of that backup's files and directories` : "";
+    const { hasLaterWork, missing, older } = comparison;
+    const age = hasLaterWork ? "is newer than" : "matches";
+    const lack = missing > 0 ? `, and lacks ${missing} of that backup's files` : "";
+    const stale = older > 0 ? `, and has older versions of ${older} of its files` : "";
     const { backup } = this.#options;
     const option = backup === undefined ? "" : ` --backup ${shellWord(backup)}`;
     const command = `flotilla backup restore ${shellWord(item.name)}${option}`;
-    return `${used}. It ${age} its backup of ${snapshot.began}${lack}. To return it to that backup: ${command}`;
+    return `${used}. It ${age} its backup of ${snapshot.began}${lack}${stale}. To return it to that backup: ${command}`;
   }
 }
