@@ -137,6 +137,18 @@ describe("the restore of a project", () => {
     expect((await planWith("Volume=folder:/app")).steps[0].only).toBeUndefined();
   });
 
+  it("restores a writable single file whole, and without a warning", async () => {
+    const cluster = await startBackupState();
+    await cluster.put("owner", "unit/shop-web", { project: "shop" });
+    await cluster.put("owner", "volume/db", { project: "shop" });
+    await cluster.unit("shop-web", "Mount=type=volume,source=db,target=/app.db,subpath=content");
+    await cluster.put("volumeCopy", "db@0123456789abcdef/m2", { path: "/home/me/app.db" });
+    const snapshots = (await backUp(cluster)).map((one) => ({ ...one, file: "yes" }));
+    const planned = planRestore(cluster, listItems(cluster), snapshots, { project: "shop" });
+    expect(planned.warnings).toEqual([]);
+    expect(planned.steps.map(({ name, only }) => [name, only])).toEqual([["db", undefined]]);
+  });
+
   it("brings a deleted volume back on the machine of the project's other data", async () => {
     const cluster = await twoProjects();
     const snapshots = await backUp(cluster);

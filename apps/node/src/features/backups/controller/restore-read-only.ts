@@ -55,8 +55,10 @@ function localPathOf({ item, machine }: Step): string | undefined {
 }
 
 /** Lists the relative paths of a step's data that are mounted writable. An empty one stands for all of it. */
-function writtenSubpaths({ name, item }: Step, uses: readonly Use[]): string[] {
+function writtenSubpaths({ name, item, snapshot }: Step, uses: readonly Use[]): string[] {
   if (item?.isReadOnly) return [];
+  // A single file is mounted by a subpath that does not exist on the machine.
+  if (snapshot.file !== undefined) return [""];
   const written = uses.filter((use) => use.name === name && use.writable && !use.isRetired);
   // Nothing says any more which parts of retired data were written.
   return written.length === 0 ? [""] : written.map(({ subpath = "" }) => subpath);
