@@ -120,6 +120,14 @@ describe("a folder that another project writes to", () => {
     expect(plan.warnings).toEqual([expect.stringMatching(/project downloads .* replaced too/)]);
   });
 
+  it("is kept if it lies inside a mount with checkpoint: true", async () => {
+    const world = await startPlayer();
+    await addDownloads(world, "/srv/notes/new:/a");
+    await world.up(player(1), { checkpointPolicy: { include: ["/srv/notes"] } });
+    const plan = await world.plan({ action: "up", services: player(2), checkpoint: true });
+    expect(plan.checkpoint.omitted).toEqual([]);
+  });
+
   it.for([
     [false, "one"],
     [true, "two"],

@@ -101,7 +101,7 @@ export function selectData(
   const entries = entriesOf(options, uses);
   const ownUses = uses.filter((use) => use.project === project && !use.isRetired);
   const writers = new OtherWriters(project, uses, options);
-  const isIncluded = (data: DataRef): boolean => include.some((name) => isAt(name, data, map));
+  const isIncluded = (data: DataRef): boolean => include.some((name) => covers(name, data, map));
   // A copy changes none of its source's data, so it takes shared data too.
   const sharersOf = (data: DataRef): OtherWriter[] =>
     isForCopy ? [] : writers.of(data).filter((writer) => !writer.isSweeping);
@@ -177,11 +177,12 @@ export function selectData(
   return { parts, omitted: withInner(listed, parts, innerPaths, map), writers };
 }
 
-/** Tells whether a setting's volume or path is the same place as some data. */
-function isAt(name: string, data: DataRef, map: DataMap): boolean {
+/** Tells whether a setting's volume or path is the place of some data, or lies around it. */
+function covers(name: string, data: DataRef, map: DataMap): boolean {
   const place = map.placeOf(data);
   const named = name.startsWith("/") ? { name, machine: place.machine } : { name };
-  return relationOf(map.placeOf(named), place) === "at";
+  const relation = relationOf(map.placeOf(named), place);
+  return relation === "at" || relation === "around";
 }
 
 function sharedPath(writer: OtherWriter, machine: string): Candidate {
