@@ -204,16 +204,19 @@ class ItemRestorer implements RestoredItems {
     };
   }
 
-  #noteNoFiles({ type, name, method, path }: Item, dump: Snapshot | undefined): void {
+  #noteNoFiles(item: Item, dump: Snapshot | undefined): void {
+    const { type, name, method, path, machine } = item;
     let reason = method === "none" ? "it is excluded from backups" : "it has no backup";
     if (dump) reason = `its backup is a dump, which flotilla backup dump ${shellWord(name)} prints`;
 
     const isWholeVolume = type === "volume" && splitName(name)[1] === "";
     const command = `flotilla volume move --no-copy ${name} ${this.#options.machine.name}`;
-    const purpose =
-      path === undefined || this.#options.isTrial
-        ? "To start without its data"
-        : `Put any files that you have at ${path}. To start with what is there`;
+    // The move links only a path that a manager has recorded.
+    const linksPath =
+      path !== undefined && !this.#options.isTrial && !this.#saved.workers.has(machine);
+    const purpose = linksPath
+      ? `Put any files that you have at ${path}. To start with what is there`
+      : "To start without its data";
     const advice = isWholeVolume ? ` ${purpose}: ${command}` : "";
     this.notes.push(`${name} was not restored: ${reason}.${advice}`);
   }
