@@ -3,6 +3,7 @@ export { catchUp } from "./catch-up.js";
 export type { Demand } from "./demand.js";
 export { canCopyInPasses, canCopyLive, FileSystems, tracksWrites } from "./file-systems.js";
 export { findLostAttribute, type LostAttribute } from "./lost-attributes.js";
+export { listBranches } from "./mergerfs.js";
 export { endPrograms, hasVanished, run } from "./programs.js";
 export {
   bytesOf,

@@ -32,15 +32,40 @@ export async function findPool(path: string, table: MountTable): Promise<Pool | 
   const top = table.find((mount) => mount.device === device && mount.root === "/");
   if (top === undefined || !(await canOpenMappings())) return undefined;
 
-  const names = ["branches", ...Object.keys(SAFE_OPTIONS)].map((name) => `user.mergerfs.${name}`);
-  const controlFile = join(top.point, ".mergerfs");
-  const output = await run([...perlCommand(SCRIPT, ["getxattr"]), controlFile, ...names]);
-  const [branches = "", ...values] = output.toString().split("\0");
+  const [branches = "", ...values] = await readOptions(top.point, [
+    "branches",
+    ...Object.keys(SAFE_OPTIONS),
+  ]);
   const isSafe = Object.values(SAFE_OPTIONS).every((safe, index) => safe.includes(values[index]!));
-  if (!isSafe) return undefined;
+  return isSafe ? { device, branches: parseBranches(branches) } : undefined;
+}
 
-  // Each branch ends with its mode, as in `/mnt/disk=RW`.
-  return { device, branches: branches.split(":").map((branch) => branch.replace(/=[^=]*$/, "")) };
+/** Lists the branches of the mergerfs that is mounted at `point`. Any other file system has none. */
+export async function listBranches(point: string, table: MountTable): Promise<string[]> {
+  const mounted = table.findLast((mount) => mount.point === point);
+  if (mounted?.type !== "fuse.mergerfs") return [];
+  const top = table.find((mount) => mount.device === mounted.device && mount.root === "/");
+  if (top === undefined) return [];
+
+  const [branches = ""] = await readOptions(top.point, ["branches"]);
+  return parseBranches(branches);
+}
+
+/** Reads options from the control file in a pool's top directory. An unknown one is empty. */
+async function readOptions(top: string, options: readonly string[]): Promise<string[]> {
+  const names = options.map((name) => `user.mergerfs.${name}`);
+  const output = await run([
+    ...perlCommand(SCRIPT, ["getxattr"]),
+    join(top, ".mergerfs"),
+    ...names,
+  ]);
+  return output.toString().split("\0");
+}
+
+/** Each branch ends with its mode, as in `/mnt/disk=RW`. */
+function parseBranches(option: string): string[] {
+  const branches = option.split(":").filter((branch) => branch !== "");
+  return branches.map((branch) => branch.replace(/=[^=]*$/, ""));
 }
 
 /**

@@ -1,5 +1,6 @@
 import { lstat, opendir } from "node:fs/promises";
-import { isWithin } from "../../data/index.js";
+import { listBranches } from "@flotilla/internal/tree-copy";
+import { isWithin, resolvePath } from "../../data/index.js";
 import { readMountTable } from "../../volumes/index.js";
 import { pathsTag } from "../lost-mounts.js";
 
@@ -38,9 +39,22 @@ export async function listMountPoints(): Promise<string[]> {
   return [...points].sort((a, b) => a.length - b.length);
 }
 
-/** Returns the `mounts` tag of a real path: the one of `mountPoints` that has it, and those below it. */
-export function mountsTag(path: string, mountPoints: readonly string[]): string {
-  const own = mountPoints.findLast((mount) => isWithin(path, mount)) ?? "/";
+/**
+ * Returns the `mounts` tag of a real path: the one of `mountPoints` that has it, those below it, and those that have
+ * the branches of a mergerfs among them. A pool stays mounted when one of its disks is missing.
+ */
+export async function mountsTag(path: string, mountPoints: readonly string[]): Promise<string> {
+  const mountOf = (inner: string): string =>
+    mountPoints.findLast((mount) => isWithin(inner, mount)) ?? "/";
   const below = mountPoints.filter((mount) => mount !== path && isWithin(mount, path));
-  return pathsTag([own, ...below].slice(0, MOUNTS_MAX));
+  const direct = [mountOf(path), ...below];
+
+  const table = await readMountTable("self");
+  const mounts = new Set(direct);
+  for (const point of direct) {
+    for (const branch of await listBranches(point, table)) {
+      mounts.add(mountOf(await resolvePath(branch)));
+    }
+  }
+  return pathsTag([...mounts].slice(0, MOUNTS_MAX));
 }

@@ -221,7 +221,7 @@ export class Uploader {
     const present = await listMountPoints();
     const first = this.#firstMountPoints ?? present;
     const steady = present.filter((point) => first.includes(point));
-    const mounts = mountsTag(path, steady);
+    const mounts = await mountsTag(path, steady);
     const skipped = this.excludedPaths(item, path).map((inner) => join(path, inner));
     return skipped.length === 0 ? { mounts } : { mounts, skips: pathsTag(skipped) };
   }
