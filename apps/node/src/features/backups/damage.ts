@@ -35,6 +35,11 @@ export function knownDamage(view: ClusterView): KnownDamage | undefined {
   return view.records.backupResult.get(VERIFY)?.value.damage;
 }
 
+/** Tells whether the last verification has found damage, or its result cannot be read. */
+export function mayBeDamaged(view: ClusterView): boolean {
+  return knownDamage(view) !== undefined || view.isUnreadable("backupResult", VERIFY);
+}
+
 /** Returns the record of the damage that a check has found. */
 export async function recordOfDamage(
   restic: Restic,

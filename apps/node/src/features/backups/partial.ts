@@ -9,6 +9,7 @@ const RISKS: Readonly<Record<string, string>> = {
   yes: "a database lacks its journal, so it may be outdated or damaged",
   unknown: "a database may lack its journal, so it may be outdated or damaged",
   changed: "it may lack files or folders that a program renamed during the backup",
+  attributes: "a file lacks an extended attribute",
   damaged: "the repository was damaged when it was made",
 };
 

@@ -7,7 +7,13 @@ import { deleteOp, putOp } from "../../../state/registry.js";
 import { isWithin } from "../../data/index.js";
 import { errorText } from "../context.js";
 import { openRestic } from "../credentials.js";
-import { DAMAGED, type DamageResponse, knownDamage, respondToDamage } from "../damage.js";
+import {
+  DAMAGED,
+  type DamageResponse,
+  knownDamage,
+  mayBeDamaged,
+  respondToDamage,
+} from "../damage.js";
 import { CLUSTER, deletedVolumes, type Item, listItems } from "../items.js";
 import { lostMountsHint, markLostMounts } from "../lost-mounts.js";
 import { hostPathOf } from "../machine/item-files.js";
@@ -207,7 +213,7 @@ async function prune(
 ): Promise<void> {
   const { view, keys } = director;
   // Until the repository passes a verification, any snapshot may have the last good copy of a file.
-  if (knownDamage(view) !== undefined) return;
+  if (mayBeDamaged(view)) return;
   // A restore holds no lock, and may be reading any snapshot.
   if (!view.isAbsent("backupOperation", "restore")) return;
   const current = new Set([CLUSTER, ...listItems(director).map(({ key }) => key)]);
