@@ -83,10 +83,9 @@ it.runIf(canBackUp)("takes no missing disk for an empty folder", { timeout: 900_
   const { hint } = (await findings()).find(({ where }) => where === "/mnt/disk");
   const options = hint.split("flotilla backup run ").at(-1).split(" ");
   expect((await expectPartialBackup(...options)).sort()).toEqual(allLost.slice(1));
-  expect(await backupsOf("/mnt/disk")).toHaveLength(1);
-  for (const path of PATHS.slice(1)) {
+  for (const path of PATHS) {
     const backups = await backupsOf(path);
-    expect(backups.map(({ complete }) => complete)).toEqual([false, false, false]);
+    expect(backups.map(({ complete }) => complete)).toEqual([true, false, false]);
     expect(backups[0].id).toBe(whole.id);
   }
 

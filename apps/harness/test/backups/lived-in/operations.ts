@@ -95,7 +95,7 @@ export class Operations {
     expect(JSON.parse(await server.restic("snapshots --json --tag nightly"))).toHaveLength(1);
   }
 
-  /** Takes a backup and tries a rollback while the data disk is missing. None of its backups may expire. */
+  /** Takes a backup and tries a rollback while the data disk is missing. No backup may expire. */
   async loseDisk(): Promise<void> {
     const server = this.#server;
     const before = await this.#allBackups();
@@ -107,7 +107,7 @@ export class Operations {
     const after = await this.#allBackups();
     expect(after.at(-1).complete).toBe(false);
     expect(idsWith(ARCHIVE, before)).not.toEqual([]);
-    expect(idsWith(ARCHIVE, after)).toEqual(expect.arrayContaining(idsWith(ARCHIVE, before)));
+    expect(after.slice(0, -1)).toEqual(before);
     if (revision) {
       await this.#withCheckpoint(`compose rollback --data --yes ${revision}`, { mayFail: true });
     }

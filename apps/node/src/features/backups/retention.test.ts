@@ -28,7 +28,6 @@ function kept(all, facts = {}) {
     lineage: "own",
     keep: DEFAULT_KEEP,
     isDeleted: () => false,
-    lacksDisk: () => false,
   };
   const gone = expired(sorted, { ...defaults, ...facts });
   return sorted.filter((one) => !gone.includes(one));
@@ -148,7 +147,6 @@ it("expires nothing of a path while its disk is missing", () => {
   const all = mounts.map((mounts, day) => snapshot("path:m:media", day, { mounts }));
   const keptDays = (count, facts) => kept(all.slice(0, count), facts).map(({ backup }) => backup);
   const keep = { last: 1 };
-  expect(keptDays(2, { keep, lacksDisk: () => true })).toEqual(["b0", "b1"]);
   expect(keptDays(4, { keep })).toEqual(["b0", "b1", "b2", "b3"]);
   expect(keptDays(5, { keep: { last: 2 } })).toEqual(["b1", "b3", "b4"]);
 });

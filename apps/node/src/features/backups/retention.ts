@@ -25,8 +25,6 @@ export interface RetentionFacts {
   readonly keep: BackupRetention;
   /** Tells whether the item with this key was deleted by a command. See `deletedVolumes`. */
   isDeleted(item: string): boolean;
-  /** Tells whether the last attempt at the item with this key lacked a disk. */
-  lacksDisk(item: string): boolean;
 }
 
 /**
@@ -86,7 +84,7 @@ function keptByRules(good: readonly Judged[], facts: RetentionFacts): Judged[] {
     // The data of a deleted volume expires with the last state that had the volume.
     const newest = snapshots[0]!;
     if (states.length > 0 && facts.isDeleted(item) && newest.time < oldest) return [];
-    if (newest.lostMounts || facts.lacksDisk(item)) return snapshots;
+    if (newest.lostMounts) return snapshots;
 
     const ofStates = states.flatMap(({ time }) => snapshots.find((one) => one.time <= time) ?? []);
     return [...byGrades(snapshots, facts.keep), ...ofStates];

@@ -218,11 +218,13 @@ async function prune(
   if (!view.isAbsent("backupOperation", "restore")) return;
   const current = new Set([CLUSTER, ...listItems(director).map(({ key }) => key)]);
   const exists = (key: string): boolean => current.has(key) || !view.canReadAll();
-  const lacksDisk = (key: string): boolean =>
+  // Backups without a disk must not push out the other parts of the last complete ones.
+  const mayLackDisk = (key: string): boolean =>
     view.isUnreadable("backupResult", key) ||
     view.records.backupResult.get(key)?.value.lostMounts !== undefined;
+  if ([...current].some(mayLackDisk)) return;
   const isDeleted = deletedVolumes(director);
-  const ids = expired(present, { lineage, keep, isDeleted, lacksDisk }).map(({ id }) => id);
+  const ids = expired(present, { lineage, keep, isDeleted }).map(({ id }) => id);
   try {
     if (ids.length > 0) {
       await report({ type: "status", text: "deleting expired backups" });
