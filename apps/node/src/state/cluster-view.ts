@@ -1,11 +1,12 @@
 import { anySignal, sleep } from "@flotilla/internal";
-import type { KeyValue } from "@flotilla/kv";
+import type { Compare, KeyValue } from "@flotilla/kv";
 import { RetryDelay } from "../retry-delay.js";
 import { ConcernedMachines } from "./concerned-machines.js";
 import type { RegistryKeys } from "./keys.js";
 import type { PlacementConstraint } from "./placement-constraint.js";
 import { type Entry, RecordCache, type Versioned } from "./record-cache.js";
 import type { FeedBatch, RecordFeed } from "./record-feed.js";
+import type { Records } from "./records.js";
 
 export type { Versioned };
 
@@ -155,6 +156,19 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
     } finally {
       this.include(owner, []);
     }
+  }
+
+  /**
+   * Returns conditions that make a transaction fail if the store has a record of these kinds that is
+   * newer than the view. They guard a deletion whose evidence is that no such record refers to the object.
+   */
+  noneNewer(...kinds: readonly (keyof Records)[]): Compare[] {
+    return kinds.map((kind) => {
+      const folder = this.#options.keys.of(kind, "");
+      const key = Buffer.from(folder);
+      const rangeEnd = Buffer.from(folder.replace(/\/$/, "0"));
+      return { key, rangeEnd, target: "mod", result: "less", revision: this.revision + 1 };
+    });
   }
 
   /** Asks the store, so that the view holds everything written before this call. */

@@ -4,7 +4,8 @@
  *
  * - A clean-up that depends on one record asks `view.lookup`, acts only on `absent`, and puts the lookup's
  *   `unchanged` into its transaction.
- * - A clean-up that depends on nothing referring to its object waits until `view.canReadAll()`.
+ * - A clean-up that depends on nothing referring to its object waits until `view.canReadAll()`. Its
+ *   transaction has `view.noneNewer` for the kinds that can refer to it, or a claim fence.
  */
 import type { Compare } from "@flotilla/kv";
 import type { Versioned } from "./record-cache.js";

@@ -1,11 +1,13 @@
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";
 import { ClusterView } from "../../state/cluster-view.js";
+import { Registry } from "../../state/registry.js";
 import { recordsToSave } from "../../state/saved-records.js";
 import { ClusterRoutes } from "./cluster-routes.js";
+import { claimsController } from "./controller/claims-controller.js";
 import { INGRESS_FOLLOWERS, PROXY_TOPIC } from "./followers.js";
 import { isRevoked, revocationKey } from "./revoked-routes.js";
-import { routeName } from "./route-table.js";
+import { routeFor, routeName } from "./route-table.js";
 
 const file = (...rules: string[]) =>
   `[Service]\nExecStart=/bin/true\n[X-Flotilla]\n${rules.map((rule) => `Ingress=${rule}\n`).join("")}`;
@@ -15,6 +17,7 @@ async function cluster() {
   const routes = new ClusterRoutes(view, models);
   return {
     models,
+    store,
     view,
     keys,
     put,
@@ -129,4 +132,66 @@ it("keeps a route revoked while its revocation is unreadable", async () => {
   const [{ rule }] = routes();
   await damage("ingressRevocation", revocationKey(rule));
   expect(isRevoked(view, rule)).toBe(true);
+});
+
+describe("a unit whose record is garbage when the daemon starts", () => {
+  async function withCopies() {
+    const state = await cluster();
+    const { store, keys, view, models, submit } = state;
+    const leadership = (await store.put(keys.engine, "m1")).revision;
+    const routes = new ClusterRoutes(view, models);
+    await submit("site.service", file("a.test 1", "b.test 1"));
+    await submit("admin.service", file("a.test/admin 1 allow=::1"));
+    await submit("plain.service", file());
+    const lead = () => claimsController({ store, keys, view, routes }).run(leadership);
+    await lead();
+    return { ...state, lead, restarted: () => new ClusterRoutes(view, models).table().routes };
+  }
+  const ADMIN = { host: "a.test", path: "/admin" };
+
+  it("keeps its protected path, also under a new leader and after a reboot", async () => {
+    const { view, keys, models, damage, lead, restarted } = await withCopies();
+    await damage("unit", "admin.service");
+    await lead();
+
+    const planner = { globalUnits: () => [] };
+    const rebooted = new ClusterView({ keys });
+    rebooted.showSaved(
+      recordsToSave({ view, keys, models, planner, machineId: "m1", hasStore: true }),
+    );
+    for (const routes of [restarted(), new ClusterRoutes(rebooted, models).table().routes]) {
+      expect(routeFor(routes, ADMIN).rule).toMatchObject({ path: "/admin", allow: ["::1/128"] });
+      expect(openIn(routes)).toEqual(["a.test/admin", "a.test", "b.test"]);
+    }
+  });
+
+  it("closes nothing if it had no routes", async () => {
+    const { damage, restarted } = await withCopies();
+    await damage("unit", "plain.service");
+    expect(openIn(restarted())).toEqual(["a.test/admin", "a.test", "b.test"]);
+  });
+
+  it("closes all routes if the copy of its claims is garbage too, until it is destroyed", async () => {
+    const { store, keys, view, damage, lead, restarted } = await withCopies();
+    await damage("unit", "admin.service");
+    await damage("ingressClaims", "admin.service");
+    await lead();
+    expect(openIn(restarted())).toEqual([]);
+
+    await new Registry({ store, keys, view }).destroy("admin.service");
+    await lead();
+    expect(openIn(restarted())).toEqual(["a.test", "b.test"]);
+    expect(view.isAbsent("ingressClaims", "admin.service")).toBe(true);
+  });
+
+  it("does not get back a protection that it had given up", async () => {
+    const { view, submit, lead } = await withCopies();
+    const { revision } = view;
+    await lead();
+    expect(view.revision).toBe(revision);
+
+    await submit("admin.service", file("a.test/admin 1"));
+    await lead();
+    expect([...view.records.ingressClaims.keys()]).toEqual([]);
+  });
 });

@@ -22,6 +22,9 @@ import { isProtected, stricter } from "./protection.js";
 import { buildRoutes, type Hold, type Route, type RouteTable, routeName } from "./route-table.js";
 import { UnknownProtection } from "./unknown-protection.js";
 
+/** The kinds of records that declare routes. */
+export const ROUTE_KINDS = ["unit", "rollout", "ingressHold"] as const;
+
 /** The claims in one record, and the revision that created it. */
 interface FileClaims {
   readonly age: number;
@@ -62,6 +65,11 @@ export class ClusterRoutes {
     return [...kept.filter((claim) => !yields(claim)), ...kept.filter(yields)];
   }
 
+  /** The claims in each readable unit or template that has any. */
+  claimsByUnit(): Map<string, readonly Claim[]> {
+    return new Map([...this.#units.current()].map((name) => [name, this.#claimsOf(name)]));
+  }
+
   /** The protected routes that unfinished deployments keep. */
   holds(): Hold[] {
     return [...this.#view.records.ingressHold].flatMap(([project, { value }]) =>
@@ -88,6 +96,7 @@ export class ClusterRoutes {
       ),
       ...[...records.ingressHold].map(([name, { modRevision }]) => `${name} ${modRevision}`),
       ...this.#view.unreadableRecords().map(({ key, modRevision }) => `${key} ${modRevision}`),
+      this.#view.canReadAll("unit") ? "" : this.#view.versionOf("ingressClaims"),
     ].join();
     if (this.#cached?.version !== version) {
       const { routes, conflicts } = buildRoutes(this.claims(), this.holds());
@@ -190,13 +199,19 @@ export class ClusterRoutes {
     for (const { name, text, createRevision: age } of this.#view.unreadableRecords("unit")) {
       if (!isValidUnitName(name)) continue;
       const content = contentIn(text);
-      const claims = content
-        ? ownClaims(name, claimsIn(name, content))
-        : this.#last.get(name)?.claims;
-      files.set(name, { age, claims: claims ?? [] });
+      const claims = content ? ownClaims(name, claimsIn(name, content)) : this.#lastClaimsOf(name);
+      files.set(name, { age, claims });
     }
     this.#last = files;
     return files;
+  }
+
+  /** Returns the claims in the leader's copy, and those for other routes that this daemon has read. */
+  #lastClaimsOf(name: string): Claim[] {
+    const copied = this.#view.records.ingressClaims.get(name)?.value.claims ?? [];
+    const copiedRoutes = new Set(copied.map(({ rule }) => routeName(rule)));
+    const remembered = this.#last.get(name)?.claims ?? [];
+    return [...copied, ...remembered.filter(({ rule }) => !copiedRoutes.has(routeName(rule)))];
   }
 
   #claimsOf(name: string): readonly Claim[] {

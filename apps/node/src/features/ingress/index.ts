@@ -26,6 +26,7 @@ import { ACME_SETTINGS } from "./certificates/wanted.js";
 import type { Claim } from "./claims.js";
 import { ClusterRoutes } from "./cluster-routes.js";
 import { CertificateController } from "./controller/certificate-controller.js";
+import { claimsController } from "./controller/claims-controller.js";
 import { guardUnit } from "./controller/guard-unit.js";
 import { keyStamps } from "./controller/key-stamps.js";
 import { loginController } from "./controller/login-controller.js";
@@ -209,6 +210,7 @@ async function openIngress(
       const controller = new CertificateController({ view, routes, log, certificates, issuer });
       closing.signal.addEventListener("abort", () => controller.close());
       engine.addController("ingress guard", guardUnit({ store, keys, view, routes }));
+      engine.addController("ingress claims", claimsController({ store, keys, view, routes }));
       const logins = loginController({ store, keys, view, routes, read, mayUse });
       engine.addController("ingress logins", logins);
       const revocations = revocationController({ store, keys, view, routes, hasLost });

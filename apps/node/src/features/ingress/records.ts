@@ -2,6 +2,7 @@ import type { FindingCode } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import * as v from "valibot";
 import { fields, openCode } from "../../state/kinds/kind.js";
+import type { Claim } from "./claims.js";
 import { proxyFollowers } from "./followers.js";
 
 /** The name of the record with the settings of all proxies. */
@@ -18,9 +19,16 @@ const storedKey = fields({
   sealedWith: v.string(),
 });
 
-const heldRules = v.array(
-  fields({ host: v.string(), path: v.string() }) as unknown as v.GenericSchema<IngressRule>,
-);
+const rule = fields({
+  host: v.string(),
+  path: v.string(),
+}) as unknown as v.GenericSchema<IngressRule>;
+const heldRules = v.array(rule);
+const claim = fields({
+  unit: v.string(),
+  owner: v.string(),
+  rule,
+}) as unknown as v.GenericSchema<Claim>;
 
 const schemas = {
   acme: fields({
@@ -60,6 +68,7 @@ const schemas = {
     /** The rules that a failed deployment or `rm` has left. They outlast this deployment. */
     earlier: v.exactOptional(heldRules),
   }),
+  claims: fields({ claims: v.array(claim) }),
   signer: fields({
     key: storedKey,
     /** The CA's certificate (PEM), or the JWK thumbprint of the ACME account key. */
@@ -155,6 +164,13 @@ export const INGRESS_KINDS = {
   ingressHold: {
     folder: "ingress-holds",
     schema: schemas.hold,
+    writer: "manager",
+    followers: proxyFollowers,
+  },
+  /** By unit or template, for each that protects a route. It is read only if the unit's record cannot be. */
+  ingressClaims: {
+    folder: "ingress-claims",
+    schema: schemas.claims,
     writer: "manager",
     followers: proxyFollowers,
   },

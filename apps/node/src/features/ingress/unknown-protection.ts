@@ -9,7 +9,8 @@ import type { Reason, Route } from "./route-table.js";
  *
  * A hold can protect a path below any route, also below another project's. If this machine has read the
  * hold before, only the hosts that it had and those of its project are closed. Otherwise all are, except
- * the dashboard's, which no project can share.
+ * the dashboard's, which no project can share. So are they if a unit and the copy of its claims are both
+ * unreadable.
  */
 export class UnknownProtection {
   readonly #view: ClusterView;
@@ -26,7 +27,8 @@ export class UnknownProtection {
     if (this.#view.canReadAll()) return routes;
 
     return routes.map((route) => {
-      const closed = this.#ofHolds(route, routes) ?? this.#ofSettings(route);
+      const closed =
+        this.#ofHolds(route, routes) ?? this.#ofUnits(route) ?? this.#ofSettings(route);
       return closed === undefined ? route : { ...route, closed, isSuspended: true };
     });
   }
@@ -45,7 +47,7 @@ export class UnknownProtection {
   }
 
   #ofHolds(route: Route, routes: readonly Route[]): Reason | undefined {
-    if (route.claims.some(({ owner }) => owner === DASHBOARD_UNIT)) return undefined;
+    if (isOfDashboard(route)) return undefined;
 
     const hold = this.#view.unreadableRecords("ingressHold").find(({ name: project }) => {
       const held = this.#heldHosts.get(project);
@@ -60,6 +62,18 @@ export class UnknownProtection {
     };
   }
 
+  /** Only a unit that protects a route has a copy of its claims. */
+  #ofUnits(route: Route): Reason | undefined {
+    const unit = this.#view
+      .unreadableRecords("unit")
+      .find(({ name }) => this.#view.isUnreadable("ingressClaims", name));
+    if (unit === undefined || isOfDashboard(route)) return undefined;
+    return {
+      message: describeUnreadable(unit.key),
+      hint: `update all machines; if the record is damaged, flotilla destroy ${unit.name} removes it`,
+    };
+  }
+
   /** Without the list of trusted proxies, every client would have the address of the one in front. */
   #ofSettings({ rule }: Route): Reason | undefined {
     const [settings] = this.#view.unreadableRecords("ingressProxySettings");
@@ -69,4 +83,8 @@ export class UnknownProtection {
       hint: "update all machines, or set the trusted proxies again",
     };
   }
+}
+
+function isOfDashboard({ claims }: Route): boolean {
+  return claims.some(({ owner }) => owner === DASHBOARD_UNIT);
 }

@@ -36,7 +36,12 @@ export {
   versionOf,
 } from "./revisions/deployed-state.js";
 export { type AmendedRevision, lastGoodState } from "./revisions/last-good.js";
-export { lastFilesKey, retainedBy, type StoredRevision } from "./revisions/revision-log.js";
+export {
+  lastFilesKey,
+  type RevisionListing,
+  retainedBy,
+  type StoredRevision,
+} from "./revisions/revision-log.js";
 export { hasFailed, hasWorked } from "./revisions/worked.js";
 export { nameOf } from "./routes.js";
 export { type SourceRecord, sourceInfoOf } from "./sources/records.js";

@@ -60,7 +60,7 @@ export function clusterEffects(context: FeatureContext, options: EffectsOptions)
       for (const volume of volumes) await removeOwnVolume(volume);
 
       // A link that cannot be removed now stays for the next deployment.
-      const revisions = await options.revisions.stored(project);
+      const revisions = await options.revisions.read(project);
       const data = listData(project, { view, models, ownership });
       for (const link of unusedCheckoutLinks(data, revisions)) {
         await backgroundTask(context.log, `remove the unused link ${link}`).watch(

@@ -1,5 +1,5 @@
 import { withoutCheckout } from "@flotilla/internal/compose";
-import type { ProjectDatum, StoredRevision } from "../../projects/index.js";
+import type { ProjectDatum, RevisionListing } from "../../projects/index.js";
 import { timeOfId } from "../../volumes/index.js";
 
 /**
@@ -8,8 +8,10 @@ import { timeOfId } from "../../volumes/index.js";
  */
 export function unusedCheckoutLinks(
   data: readonly ProjectDatum[],
-  revisions: readonly StoredRevision[],
+  { readable: revisions, unreadable }: RevisionListing,
 ): string[] {
+  if (unreadable.length > 0) return [];
+
   const paths = data.filter(({ source, isExternal }) => source.type === "local" && !isExternal);
   const declared = paths.filter(({ state }) => state === "declared").map(({ name }) => name);
   const needed = new Set([...declared, ...revisions.flatMap(({ volumes }) => volumes)]);

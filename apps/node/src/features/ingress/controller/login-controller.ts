@@ -5,7 +5,7 @@ import type { ClusterView } from "../../../state/cluster-view.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { deleteOp, putOp } from "../../../state/registry.js";
 import { currentValueId } from "../certificates/wanted.js";
-import type { ClusterRoutes } from "../cluster-routes.js";
+import { type ClusterRoutes, ROUTE_KINDS } from "../cluster-routes.js";
 import { readHtpasswd } from "../htpasswd.js";
 import { routeId } from "../proxy/backend-files.js";
 import { NOT_GRANTED } from "../records.js";
@@ -40,20 +40,37 @@ export function loginController(options: LoginControllerOptions): Controller {
         const name = routeId(routeName(route.rule));
         wanted.set(name, await decide(options, route, secret, known.get(name)?.value));
       }
-      const success = [...new Set([...wanted.keys(), ...known.keys()])].flatMap((name) => {
-        const [next, current] = [wanted.get(name), known.get(name)?.value].map(
-          (record) => record && encodeRecord("ingressLogin", record),
-        );
-        if (next === current || (next === undefined && !view.canReadAll())) return [];
-        const key = keys.of("ingressLogin", name);
-        return next === undefined ? deleteOp(key) : putOp(key, next);
+      const success = [...wanted].flatMap(([name, record]) => {
+        const next = encodeRecord("ingressLogin", record);
+        const current = known.get(name)?.value;
+        if (current && next === encodeRecord("ingressLogin", current)) return [];
+        return putOp(keys.of("ingressLogin", name), next);
       });
       if (success.length > 0) {
         await commit(options, leadership, { success: success.slice(0, WRITES_MAX) });
       }
+      await deleteUnusedLogins(options, leadership);
       return [...wanted.values()].some(({ id }) => id === undefined) ? RETRY_MS : undefined;
     },
   };
+}
+
+async function deleteUnusedLogins(
+  options: LoginControllerOptions,
+  leadership: number,
+): Promise<void> {
+  const { keys, view, routes } = options;
+  if (view.records.ingressLogin.size === 0 || !view.canReadAll()) return;
+
+  const withPassword = routes.table().routes.filter(({ rule }) => rule.basicAuth !== undefined);
+  const used = new Set(withPassword.map(({ rule }) => routeId(routeName(rule))));
+  const unused = [...view.records.ingressLogin.keys()].filter((name) => !used.has(name));
+  if (unused.length === 0) return;
+
+  await commit(options, leadership, {
+    compare: view.noneNewer(...ROUTE_KINDS),
+    success: unused.slice(0, WRITES_MAX).map((name) => deleteOp(keys.of("ingressLogin", name))),
+  });
 }
 
 async function decide(

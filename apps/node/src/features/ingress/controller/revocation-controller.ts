@@ -3,7 +3,7 @@ import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp } from "../../../state/registry.js";
-import type { ClusterRoutes } from "../cluster-routes.js";
+import { type ClusterRoutes, ROUTE_KINDS } from "../cluster-routes.js";
 import { answersWithoutBackend, revocationKey } from "../revoked-routes.js";
 
 interface RevocationControllerOptions extends CommitContext {
@@ -35,14 +35,18 @@ export function revocationController(options: RevocationControllerOptions): Cont
       const unreadable = view.unreadableRecords("ingressRevocation").map(({ name }) => name);
       const areGrantsKnown = view.unreadableRecords().length === unreadable.length;
       const ended = [...known.keys(), ...unreadable].filter((name) => !wanted.has(name));
-      const success = [
-        ...(areGrantsKnown ? ended : []).map((name) => deleteOp(keyOf(name))),
-        ...[...wanted].flatMap(([name, host]) =>
-          known.has(name) ? [] : putOp(keyOf(name), encodeRecord("ingressRevocation", { host })),
-        ),
-      ];
-      if (success.length > 0) {
-        await commit(options, leadership, { success: success.slice(0, WRITES_MAX) });
+      const additions = [...wanted].flatMap(([name, host]) =>
+        known.has(name) ? [] : putOp(keyOf(name), encodeRecord("ingressRevocation", { host })),
+      );
+      const compare = view.noneNewer(...ROUTE_KINDS, "project", "owner");
+
+      // A new revocation does not wait for the conditions of a deletion.
+      if (additions.length > 0) {
+        await commit(options, leadership, { success: additions.slice(0, WRITES_MAX) });
+      }
+      if (areGrantsKnown && ended.length > 0) {
+        const success = ended.slice(0, WRITES_MAX).map((name) => deleteOp(keyOf(name)));
+        await commit(options, leadership, { compare, success });
       }
       return undefined;
     },

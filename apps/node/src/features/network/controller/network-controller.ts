@@ -64,14 +64,17 @@ export class NetworkController implements Controller {
     const revision = [networkRevision(view), ...slowMachines].join();
     if (revision === this.#settled) return;
     const writesMax = Math.min(WRITES_MAX, txnOpsMax(store) - 1);
-    const writes = [
-      ...this.#leaseWrites(),
-      ...this.#addressWrites(),
-      ...this.#cleanUpWrites(slowMachines),
-    ].slice(0, writesMax);
+    const leases = [...this.#leaseWrites(), ...this.#addressWrites()].slice(0, writesMax);
+    // Each deletion has a condition, and the leadership takes two more.
+    const stale = this.#staleRecords(slowMachines).slice(
+      0,
+      Math.max(0, writesMax - leases.length - 1),
+    );
+    const writes = [...leases, ...stale.map(({ key }) => deleteOp(key))];
     this.#settled = writes.length === 0 ? revision : undefined;
     if (writes.length === 0) return;
-    await commit(this.#options, leadership, { success: writes, isExclusive: true });
+    const compare = stale.map(({ machine }) => view.lookup("machine", machine).unchanged);
+    await commit(this.#options, leadership, { compare, success: writes, isExclusive: true });
   }
 
   #readUnits(): void {
@@ -149,8 +152,11 @@ export class NetworkController implements Controller {
     return [...joined.map(({ pool }) => pool), ...created].map(({ subnet }) => subnet);
   }
 
-  /** A slow machine keeps its attachments, or it would have to publish them again on its return. */
-  #cleanUpWrites(slowMachines: readonly string[]): RequestOp[] {
+  /**
+   * Lists the records of absent machines. A slow machine keeps its attachments, or it would have to
+   * publish them again on its return.
+   */
+  #staleRecords(slowMachines: readonly string[]): { key: string; machine: string }[] {
     const { keys, view } = this.#options;
     const peers = [...view.records.networkPeer.keys()].filter((id) => this.#isRemoved(id));
     const attachments = [...view.records.attachment.keys()].filter((key) => {
@@ -158,8 +164,11 @@ export class NetworkController implements Controller {
       return view.isAbsent("machine", machine) && !slowMachines.includes(machine);
     });
     return [
-      ...peers.map((id) => deleteOp(keys.of("networkPeer", id))),
-      ...attachments.map((key) => deleteOp(keys.of("attachment", key))),
+      ...peers.map((id) => ({ key: keys.of("networkPeer", id), machine: id })),
+      ...attachments.map((name) => ({
+        key: keys.of("attachment", name),
+        machine: machineOfAttachment(name),
+      })),
     ];
   }
 

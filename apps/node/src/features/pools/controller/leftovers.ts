@@ -47,7 +47,8 @@ export function leftoverSweeper(options: PoolWriterOptions, certificateMs: numbe
         return undefined;
       }
       const success = found.slice(0, deletionsMax(store)).map(deleteOp);
-      await commit({ store, keys, view }, leadership, { success });
+      const compare = view.noneNewer("poolMachine", "member");
+      await commit({ store, keys, view }, leadership, { compare, success });
       return 0;
     },
   };

@@ -34,6 +34,13 @@ export interface StoredRevision extends ProjectRevision {
   readonly spec?: ProjectSpec;
 }
 
+/** A project's stored revisions, oldest first. */
+export interface RevisionListing {
+  readonly readable: StoredRevision[];
+  /** The numbers of the others. Each may need any of the project's files, and may have worked. */
+  readonly unreadable: number[];
+}
+
 /** The facts about a revision that do not follow from the units. */
 type Origin = Pick<
   ProjectRevision,
@@ -85,17 +92,28 @@ export class RevisionLog {
     this.#options = options;
   }
 
-  /** Returns the stored revisions, oldest first, from the number `first` on. A damaged one is left out. */
+  /**
+   * Returns the stored revisions, oldest first, from the number `first` on. An unreadable one is left
+   * out, so a deletion must ask {@link RevisionLog.read}.
+   */
   async stored(project: string, first = 0): Promise<StoredRevision[]> {
-    const { key, rangeEnd = key } = noneUnder(this.#key(project));
+    return (await this.read(project, first)).readable;
+  }
+
+  /** Like `stored`, with the numbers of the revisions that are damaged or from a newer release. */
+  async read(project: string, first = 0): Promise<RevisionListing> {
+    const prefix = this.#key(project);
+    const { key, rangeEnd = key } = noneUnder(prefix);
     const { kvs } = await this.#options.store.range(this.#key(project, first), { rangeEnd });
-    return kvs.flatMap(({ value }) => {
+    const listing: RevisionListing = { readable: [], unreadable: [] };
+    for (const stored of kvs) {
       try {
-        return v.parse(StoredSchema, JSON.parse(textOf(value)));
+        listing.readable.push(v.parse(StoredSchema, JSON.parse(textOf(stored.value))));
       } catch {
-        return [];
+        listing.unreadable.push(Number(textOf(stored.key).slice(prefix.length)));
       }
-    });
+    }
+    return listing;
   }
 
   /** Returns the stored revisions, followed by the deployed state if it is not among them yet. */
@@ -224,7 +242,7 @@ export class RevisionLog {
   #append(
     project: string,
     known: ProjectRecord,
-    stored: readonly StoredRevision[],
+    { readable: stored, unreadable }: RevisionListing,
     added: StoredRevision,
   ): ProjectChange & { readonly record: ProjectRecord } {
     const { keys } = this.#options;
@@ -236,21 +254,43 @@ export class RevisionLog {
     // No number of failed deployments may push out the state that a rollback returns to.
     const lastGood = lastGoodState(project, [...stored, added]);
     const needed = [lastGood?.revision, ...(lastGood?.amendments?.values() ?? [])];
-    const kept = [...stored, added].filter(
-      ({ revision }) => revision >= first || checkpoints.has(revision) || needed.includes(revision),
+    const isKept = (revision: number): boolean =>
+      revision >= first || checkpoints.has(revision) || needed.includes(revision);
+    const kept = [...stored, added].filter(({ revision }) => isKept(revision));
+    // An unreadable revision may be that state, unless a later one has worked.
+    const keptUnreadable = unreadable.filter(
+      (revision) => isKept(revision) || revision > (lastGood?.revision ?? 0),
     );
-    // Each range ends before a revision that is kept, and so also takes the damaged ones.
-    const ends = [...kept.map(({ revision }) => revision).filter((one) => one < first), first];
+    const keptNumbers = [...kept.map(({ revision }) => revision), ...keptUnreadable];
+    // Each range ends before a revision that is kept.
+    const ends = [...keptNumbers.filter((one) => one < first).sort((a, b) => a - b), first];
     const ranges = ends
       .map((end, index) => [(ends[index - 1] ?? -1) + 1, end] as const)
       .filter(([from, to]) => from < to);
     const also = [
       putOp(this.#key(project, added.revision), value),
       ...ranges.map(([from, to]) => deleteRange(this.#key(project, from), this.#key(project, to))),
-      putOp(keys.of("retained", project), encodeRecord("retained", retainedBy(kept))),
+      ...this.#retain(project, kept, keptUnreadable.length > 0),
       deleteOp(lastFilesKey(keys, project)),
     ];
     return { record: { ...rest, revision: added.revision }, also };
+  }
+
+  /**
+   * Returns the write that records the needs of the kept revisions. Those of an unreadable revision are
+   * known only from the present record, so that loses nothing while one is kept.
+   */
+  #retain(project: string, kept: readonly StoredRevision[], keepsUnreadable: boolean): RequestOp[] {
+    const { keys, view } = this.#options;
+    const retained = retainedBy(kept);
+    const before = view.lookup("retained", project);
+    if (keepsUnreadable && before.type === "unreadable") return [];
+    if (keepsUnreadable && before.type === "present") {
+      const { units, references } = before.record.value;
+      retained.units = [...new Set([...retained.units, ...units])];
+      retained.references = [...new Set([...retained.references, ...references])];
+    }
+    return [putOp(keys.of("retained", project), encodeRecord("retained", retained))];
   }
 
   /** Builds the revision that follows the stored ones. */
@@ -294,7 +334,8 @@ export class RevisionLog {
       const { deployment, ...rest } = known;
       return { record: deployment === undefined ? known : rest };
     }
-    return this.#append(project, known, stored, next);
+    const { unreadable } = await this.read(project);
+    return this.#append(project, known, { readable: stored, unreadable }, next);
   }
 
   async #saveRestated(project: string, stored: readonly StoredRevision[]): Promise<void> {

@@ -58,17 +58,23 @@ export class SourceStore {
     if (candidates.length === 0) return;
 
     const usedIds = await this.#usedIds(project);
+    if (usedIds === undefined) return;
     for (const candidate of candidates) {
       const id = textOf(candidate.key).slice(prefix.length);
       if (!usedIds.has(id)) await store.delete(candidate.key);
     }
   }
 
-  /** A source passes from the declaration to a revision, so they are read in that order. */
-  async #usedIds(project: string): Promise<Set<string>> {
+  /**
+   * Returns the IDs of the sources in use, or undefined if a revision is unreadable. A source passes
+   * from the declaration to a revision, so they are read in that order.
+   */
+  async #usedIds(project: string): Promise<Set<string> | undefined> {
     const declaration = this.#cluster.view.records.declaration.get(project)?.value;
-    const revisions = await this.#revisions.stored(project);
-    const specs = revisions.map((revision) => revision.spec);
+    const { readable, unreadable } = await this.#revisions.read(project);
+    if (unreadable.length > 0) return undefined;
+
+    const specs = readable.map((revision) => revision.spec);
     const holders = [declaration?.pending, declaration?.applied, ...specs];
     return new Set(holders.flatMap((holder) => holder?.source?.id ?? []));
   }

@@ -35,7 +35,8 @@ export function bringsNewImage(
 
 /**
  * Returns the checkpoints to delete once the newest of `revisions` has got one, so that `keep` remain. That
- * of the last revision that worked always stays. Both lists have the oldest first.
+ * of the last revision that worked always stays, and so do those of later revisions that are unreadable,
+ * which `revisions` lacks. Both lists have the oldest first.
  */
 export function expiredCheckpoints(
   existing: readonly Checkpoint[],
@@ -43,10 +44,14 @@ export function expiredCheckpoints(
   keep: number = KEPT_BY_DEFAULT,
 ): Checkpoint[] {
   const all = [...existing, ...revisions.slice(-1)];
+  const readable = all.filter(({ revision }) => revisions.some((one) => one.revision === revision));
   const lastGood =
-    all.findLast(({ revision }) => hasWorked(revision, revisions)) ??
-    all.findLast(({ revision }) => !hasFailed(revision, revisions));
+    readable.findLast(({ revision }) => hasWorked(revision, revisions)) ??
+    readable.findLast(({ revision }) => !hasFailed(revision, revisions));
+  const mayBeLastGood = (checkpoint: Checkpoint): boolean =>
+    checkpoint === lastGood ||
+    (!readable.includes(checkpoint) && checkpoint.revision > (lastGood?.revision ?? 0));
 
   const surplus = Math.max(0, all.length - keep);
-  return existing.slice(0, surplus).filter((checkpoint) => checkpoint !== lastGood);
+  return existing.slice(0, surplus).filter((checkpoint) => !mayBeLastGood(checkpoint));
 }
