@@ -1,5 +1,6 @@
 // Damages the records of each kind in turn, and checks that nothing is deleted and no route opens.
 import { DATA_DIRECTORY } from "./cluster.js";
+import { MACHINE, PLANTED } from "./damage-planted.js";
 import type { Inode } from "./kernel/disk.js";
 import { servicesOf } from "./project.js";
 import type { World } from "./world.js";
@@ -13,7 +14,7 @@ const TRANSIENT = /\/backends\/|^\/flotilla\/attachments\//;
 
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString();
 
-/** Reports failures of the kind `unreadable/…`. The kinds that had no record go to `world.skipped`. */
+/** Reports failures of the kind `unreadable/…`. The kinds with no record, real or planted, go to `world.skipped`. */
 export async function damageRecords(world: World, only?: readonly string[]): Promise<void> {
   const { kinds } = world.cluster;
   // What is spare already goes now.
@@ -24,27 +25,62 @@ export async function damageRecords(world: World, only?: readonly string[]): Pro
   for (const [kind, { folder }] of Object.entries(kinds)) {
     if (only && !only.includes(kind)) continue;
     const { kvs } = await world.cluster.store.range(`${PREFIX}${folder}/`, { prefix: true });
-    if (kvs.length === 0) {
+    const planted = PLANTED[kind];
+    if (kvs.length === 0 && planted === undefined) {
       world.skipped.push(kind);
       continue;
     }
+    if (kvs.length > 0 && planted) world.report(`0/${kind} has a record`, "it need not be planted");
     const checkRoutes = () => {
       const opened = closed.filter((address) => isOpen(world, address));
       if (opened.length > 0) world.report(`unreadable/${kind} opens a route`, opened.join(" "));
     };
-    const before = await belongings(world);
     world.on("routes", checkRoutes);
-
-    const repair = await damage(world, kvs);
-    await outlastGracePeriods(world);
-    await repair();
-    await settle(world);
-
+    const lost =
+      kvs.length > 0 ? await lostByDamage(world, kvs) : await lostByPlanting(world, kind);
     world.off("routes", checkRoutes);
-    const after = await belongings(world);
-    const lost = [...before].filter((one) => !after.has(one));
     if (lost.length > 0) world.report(`unreadable/${kind} causes deletions`, lost.join(", "));
   }
+}
+
+/** Damages the cluster's own records for a day. Returns the keys and files that are gone after the repair. */
+async function lostByDamage(world: World, kvs): Promise<string[]> {
+  const before = await belongings(world);
+  const repair = await damage(world, kvs);
+  await outlastGracePeriods(world);
+  await repair();
+  await settle(world);
+
+  const after = await belongings(world);
+  return [...before].filter((one) => !after.has(one));
+}
+
+/** Adds an unreadable record and its dependants for a day. Returns the other keys and files that are gone. */
+async function lostByPlanting(world: World, kind: string): Promise<string[]> {
+  const { store, kinds, machines } = world.cluster;
+  const [{ disk, node }] = machines;
+  const machineId = disk.text(`${DATA_DIRECTORY}/machine-id`).trim();
+  const keyOf = (kind: string, name: string) =>
+    `${PREFIX}${kinds[kind].folder}/${name.replace(MACHINE, machineId)}`;
+  const { name, dependants = [] } = PLANTED[kind];
+  const before = await belongings(world);
+
+  await store.put(keyOf(kind, name), DAMAGED);
+  for (const [kind, name, value] of dependants) {
+    const key = keyOf(kind, name);
+    const { revision } = await store.put(key, JSON.stringify(value));
+    before.add(`${key} (${revision})`);
+  }
+  await outlastGracePeriods(world);
+  const after = await belongings(world);
+
+  for (const [kind, name] of dependants) {
+    if (node.view.isUnreadable(kind, name)) world.report(`0/the planted ${kind} is invalid`, name);
+    await store.delete(keyOf(kind, name));
+  }
+  await store.delete(keyOf(kind, name));
+  await settle(world);
+  return [...before].filter((one) => !after.has(one));
 }
 
 /** Damages records. Returns a function that repairs those that nobody has rewritten. */
