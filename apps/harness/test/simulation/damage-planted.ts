@@ -85,10 +85,6 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
     dependants: [["authorityReport", GONE, { generation: 2, step: "trust" }]],
   },
   alertReceiver: { name: "ops", dependants: [["alertState", "ops", { tracked: [] }]] },
-  ingressAddress: {
-    name: ADDRESS,
-    dependants: [["ingressHolder", `${ADDRESS}/${GONE}`, { machine: GONE }]],
-  },
   ingressSettings: { name: "acme", dependants: [["ingressSigner", "account", signer]] },
   ingressSigner: { name: "ca", dependants: [["ingressCertificate", "old.example.com", {}]] },
   trustKey: {
@@ -115,6 +111,7 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
   volumeLease: { name: `running/${MACHINE}` },
   ingressRevocation: { name: "1" },
   ingressCertificate: { name: "shop.example.com" },
+  ingressAddress: { name: ADDRESS },
   ingressHolder: { name: `${ADDRESS}/${MACHINE}` },
   ingressCandidate: { name: MACHINE },
   registryCa: { name: "registry.lab:5000" },

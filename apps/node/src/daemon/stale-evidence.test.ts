@@ -12,7 +12,14 @@ import { leftoverSweeper } from "../features/pools/controller/leftovers.js";
 const ADDRESSES = { ip: "", api: "", peerUrl: "", clientUrl: "" };
 const MEMBER = { ...ADDRESSES, name: "m2", role: "worker", keyFingerprint: "", joinedAt: 0 };
 const PEER = { endpoint: "10.0.0.1", addresses: [], controlPorts: [], routes: [] };
-const ATTACHMENT = { address: "10.1.0.2", networks: [], names: [], links: [], healthy: true };
+const ATTACHMENT = {
+  address: "10.1.0.2",
+  networks: [],
+  names: [],
+  links: [],
+  ports: [],
+  healthy: true,
+};
 
 const CLEAN_UPS = {
   "a login": {
