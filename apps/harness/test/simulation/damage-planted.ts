@@ -52,7 +52,6 @@ const release = {
   origin: "upload",
 };
 const peer = { endpoint: "10.77.0.9", addresses: [], controlPorts: [], routes: [] };
-const signer = { key: { id: "ingress:account/1", sealedWith: "1" }, public: "" };
 
 /** By kind. For a new kind, add a step to the scenario if you can, and otherwise an entry here. */
 export const PLANTED: Readonly<Record<string, Planted>> = {
@@ -85,17 +84,14 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
     dependants: [["authorityReport", GONE, { generation: 2, step: "trust" }]],
   },
   alertReceiver: { name: "ops", dependants: [["alertState", "ops", { tracked: [] }]] },
-  ingressSettings: { name: "acme", dependants: [["ingressSigner", "account", signer]] },
   ingressSigner: { name: "ca", dependants: [["ingressCertificate", "old.example.com", {}]] },
   trustKey: {
     name: "registry.lab/1",
     dependants: [["signature", `${DIGEST}/1`, { format: "verified" }]],
   },
   update: { name: "latest", dependants: [["release", RELEASE, release]] },
-  updateKey: { name: "1", dependants: [["release", RELEASE, release]] },
 
   // These are alone, or only the scenario's own objects depend on them.
-  finished: { name: "yearly.service" },
   failure: { name: "yearly.service" },
   departure: { name: "sticky.service" },
   replacement: { name: `worker@1.service/${MACHINE}` },

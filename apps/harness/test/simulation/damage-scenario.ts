@@ -37,6 +37,10 @@ const SLEEPER = '[Service]\nEnvironment=SECONDS=999999999\nExecStart=/bin/sh -c 
 const units = {
   "sticky.service": `${SLEEPER}[X-Flotilla]\nSticky=yes\n`,
   "worker@.service": `${SLEEPER}[X-Flotilla]\nCPU=0.01\n`,
+  "done.service": SLEEPER.replace(
+    "Environment=SECONDS=999999999",
+    "Type=oneshot\nEnvironment=SECONDS=1",
+  ),
   "yearly.service": SLEEPER,
   "yearly.timer": "[Timer]\nOnCalendar=2199-01-01\n",
 };
@@ -62,9 +66,13 @@ export const DAMAGE_SCENARIO: Scenario = {
     shop("backup run"),
     shop("submit ../units/worker@.service ../units/yearly.service"),
     shop("start ../units/sticky.service ../units/yearly.timer worker@1"),
+    shop("start ../units/done.service"),
     shop("autoscale set worker@ --min 1 --max 1 --cpu 60"),
     shop("restart worker@"),
     shop("ingress settings --trusted-proxies 10.77.0.0/24"),
+    shop("ingress acme --email ops@example.com"),
+    shop("update keygen signer"),
+    shop("update trust signer.pub"),
     shop("image auto-update 03:00"),
     shop("trust require prefixes"),
     shop("project grant blog --secret shop"),

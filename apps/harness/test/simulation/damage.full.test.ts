@@ -10,7 +10,7 @@ it("deletes nothing and opens no route, whichever kind of record is damaged", LI
   const { runs, text } = await simulate(["--no-shrink"], [DAMAGE_SCENARIO]);
   expect(runs, text).toHaveLength(1);
   const [{ commands, failures, skipped }] = runs;
-  expect(commands.filter(({ succeeded }) => !succeeded)).toEqual([]);
-  expect(failures).toEqual([]);
+  expect.soft(commands.filter(({ succeeded }) => !succeeded)).toEqual([]);
+  expect.soft(failures).toEqual([]);
   expect(skipped).toEqual([]);
 });
