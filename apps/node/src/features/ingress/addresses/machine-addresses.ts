@@ -41,6 +41,8 @@ export interface MachineAddressesOptions {
 export class MachineAddresses {
   readonly #options: MachineAddressesOptions;
   readonly #leases = new Map<string, AddressLease>();
+  /** The last settings that could be read, by address. */
+  readonly #wanted = new Map<string, Records["ingressAddress"]>();
   readonly #closing = new AbortController();
   readonly #loop: PassLoop;
   readonly #stopListening: () => void;
@@ -73,7 +75,8 @@ export class MachineAddresses {
 
   async #pass(): Promise<void> {
     const { view, log } = this.#options;
-    const { ingressAddress: wanted, ingressHolder: holders } = view.records;
+    const wanted = this.#updateWanted();
+    const holders = view.records.ingressHolder;
     const claimed = [...holders.keys()].map((key) => key.split("/")[0] ?? "");
     const addresses = [...new Set([...wanted.keys(), ...claimed, ...this.#leases.keys()])];
     if (addresses.length === 0 && view.records.ingressCandidate.size === 0) return;
@@ -81,7 +84,7 @@ export class MachineAddresses {
     const health = this.#health();
     if (health.state === "ready") this.#healthyAt = performance.now();
     const assessed = [...wanted].map(
-      ([address, { value }]) => [address, this.#assess(address, value, health)] as const,
+      ([address, settings]) => [address, this.#assess(address, settings, health)] as const,
     );
     const byAddress = new Map(assessed);
     const report = Object.fromEntries(assessed.map(([address, { fitness }]) => [address, fitness]));
@@ -98,6 +101,17 @@ export class MachineAddresses {
     if (failed === undefined) return task.succeeded();
     task.failed(failed.reason);
     setTimeout(() => this.#loop.wake(), RETRY_MS).unref();
+  }
+
+  /** Returns the cluster's addresses. One whose record has become unreadable stays as it was. */
+  #updateWanted(): ReadonlyMap<string, Records["ingressAddress"]> {
+    const { view } = this.#options;
+    for (const address of this.#wanted.keys()) {
+      if (view.isAbsent("ingressAddress", address)) this.#wanted.delete(address);
+    }
+    for (const [address, { value }] of view.records.ingressAddress)
+      this.#wanted.set(address, value);
+    return this.#wanted;
   }
 
   async #observeHost(): Promise<void> {
