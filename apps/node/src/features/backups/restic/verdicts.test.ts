@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { judgeWithResults } from "../controller/unknown-snapshots.js";
-import { judge } from "./verdicts.js";
+import { judge, verdictsTag } from "./verdicts.js";
 
 const snapshot = (id, more = {}) => ({
   id,
@@ -26,6 +26,21 @@ it.for([
   ["unknown", "it may be the rejected one", [state("2"), note({ confirms: "x", rejects: "db" })]],
 ])("calls a provisional snapshot that has lost its ID %s if %s", ([verdict, , others]) => {
   expect(judge([provisional("db", LOST_ID), ...others], [])[0].verdict).toBe(verdict);
+});
+
+it("finds the confirmation of a snapshot by the ID that it had before restic tagged it", () => {
+  const tagged = provisional("db", { id: "second", original: "db" });
+  expect(judge([tagged, note({ confirms: "db" })], [])[0].verdict).toBe("good");
+});
+
+it.for([
+  ["tree", "intact"],
+  ["other", "rewritten"],
+])("knows a snapshot with the tree %s from a saved state, without its note", ([tree, content]) => {
+  const verdicts = verdictsTag(judge([provisional("db"), note({ confirms: "db" })], []));
+  const later = snapshot("cluster", { backup: "later", verdicts });
+  const [judged] = judge([provisional("db", { ...LOST_ID, tree }), later], []);
+  expect(judged).toMatchObject({ verdict: "good", content });
 });
 
 it("does not take a rejected snapshot that has lost its ID for a good one", () => {
