@@ -48,7 +48,13 @@ export class Survivors {
     const given = hostPathOf(item);
     if (given === undefined) return undefined;
     const found = await this.#inspect(item, given);
-    return found.kind === "survivor" ? this.#describe(item, given, found.comparison) : undefined;
+    if (found.kind !== "survivor") return undefined;
+
+    // A user who names a backup wants the projects as they were then, and the restore keeps the later files.
+    const { backup, skipData } = this.#options;
+    const returnsToBackup = backup !== undefined && !skipData && isLocalPath(item);
+    if (returnsToBackup && found.comparison?.hasLaterWork) return undefined;
+    return this.#describe(item, given, found.comparison);
   }
 
   /** Recreates the link through which an item's path led, if its target is here. Returns notes for the user. */
