@@ -1,10 +1,14 @@
 import { execFileSync } from "node:child_process";
-import { closeSync, openSync, readdirSync, rmSync, statSync, writeSync } from "node:fs";
+import { closeSync, existsSync, openSync, readdirSync, statSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { newestPath } from "../../../../scripts/tested-programs.mjs";
 import { shellProject } from "../compose/project.js";
 import { BUSYBOX, startNetworkCluster } from "../network/cluster.js";
 import { canBackUp, passwordFile, settleFiles } from "./support.js";
+
+const NEWEST_RESTIC = newestPath("restic");
+if (!existsSync(NEWEST_RESTIC)) console.warn("skipped: needs the newest tested restic");
 
 /** Changes four bytes in the middle of the largest pack. */
 function rot(repository: string): void {
@@ -16,7 +20,7 @@ function rot(repository: string): void {
   closeSync(descriptor);
 }
 
-it.runIf(canBackUp)(
+it.runIf(canBackUp && existsSync(NEWEST_RESTIC))(
   "restores all but a damaged photo, and heals the backups by the finding's steps",
   { timeout: 900_000 },
   async () => {
@@ -75,10 +79,9 @@ it.runIf(canBackUp)(
     const { findings } = await cluster.api.doctor();
     const { hint } = findings.find(({ code }) => code === "backup-verify-failed");
     const env = { ...process.env, RESTIC_PASSWORD_FILE: password, RESTIC_CACHE_DIR: cluster.root };
-    for (const step of hint.split("; ").slice(1)) {
-      const [verb, program, ...args] = step.split(" ");
-      if (verb === "move") rmSync(join(repository, program));
-      else if (program === "restic") execFileSync(program, args, { env, cwd: cluster.root });
+    for (const step of hint.split("; ").filter((one) => one.startsWith("run "))) {
+      const [, program, ...args] = step.split(" ");
+      if (program === "restic") execFileSync(NEWEST_RESTIC, args, { env, cwd: cluster.root });
       else await cluster.ok(...args);
     }
     expect((await cluster.api.backups.list()).at(-1).complete).toBe(true);

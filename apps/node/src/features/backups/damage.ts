@@ -29,6 +29,9 @@ export interface DamageResponse {
 const NAMED_MAX = 50;
 /** The first restic with `repair packs`, which keeps the good blobs of a pack. */
 const REPAIRS_PACKS = 17;
+const NEWER_RESTIC =
+  "get restic 0.17 or later from https://restic.net for the next steps, because older versions repair by dropping good data too";
+const ID_DIGITS = 64;
 
 /** Returns the damage that the repository is known to have. Only a verification that passes clears it. */
 export function knownDamage(view: ClusterView): KnownDamage | undefined {
@@ -50,44 +53,44 @@ export async function recordOfDamage(
   const packs = [...damage.corruptPacks, ...damage.truncatedPacks];
   const command = `restic -r ${shellWord(repository)}`;
   const hasBadPacks = packs.length + damage.lostPacks.length > 0;
-  const steps = hasBadPacks
-    ? repairSteps(command, restic.version, packs)
+  const repair = hasBadPacks
+    ? repairSteps(command, packs)
     : lossSteps(command, await snapshotsWithLosses(restic, damage, signal));
-  return { foundAt: startedAt, packs: packs.slice(0, NAMED_MAX), packCount: packs.length, steps };
+  const steps = restic.version >= REPAIRS_PACKS ? repair : [NEWER_RESTIC, ...repair];
+  return {
+    foundAt: startedAt,
+    packs: packs.slice(0, NAMED_MAX),
+    packCount: packs.length,
+    steps: steps.join("; "),
+  };
 }
 
-/** Returns the steps that take damaged packs out of use, and save their files again. */
-function repairSteps(restic: string, version: number, packs: readonly string[]): string {
-  const named = packs.slice(0, NAMED_MAX);
-  const steps = ["first restore what exists only in the backups, with --skip-damaged"];
-  if (named.length > 0 && version >= REPAIRS_PACKS) {
-    steps.push(`run ${restic} repair packs ${named.join(" ")}`);
-  } else if (named.length > 0) {
-    // The oldest versions print only the beginning of an ID.
-    const files = named.map((id) => `data/${id.slice(0, 2)}/${id}${id.length < 64 ? "*" : ""}`);
-    steps.push(`move ${files.join(" ")} out of the repository`);
+/** Returns the steps that take damaged blobs out of use, and save their files again. */
+function repairSteps(restic: string, packs: readonly string[]): string[] {
+  // The oldest versions print only the beginning of an ID, which `repair packs` refuses.
+  const canNameAll = packs.length <= NAMED_MAX && packs.every((id) => id.length === ID_DIGITS);
+  const steps: string[] = [];
+  if (!canNameAll) {
+    steps.push(`run ${restic} check --read-data, and the command repair packs that it prints`);
+  } else if (packs.length > 0) {
+    steps.push(`run ${restic} repair packs ${packs.join(" ")}`);
   }
-  if (packs.length > named.length) {
-    steps.push(`do the same for the other packs that ${restic} check --read-data names`);
-  }
-  steps.push(`run ${restic} ${version >= REPAIRS_PACKS ? "repair index" : "rebuild-index"}`);
+  steps.push(`run ${restic} repair index`);
   // The record does not have all packs, so only another verification shows that they are gone.
-  if (packs.length > named.length) steps.push("run flotilla backup verify");
-  steps.push("run flotilla backup run", "run flotilla backup verify");
-  return steps.join("; ");
+  if (packs.length > NAMED_MAX) steps.push("run flotilla backup verify");
+  return [...steps, "run flotilla backup run", "run flotilla backup verify"];
 }
 
 /** Returns the steps for snapshots that lack blobs. A backup brings back those of unchanged files. */
-function lossSteps(restic: string, snapshots: readonly string[]): string {
+function lossSteps(restic: string, snapshots: readonly string[]): string[] {
   const named = snapshots.slice(0, NAMED_MAX).join(" ");
-  const steps = [
+  return [
     "run flotilla backup run",
     "run flotilla backup verify",
-    "if that names the same snapshots, they lack files permanently, so restore what you need of them, with --skip-damaged",
-    `run ${restic} forget ${named}`,
+    "if that names the same snapshots, the next step cuts the lost data out of their files, so first restore what you need of them, with --skip-damaged",
+    `run ${restic} repair snapshots --forget ${named}`,
     "run flotilla backup verify",
   ];
-  return steps.join("; ");
 }
 
 /** Finds out how a backup of these items has to deal with the known damage. */

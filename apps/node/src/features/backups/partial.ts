@@ -56,7 +56,9 @@ function warningsOf(snapshot: Chosen): string[] {
   const warnings: string[] = [];
   if (partial) warnings.push(`${source}, which is partial: ${riskOf(snapshot)}`);
   if (content === "rewritten") {
-    warnings.push(`${source}, which restic has rewritten or repaired, so it may lack files`);
+    warnings.push(
+      `${source}, which restic has rewritten or repaired, so it may lack files or parts of them`,
+    );
   }
   if (skipped) {
     const reason = skipped.lostMounts ? `: ${riskOf(skipped)}` : "";

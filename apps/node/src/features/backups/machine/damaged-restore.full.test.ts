@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { canChangeUser } from "@flotilla/test-support/abilities";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { installedBuilds } from "../../../../../../scripts/tested-programs.mjs";
+import { installedBuilds, newestPath } from "../../../../../../scripts/tested-programs.mjs";
 import { recordOfDamage } from "../damage.js";
 import { checkData } from "../restic/check.js";
 import { Restic } from "../restic/restic.js";
@@ -139,6 +139,34 @@ describe.runIf(canChangeUser).each(installedBuilds("restic"))(
       const damage = await checkData(restic, signal, async () => undefined);
       const { steps } = await recordOfDamage(restic, "/r", damage, { signal, startedAt: 0 });
       expect(steps).toMatch(new RegExp(`forget [^;]*${snapshot.slice(0, 8)}`));
+    });
+
+    it("advises a repair that costs only the damaged file, also in the same pack", async (test) => {
+      const newest = newestPath("restic");
+      test.skip(!fs.existsSync(newest), "needs the newest tested restic");
+      const { data, restic, source, target } = await backUp(PATH, { a: 50_000, b: 50_000 });
+      const work = dirname(source);
+      const env = { RESTIC_PASSWORD: "p", RESTIC_CACHE_DIR: join(work, "user-cache") };
+      const verify = () => checkData(restic, signal, async () => undefined);
+      flip(data.file, data.blobs[0]);
+
+      // The first steps repair the pack, and the second the snapshots.
+      for (let round = 0; round < 2; round++) {
+        const facts = { signal, startedAt: 0 };
+        const { steps } = await recordOfDamage(restic, "repository", await verify(), facts);
+        for (const [, words] of steps.matchAll(/run restic ([^;]*)/g)) {
+          execFileSync(newest, words.split(" "), { cwd: work, env, stdio: "pipe" });
+        }
+      }
+
+      expect(await verify()).toBeUndefined();
+      const snapshots = await restic.query(["snapshots"], signal);
+      expect(snapshots).toHaveLength(2);
+      await fillFromLayers(restic, [{ id: snapshots[1].id, to: "" }], target, signal);
+      const restored = filesIn(target);
+      const intact = Object.entries(filesIn(source)).filter(([path, id]) => restored[path] === id);
+      expect(intact).toHaveLength(3);
+      expect(intact.map(([, id]) => id)).not.toContain(data.blobs[0].id);
     });
 
     it("loses only the directory of a flipped tree, and refuses to restore just that", async () => {
