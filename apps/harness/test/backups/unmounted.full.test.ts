@@ -43,6 +43,11 @@ it.runIf(canBackUp)("takes no missing disk for an empty folder", { timeout: 900_
       /mounted at (\S+);/.exec(what)?.[1],
     ]);
   }
+  async function expectRefusedRestore(...names: string[]) {
+    const { code, stderr } = await cluster.flotilla("backup", "restore", ...names);
+    expect([code, stderr]).toEqual([1, expect.stringContaining("mount the disk")]);
+    return stderr;
+  }
   const allLost = PATHS.map((path) => [path, DISKS[path].point]).sort();
 
   // Paths below /tmp do not count as data.
@@ -62,6 +67,9 @@ it.runIf(canBackUp)("takes no missing disk for an empty folder", { timeout: 900_
   // No container runs on the bare mount points.
   await project.ok("flotilla compose down");
   await unmount();
+  // Nor does a restore write to them, although no backup has noticed yet.
+  for (const name of [...PATHS, "/mnt/link/file"]) await expectRefusedRestore(name);
+  expect(await sh(n1, `find ${POINTS.join(" ")} -mindepth 1`)).toBe("");
   expect((await expectPartialBackup()).sort()).toEqual(allLost);
 
   // The paths are saved again when their disks return.
@@ -88,6 +96,15 @@ it.runIf(canBackUp)("takes no missing disk for an empty folder", { timeout: 900_
     expect(backups.map(({ complete }) => complete)).toEqual([true, false, false]);
     expect(backups[0].id).toBe(whole.id);
   }
+
+  // The hint of a refused restore brings back the files of a disk that has failed.
+  await expectRefusedRestore("--project", "app");
+  const refusal = await expectRefusedRestore("/mnt/link");
+  const [, moved, backup] = /--moved (\S+), .* --backup (\w+)/s.exec(refusal);
+  await expectPartialBackup("--moved", moved);
+  await cluster.ok("backup", "restore", "/mnt/link", "--backup", backup);
+  expect(await sh(n1, "cat /mnt/link/file")).toBe("two\n");
+  await expectPartialBackup();
 
   await cluster.machines.shift().powerOff();
   const fresh = await cluster.addMachine("fresh");

@@ -11,6 +11,16 @@ import { wordsOf } from "./restic/verdicts.js";
 /** The value of `partial` for a snapshot that lacks a disk. */
 export const UNMOUNTED = "unmounted";
 
+/** The mount points that an item's path needs for a restore. */
+export interface ExpectedDisks {
+  /** The item's name. */
+  readonly name: string;
+  readonly path: string;
+  readonly mounts: readonly string[];
+  /** The ID of the backup that is being restored. */
+  readonly backup: string;
+}
+
 /** Returns the value of a tag that lists paths. */
 export function pathsTag(paths: readonly string[]): string {
   return paths.map(encodeURIComponent).join(" ");
@@ -35,10 +45,19 @@ export function expectedMounts(
   return [...expectations.at({ ...series, time: Number.POSITIVE_INFINITY })];
 }
 
-/** Describes a backup's lack of disks. */
-export function lostMountsText(mounts: readonly string[]): string {
+/** Returns the expected mount points that a path with this `mounts` tag lacks. */
+export function lackedMounts(expected: readonly string[], tag: string | undefined): string[] {
+  const mounts = pathsOf(tag);
+  const [own] = mounts;
+  if (own === undefined) return [];
+  // A disk that is mounted over an outer one is no loss, as when the expected disk returns.
+  return expected.filter((mount) => !mounts.includes(mount) && !isWithin(own, mount));
+}
+
+/** Describes the lack of disks of a backup, or of another subject. */
+export function lostMountsText(mounts: readonly string[], subject = "it"): string {
   const disks = mounts.length === 1 ? "the disk that was" : "the disks that were";
-  return `it lacks ${disks} mounted at ${mounts.join(", ")}`;
+  return `${subject} lacks ${disks} mounted at ${mounts.join(", ")}`;
 }
 
 /** Returns the ways to end the failure of the item with this name. */
@@ -58,16 +77,14 @@ class Expectations {
   /** Takes the next snapshot into account, and returns the mount points that it lacks. */
   add(snapshot: Snapshot): string[] {
     const mounts = pathsOf(snapshot.mounts);
-    const [own] = mounts;
-    if (own === undefined) return [];
+    if (mounts.length === 0) return [];
 
     const seenAt = this.#seriesOf(snapshot);
     for (const mount of mounts) seenAt.set(mount, snapshot.time);
     for (const skipped of pathsOf(snapshot.skips)) {
       for (const mount of seenAt.keys()) if (isWithin(mount, skipped)) seenAt.delete(mount);
     }
-    // A disk that is mounted over an outer one is no loss, as when the expected disk returns.
-    return this.at(snapshot).filter((mount) => !mounts.includes(mount) && !isWithin(own, mount));
+    return lackedMounts(this.at(snapshot), snapshot.mounts);
   }
 
   /** Returns the mount points that a series has had since its last move before `time`. */

@@ -47,7 +47,7 @@ const FORGET_MAX = 1_000;
 
 /**
  * Backs up the cluster's state and these items, and then applies the retention policy. The paths at and below
- * `moved`, or the volume of that name, are no longer expected on their earlier disks.
+ * `moved`, or the volume of that name, are no longer expected on their earlier disks, and nothing expires.
  */
 export async function backUp(
   director: Director,
@@ -96,7 +96,9 @@ export async function backUp(
     const present = markLostMounts(judgeWithResults(view, settings, snapshots));
     const backup = { lineage: settings.lineage, items, present };
     const { errors, attempts } = await recordAll(director, backup, all, operation);
-    if (errors.size < attempts) await prune(director, restic, settings, present, operation);
+    // After a disk has failed, the backup of its bare mount point must not push out the one to restore.
+    const mayExpire = errors.size < attempts && movedItems.length === 0;
+    if (mayExpire) await prune(director, restic, settings, present, operation);
 
     const unknown = present.filter((one) => isUnknown(one, settings)).map(({ id }) => id);
     await reportUnknown(view, settings, [...unknown, ...unlabelled], operation);

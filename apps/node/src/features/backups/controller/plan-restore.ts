@@ -7,6 +7,7 @@ import { missing } from "../browse.js";
 import type { BackupContext } from "../context.js";
 import { type Item, unplacedPaths } from "../items.js";
 import { type Layer, layersOf, narrowed, type Source } from "../layers.js";
+import type { ExpectedDisks } from "../lost-mounts.js";
 import { hostPathOf } from "../machine/item-files.js";
 import { requireCapable } from "../machine/tasks.js";
 import { withoutReadOnly } from "./restore-read-only.js";
@@ -33,6 +34,8 @@ export interface Step<S extends Source = Source>
   readonly item: Item | undefined;
   /** The volume stood for this path of a lost machine, and will stand for it on `machine`. */
   readonly link?: string;
+  /** The disks that must be mounted on `machine`. */
+  readonly disks?: readonly ExpectedDisks[];
 }
 
 /** Decides what a restore does, from the cluster's records alone. Throws if it is refused. */

@@ -40,17 +40,26 @@ import { requireSettings } from "../settings.js";
 import { type Director, incompleteSnapshots } from "./director.js";
 import type { Operation } from "./operations.js";
 import { isInPlace, planRestore, type Step, unitsOf } from "./plan-restore.js";
+import { disksOf } from "./restore-disks.js";
 import { withJournals } from "./restore-journals.js";
 import { isNamed, isOfProject, resolveName } from "./select-restore.js";
 
 /** Returns the newest good snapshot of each item of this cluster, or those as of a backup. */
 export async function restorable(
-  { view, config }: BackupContext,
+  context: BackupContext,
   restic: Restic,
   backup: string | undefined,
   signal: AbortSignal,
 ): Promise<Chosen[]> {
-  const all = withoutIncomplete(await listSnapshots(restic, signal), incompleteSnapshots(view));
+  return restorableAmong(context, await listSnapshots(restic, signal), backup);
+}
+
+function restorableAmong(
+  { view, config }: BackupContext,
+  listed: readonly Snapshot[],
+  backup: string | undefined,
+): Chosen[] {
+  const all = withoutIncomplete(listed, incompleteSnapshots(view));
   if (backup !== undefined) return [...newestByItem(all, findBackup(all, backup)).values()];
 
   const { lineage } = requireSettings(view);
@@ -70,10 +79,11 @@ export async function restore(
   requireUpdated(view, "restore a backup");
   const { credentials } = requireSettings(view);
   await using restic = await openRestic(director, credentials, "owner", closing);
-  const snapshots = await restorable(director, restic, request.backup, closing);
+  const all = await listSnapshots(restic, closing);
+  const snapshots = restorableAmong(director, all, request.backup);
   await director.data.places.refresh();
   const sources = await withEnclosed(director, restic, snapshots, request);
-  return await restoreSnapshots(director, restic, sources, request, report);
+  return await restoreSnapshots(director, restic, sources, all, request, report);
 }
 
 /** Gives the requested items the files that were saved with data around them, as by an earlier release. */
@@ -98,20 +108,24 @@ async function withEnclosed(
   return [...byItem.values()];
 }
 
-/** Restores those of the snapshots that a request names. */
+/** Restores those of the snapshots that a request names. `all` is the whole repository. */
 export async function restoreSnapshots(
   director: Director,
   restic: Restic,
   snapshots: readonly Chosen[],
+  all: readonly Snapshot[],
   request: PostBackupRestore,
   report: Report,
 ): Promise<RestoredData[]> {
   const { view, operations, projects } = director;
-  const { credentials } = requireSettings(view);
-  const plan = planRestore(director, listItems(director), snapshots, request);
+  const { credentials, lineage } = requireSettings(view);
+  const items = listItems(director);
+  const plan = planRestore(director, items, snapshots, request);
   const machines = [...new Set(plan.steps.map(({ machine }) => machine))];
   const steps = await Promise.all(
-    plan.steps.map((step) => withJournals(restic, step, plan.warnings, director.closing)),
+    plan.steps
+      .map((step) => ({ ...step, disks: disksOf(step, items, all, lineage) }))
+      .map((step) => withJournals(restic, step, plan.warnings, director.closing)),
   );
 
   const map = new DataMap(director);
@@ -219,6 +233,7 @@ async function replaceAll(
         target,
         layers: step.layers,
         skipDamaged,
+        disks: step.disks,
         ...(isSamePlace && { parents }),
       };
       const skipped = await download(director, step, operation, () =>

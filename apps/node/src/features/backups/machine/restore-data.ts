@@ -1,10 +1,14 @@
 import type { MissingFiles } from "@flotilla/client";
+import { NodeError } from "../../../errors.js";
+import { shellWord } from "../../../shell-word.js";
 import { nameOfMachine } from "../../../state/roster.js";
-import type { CheckpointRecord, Source, Target } from "../../data/index.js";
+import { type CheckpointRecord, resolvePath, type Source, type Target } from "../../data/index.js";
 import type { BackupContext, Job } from "../context.js";
 import type { Layer } from "../layers.js";
+import { type ExpectedDisks, lackedMounts, lostMountsText } from "../lost-mounts.js";
 import type { Restic } from "../restic/restic.js";
 import { fillFromLayers } from "./fill.js";
+import { listMountPoints, mountsTag } from "./host-paths.js";
 import { damageError, MissingList } from "./missing-files.js";
 import { createParents } from "./parent-directories.js";
 
@@ -18,6 +22,8 @@ export interface StageTask {
   readonly parents?: string | undefined;
   /** Stages the readable files if others are damaged. A machine of 0.6.0 ignores this, and fails. */
   readonly skipDamaged?: boolean;
+  /** The disks that must be mounted. A machine of 0.6.0 ignores this. */
+  readonly disks?: readonly ExpectedDisks[] | undefined;
 }
 
 /**
@@ -27,9 +33,10 @@ export interface StageTask {
 export async function stageHere(
   { data, volumes, directory, view, machineId }: BackupContext,
   restic: Restic,
-  { id, record, target, layers, parents, skipDamaged }: StageTask,
+  { id, record, target, layers, parents, skipDamaged, disks = [] }: StageTask,
   job: Job,
 ): Promise<MissingFiles | null> {
+  for (const expected of disks) await requireMounted(expected);
   if (target.inPlace?.path) await createParents(target.inPlace.path, parents);
 
   const space = { pool: volumes.pool, dataDirectory: directory.path };
@@ -45,4 +52,17 @@ export async function stageHere(
   });
   await data.sessions.stage(id, record, target, openSource, job.signal);
   return missing ?? null;
+}
+
+/** Throws if a path lacks a disk. Its files would otherwise land below the bare mount point. */
+async function requireMounted({ name, path, mounts, backup }: ExpectedDisks): Promise<void> {
+  const present = await mountsTag(await resolvePath(path), await listMountPoints());
+  const lost = lackedMounts(mounts, present);
+  if (lost.length === 0) return;
+
+  // The backup that notes the move may save the bare mount point, and is then the newest.
+  const move = `run flotilla backup run --moved ${shellWord(name)}, and then repeat this command with --backup ${shellWord(backup)}`;
+  throw new NodeError("failed", lostMountsText(lost, path), {
+    hint: `mount the disk and try again; if the disk has failed or the data has moved, ${move}`,
+  });
 }

@@ -409,7 +409,9 @@ export class CheckpointDisk {
     const given = id === undefined ? name : await this.#local.expect({ name, id });
     const path = await realpath(given).catch(ifMissing(undefined));
     if (path !== undefined) return { path, isFile: !(await stat(path)).isDirectory() };
-    throw new NodeError("not-found", `${given} does not exist`, { hint: "create it first" });
+    throw new NodeError("not-found", `${given} does not exist`, {
+      hint: "mount its disk if that is missing, or else create it",
+    });
   }
 
   /** Returns where a checkpoint keeps a part. */
