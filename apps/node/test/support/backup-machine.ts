@@ -109,6 +109,7 @@ export async function startBackupMachine({
     root,
     restic,
     holds,
+    supervisor: parts.supervisor,
     steps,
     hooks,
     parents,

@@ -62,7 +62,7 @@ export function lostMountsText(mounts: readonly string[], subject = "it"): strin
 
 /** Returns the ways to end the failure of the item with this name. */
 export function lostMountsHint(name: string): string {
-  return `mount the disk and run flotilla backup run; if the data has left that disk permanently, run flotilla backup run --moved ${shellWord(name)}`;
+  return `mount the disk, restart the containers that use it, and run flotilla backup run; if the data has left that disk permanently, run flotilla backup run --moved ${shellWord(name)}`;
 }
 
 /** The mount points of each series, by the time of the last snapshot that named them. */

@@ -7,6 +7,7 @@ import type { Judged } from "./restic/verdicts.js";
 /** By the value of the tag `partial`. */
 const RISKS: Readonly<Record<string, string>> = {
   yes: "a database lacks its journal, so it may be outdated or damaged",
+  covered: "it lacks what a container wrote to a folder that a disk had covered",
   unknown: "a database may lack its journal, so it may be outdated or damaged",
   changed: "it may lack files or folders that a program renamed during the backup",
   attributes: "a file lacks an extended attribute",

@@ -97,6 +97,7 @@ export { type Copy, copyInSteps } from "./machine/capture/copy.js";
 export { findHiddenJournal } from "./machine/capture/journals.js";
 export { whileInUse } from "./machine/capture/mapped-writes.js";
 export { choosePauseNow } from "./machine/capture/writers.js";
+export { findCoveredMounts } from "./machine/covered-mounts.js";
 export { copyFiles, erase, moveContents, resolvePath, typeOf } from "./machine/files.js";
 export type { Hold } from "./machine/holds.js";
 export { InPlace, type Source } from "./machine/in-place.js";

@@ -1,5 +1,5 @@
 import { NodeError } from "../../../errors.js";
-import { Capture, findHiddenJournal } from "../../data/index.js";
+import { Capture, findCoveredMounts, findHiddenJournal } from "../../data/index.js";
 import { errorText, type Job } from "../context.js";
 import { groupsOf } from "../groups.js";
 import type { Item } from "../items.js";
@@ -165,6 +165,13 @@ export class Saver {
       this.#uploader.problems.set(item.key, { text: errorText(problem), partial: "unknown" });
   }
 
+  /** Makes an item's backup partial if a container writes below one of its disks. A stop would end the evidence. */
+  async #noteCoveredMounts(item: Item): Promise<void> {
+    const problem = await findCoveredMounts(this.#machine, item);
+    if (problem)
+      this.#uploader.problems.set(item.key, { text: errorText(problem), partial: "covered" });
+  }
+
   /** Saves sources from one instant, and records an outcome for each. */
   async #capture(sources: readonly ItemSource[]): Promise<void> {
     const machine = this.#machine;
@@ -183,7 +190,10 @@ export class Saver {
       onJournal: ({ key }, error) =>
         void uploader.problems.set(key, { text: errorText(error), partial: "yes" }),
     });
-    for (const { data } of sources) await this.#noteHiddenJournal(data);
+    for (const { data } of sources) {
+      await this.#noteHiddenJournal(data);
+      await this.#noteCoveredMounts(data);
+    }
     await capture.precopy();
 
     const stopping = machine.holds

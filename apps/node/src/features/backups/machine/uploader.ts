@@ -34,7 +34,7 @@ type Overrides = Partial<Pick<SaveOptions, "signal" | "parent" | "isUrgent" | "p
 interface Problem {
   readonly text: string;
   /** The snapshot's tag. */
-  readonly partial: "yes" | "unknown" | "changed" | "attributes";
+  readonly partial: "yes" | "unknown" | "changed" | "covered" | "attributes";
 }
 
 /** Uploads the items of one task to the repository, and records the outcome of each. It pauses no unit. */

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { sourceOfMount } from "./mounts.js";
+import { coveringMount, sourceOfMount } from "./mounts.js";
 
 const HOST = [
   { device: "8:1", root: "/", point: "/" },
@@ -15,4 +15,23 @@ it.each([
 ])("finds a mount's directory that %s", (_, device, root, expected) => {
   const container = [{ device, root, point: "/data" }];
   expect(sourceOfMount(container, "/data", HOST, "/home/a/data")).toBe(expected);
+});
+
+it.each([
+  ["the system disk's folder", { device: "8:1", root: "/home/a" }, "/home"],
+  ["the disk's folder", { device: "8:2", root: "/@home/a" }, undefined],
+  ["a deleted folder", { device: "8:1", root: "/home/a//deleted" }, undefined],
+  ["an earlier mount of a pool", { device: "0:50", root: "/a" }, undefined],
+])("finds the mount that covers %s", (_, mount, expected) => {
+  // A mount that was prepared before the container's root is listed before it.
+  const container = [
+    { ...mount, point: "/data" },
+    { device: "0:40", root: "/", point: "/" },
+  ];
+  expect(coveringMount(container, "/data", HOST, "/home/a")).toBe(expected);
+});
+
+it("finds no covered folder for a process that has the host's mounts", () => {
+  const host = [...HOST, { device: "8:1", root: "/home/a", point: "/data" }];
+  expect(coveringMount(host, "/data", host, "/home/a")).toBeUndefined();
 });

@@ -31,6 +31,46 @@ export function sourceOfMount(
   return paths[Math.max(0, nearest)];
 }
 
+/**
+ * Returns the host's mount point that covers the directory which a container has at `inContainer`, if that
+ * directory is hidden at the real path `onHost`. It compares mount tables, because the device and inode numbers
+ * of one directory can differ between two looks on btrfs and FUSE.
+ */
+export function coveringMount(
+  container: MountTable,
+  inContainer: string,
+  host: MountTable,
+  onHost: string,
+): string | undefined {
+  const used = innermostMount(container, inContainer);
+  // Nothing can be written to the trigger of an automount.
+  if (used === undefined || used.type === "autofs") return undefined;
+  const directory = directoryAt(used, inContainer);
+
+  // Without a mount namespace of its own, the process is not the container's, as under a Docker Engine.
+  const twin = innermostMount(host, inContainer);
+  if (twin !== undefined && directoryAt(twin, inContainer) === directory) return undefined;
+
+  const layers = host.filter(({ point }) => isWithin(onHost, point));
+  const top = layers.at(-1);
+  if (top === undefined || directoryAt(top, onHost) === directory) return undefined;
+  const isCovered = layers.some(
+    (layer) => isWithin(top.point, layer.point) && directoryAt(layer, onHost) === directory,
+  );
+  return isCovered ? top.point : undefined;
+}
+
+/** Returns the mount with the longest point that has a path. Of several at one point, it is the last. */
+function innermostMount(table: MountTable, path: string): MountTable[number] | undefined {
+  const around = table.filter(({ point }) => isWithin(path, point));
+  return around.sort((a, b) => a.point.length - b.point.length).at(-1);
+}
+
+/** Identifies the directory that a mount has at a path, in the same way for all mount namespaces. */
+function directoryAt({ device, root, point }: MountTable[number], path: string): string {
+  return `${device} ${below(root, subpathIn(point, path))}`;
+}
+
 /** Returns the mount points at and below a real path. */
 export async function mountsWithin(path: string): Promise<string[]> {
   const table = await readMountTable("self");
