@@ -48,6 +48,7 @@ export async function withBackups(world) {
         // Only the restore of a single file reads the repository here.
         undefined,
         snapshots,
+        snapshots,
         { project: "shop" },
         async () => {},
       );

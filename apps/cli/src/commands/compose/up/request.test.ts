@@ -14,7 +14,10 @@ it("states the profiles of the services that it does not deploy", () => {
   const resources = { volumes: {}, networks: {}, secrets: {}, configs: {} };
   const read = {
     project: { name: "shop", services: { web: {} }, disabledServices: ["adminer"], ...resources },
-    data: { conversion: {}, wholeProject: { services: { adminer: { profiles: ["debug"] } } } },
+    data: {
+      conversion: { checkpoints: { exclude: [] } },
+      wholeProject: { services: { adminer: { profiles: ["debug"] } } },
+    },
     services: [],
     orphans: [],
     inactive: [],
