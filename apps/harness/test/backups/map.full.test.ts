@@ -226,8 +226,9 @@ describe.runIf(canBackUp)("data that is compared by place", { timeout: 600_000 }
     const volume = `${machine.data}/volumes/shop.bind.data/*`;
     const files = `${volume}/photo ${volume}/logs/line /mnt/stacks/note /mnt/stacks/uploads/a`;
     expect(await onMachine(`cat ${files} /etc/opt/app/key`, machine)).toBe("one\n".repeat(5));
+    // The machines share the project's folder, so the database's files have survived.
     expect(machine.daemon.output()).toContain(
-      "shop.bind.data/db was not restored: its backup is a dump",
+      "data/db has files on this machine, and is used as it is. Its backup is a dump",
     );
     expect(machine.daemon.output()).toContain("/etc/opt/other is in no backup");
   });
