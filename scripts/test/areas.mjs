@@ -85,7 +85,10 @@ export const AREAS = {
   },
   ingress: {
     sources: [features("ingress"), commands("ingress")],
-    tests: [harnessTests("ingress planned network/replacement"), daemonTests("ingress")],
+    tests: [
+      harnessTests("ingress planned network/replacement simulation/damage"),
+      daemonTests("ingress"),
+    ],
   },
   networks: {
     sources: [
