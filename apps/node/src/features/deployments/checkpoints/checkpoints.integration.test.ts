@@ -60,7 +60,8 @@ describe("a checkpoint", () => {
     ]);
     const content = "[Container]\nImage=localhost/base\nVolume=shop_db:/data\n";
     await world.put("unit", "writer.service", { content, hash: "writer" });
-    const checkpointPolicy = { exclude: ["shop_uploads"] };
+    // Another unit writes to shop_db, so a checkpoint has that only on request.
+    const checkpointPolicy = { exclude: ["shop_uploads"], include: ["shop_db"] };
     const { checkpoint } = await world.plan({
       action: "up",
       services,
