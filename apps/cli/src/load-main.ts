@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
-import type { Environment } from "./global-options.js";
 import type { main } from "./main.js";
+import type { Environment } from "./options/global-options.js";
 
 // An import of a built-in module evaluates all its lazy exports, which takes milliseconds.
 const require = createRequire(import.meta.url);

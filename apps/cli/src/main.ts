@@ -1,13 +1,13 @@
 import { ClientError } from "@flotilla/client";
 import { type Command, CommanderError } from "commander";
-import { programWith } from "./base-program.js";
-import { watchOutput } from "./closed-pipe.js";
+import { programWith } from "./command-line/base-program.js";
+import { watchOutput } from "./command-line/closed-pipe.js";
+import { type HelpTopic, helpTopic } from "./command-line/help.js";
+import { separatePassedOn } from "./command-line/passed-on.js";
+import { withFullVerb } from "./command-line/verb.js";
 import { CliError, Exit, errorText, INTERRUPTED } from "./errors.js";
-import { type Environment, normalizeOptions, wantsDebug } from "./global-options.js";
-import { type HelpTopic, helpTopic } from "./help.js";
+import { type Environment, normalizeOptions, wantsDebug } from "./options/global-options.js";
 import { forStream } from "./output/printable.js";
-import { separatePassedOn } from "./passed-on.js";
-import { withFullVerb } from "./verb.js";
 
 /** Runs one command. Resolves to the exit code: 0 done, 1 failed, 2 the command line is wrong. */
 export async function main(

@@ -1,7 +1,7 @@
 import type { Client } from "@flotilla/client";
+import type { UnitContext } from "../src/cluster-units/outcome.js";
 import type { Format } from "../src/output/format-option.js";
 import { Output } from "../src/output/output.js";
-import type { UnitContext } from "../src/units/outcome.js";
 
 /** A command context whose API has only these calls, and the captured stdout and stderr. */
 export function contextOf(

@@ -1,12 +1,12 @@
 import { spawnSync } from "node:child_process";
 import { describe, expect, it } from "vitest";
 import { newestPath } from "../../../scripts/tested-programs.mjs";
-import { programWith } from "../src/base-program.js";
+import { programWith } from "../src/command-line/base-program.js";
+import { separatePassedOn } from "../src/command-line/passed-on.js";
 import { addCompose } from "../src/commands/compose/index.js";
-import { normalizeOptions } from "../src/global-options.js";
-import { separatePassedOn } from "../src/passed-on.js";
+import { normalizeOptions } from "../src/options/global-options.js";
+import { timeOption } from "../src/options/span-option.js";
 import { createProgram } from "../src/program.js";
-import { timeOption } from "../src/span-option.js";
 
 /** scripts/install-test-tools.sh installs it. Its help needs neither a daemon nor a network. */
 const DOCKER = newestPath("docker-compose");

@@ -1,7 +1,7 @@
 // Finds the `flotilla …` commands in pages and source files, and checks them against the CLI.
 import { type Command, Help } from "commander";
-import { normalizeOptions } from "../src/global-options.js";
-import { separatePassedOn } from "../src/passed-on.js";
+import { separatePassedOn } from "../src/command-line/passed-on.js";
+import { normalizeOptions } from "../src/options/global-options.js";
 
 /** A command as it is written, without the word `flotilla`. */
 export interface Mention {

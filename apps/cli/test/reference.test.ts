@@ -1,7 +1,7 @@
 // Generates docs/reference/cli.md. `npm run docs` updates the page.
 import { type Argument, type Command, Help, type Option } from "commander";
 import { expect, it } from "vitest";
-import { commandGroups, SPELLINGS } from "../src/help.js";
+import { commandGroups, SPELLINGS } from "../src/command-line/help.js";
 import { createProgram } from "../src/program.js";
 
 const help = new Help();

@@ -1,12 +1,12 @@
 import type { AlertReceiver, AlertType } from "@flotilla/client";
 import { formatTimeSpan } from "@flotilla/units";
 import { type Command, Option } from "commander";
-import type { Context, ContextOf } from "../context.js";
+import type { Context, ContextOf } from "../command-context.js";
 import { CliError } from "../errors.js";
+import { spanOption } from "../options/span-option.js";
 import { withFormat } from "../output/format-option.js";
 import { type Columns, rowsText } from "../output/rows.js";
 import { ago } from "../output/times.js";
-import { spanOption } from "../span-option.js";
 import { readValue } from "./secrets/read-value.js";
 
 interface AddOptions {

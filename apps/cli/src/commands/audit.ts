@@ -1,11 +1,11 @@
 import type { AuditEntry } from "@flotilla/client";
 import type { Command } from "commander";
-import type { Context, ContextOf } from "../context.js";
+import type { Context, ContextOf } from "../command-context.js";
 import { CliError } from "../errors.js";
+import { timeOption } from "../options/span-option.js";
 import { withFormat } from "../output/format-option.js";
 import { type Columns, rowsText } from "../output/rows.js";
 import { shortTime } from "../output/times.js";
-import { timeOption } from "../span-option.js";
 
 interface AuditOptions {
   readonly project?: string;

@@ -1,10 +1,10 @@
 import type { Client } from "@flotilla/client";
 import { Argument, type Command } from "commander";
+import type { ContextOf } from "../command-context.js";
 import { complete } from "../completion/complete.js";
 import { namesOf } from "../completion/names.js";
 import { SCRIPTS } from "../completion/scripts.js";
-import type { ContextOf } from "../context.js";
-import type { Environment } from "../global-options.js";
+import type { Environment } from "../options/global-options.js";
 import { printable } from "../output/printable.js";
 
 /**

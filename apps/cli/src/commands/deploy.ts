@@ -6,22 +6,27 @@ import {
   type RolloutRevision,
 } from "@flotilla/client";
 import type { Command } from "commander";
-import type { Context } from "../context.js";
+import { withOutcomes } from "../cluster-units/outcome.js";
+import { podPathOf } from "../cluster-units/pod-arguments.js";
+import { poll, type WaitOptions } from "../cluster-units/wait.js";
+import {
+  blocking,
+  type GivenWaitOptions,
+  waiting,
+  waitOptions,
+} from "../cluster-units/wait-options.js";
+import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
-import { numberOption } from "../number-option.js";
+import { singleDrafts, warnOfIdleLinks } from "../folder-plan/idle-links.js";
+import { numberOption } from "../options/number-option.js";
+import { spanOption } from "../options/span-option.js";
 import { formatOption, withFormat } from "../output/format-option.js";
 import { machineLegends } from "../output/machine-names.js";
 import { table } from "../output/table.js";
-import { spanOption } from "../span-option.js";
-import { singleDrafts, warnOfIdleLinks } from "../units/idle-links.js";
-import { withOutcomes } from "../units/outcome.js";
-import { podPathOf } from "../units/pod-arguments.js";
-import { refuseFolderMember } from "../units/unapplied-edit.js";
-import { unitArgument } from "../units/unit-argument.js";
-import { readDeployedFile } from "../units/unit-source.js";
-import { poll, type WaitOptions } from "../units/wait.js";
-import { folderArgument } from "./folder/argument.js";
-import { blocking, type GivenWaitOptions, waiting, waitOptions } from "./wait-options.js";
+import { folderArgument } from "../unit-actions/folder/argument.js";
+import { refuseFolderMember } from "../unit-actions/unapplied-edit.js";
+import { unitArgument } from "../unit-files/unit-argument.js";
+import { readDeployedFile } from "../unit-files/unit-source.js";
 
 interface DeployOptions extends GivenWaitOptions {
   readonly atOnce: string;
@@ -180,7 +185,7 @@ async function deployFolder(
   // The list of outcomes must be the only document.
   const { output } = context;
   const quiet = { ...context, output: output.writingBy((text) => output.say(text)) };
-  const { applyFolder } = await import("./folder/apply.js");
+  const { applyFolder } = await import("../unit-actions/folder/apply.js");
   return withOutcomes(context, (own) =>
     applyFolder(own, folder, {
       ...waitOptions(options),

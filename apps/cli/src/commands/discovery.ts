@@ -2,7 +2,7 @@ import { isIP } from "node:net";
 import { messageOf } from "@flotilla/internal";
 import { Command } from "commander";
 import { CliError } from "../errors.js";
-import { numberOption } from "../number-option.js";
+import { numberOption } from "../options/number-option.js";
 
 /**
  * Creates `flotilla discovery`, the service through which a new cluster's machines find each other.

@@ -1,6 +1,6 @@
 import type { Finding } from "@flotilla/client";
 import type { Command } from "commander";
-import type { Context } from "../context.js";
+import type { Context } from "../command-context.js";
 import { Exit } from "../errors.js";
 import { formatOption } from "../output/format-option.js";
 

@@ -1,11 +1,11 @@
 import type { ClusterEvent } from "@flotilla/client";
 import type { Command } from "commander";
-import type { Context } from "../context.js";
+import { Selection } from "../cluster-units/selection.js";
+import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { formatOption } from "../output/format-option.js";
 import { type MachineNamer, machineId, nameText } from "../output/machine-names.js";
 import { shortTime } from "../output/times.js";
-import { Selection } from "../units/selection.js";
 import { decisionText } from "./autoscale/text.js";
 import { volumeEventText } from "./volumes/standby-text.js";
 

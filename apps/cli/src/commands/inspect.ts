@@ -1,9 +1,13 @@
 import { getSystemErrorName } from "node:util";
 import { type Explanation, splitPins, type UnitStatusReport } from "@flotilla/client";
 import type { Command } from "commander";
-import type { Context, ContextOf } from "../context.js";
+import { withContainerArguments } from "../cluster-units/pod-arguments.js";
+import { Selection } from "../cluster-units/selection.js";
+import type { Context, ContextOf } from "../command-context.js";
 import { Exit } from "../errors.js";
-import { ignored } from "../global-options.js";
+import { type JournalCommandOptions, journal } from "../journal/journal.js";
+import { JOURNAL_FORMATS, journalText } from "../journal/line-text.js";
+import { ignored } from "../options/global-options.js";
 import { formatOption, withFormat } from "../output/format-option.js";
 import {
   hostNames,
@@ -13,14 +17,10 @@ import {
   nameText,
 } from "../output/machine-names.js";
 import { ago, bytes, longTime } from "../output/times.js";
-import { withContainerArguments } from "../units/pod-arguments.js";
-import { Selection } from "../units/selection.js";
-import { unitArgument } from "../units/unit-argument.js";
+import { unitArgument } from "../unit-files/unit-argument.js";
 import { autoscalersOf } from "./autoscale/lookup.js";
 import { explanationLines } from "./autoscale/text.js";
 import { printable } from "./images/printable.js";
-import { type JournalCommandOptions, journal } from "./journal/index.js";
-import { JOURNAL_FORMATS, journalText } from "./journal/line-text.js";
 import { standbyLines } from "./volumes/standby-text.js";
 
 /** Adds `cat`, `status`, `journal`, `explain` and `cluster`. */

@@ -1,6 +1,6 @@
 import type { KeyValuePair } from "@flotilla/kv";
 import type { Command } from "commander";
-import type { Context, ContextOf } from "../context.js";
+import type { Context, ContextOf } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { withFormat } from "../output/format-option.js";
 import { fromAnyMember, openStore } from "./open-store.js";

@@ -1,11 +1,11 @@
 import type { MachineInfo, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { Command } from "commander";
-import type { Context, ContextOf } from "../context.js";
+import { Selection } from "../cluster-units/selection.js";
+import type { Context, ContextOf } from "../command-context.js";
 import { formatOption } from "../output/format-option.js";
 import { machineId, machineLegends } from "../output/machine-names.js";
 import { type Columns, rowsText } from "../output/rows.js";
 import { bytes } from "../output/times.js";
-import { Selection } from "../units/selection.js";
 
 /** Adds `list-units`, `list-unit-files`, `list-machines` and `services`. */
 export function addLists(program: Command, context: ContextOf): void {

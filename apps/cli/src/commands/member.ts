@@ -1,6 +1,6 @@
 import type { StoreMemberInfo } from "@flotilla/kv";
 import type { Command } from "commander";
-import type { Context } from "../context.js";
+import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { formatOption } from "../output/format-option.js";
 import { table } from "../output/table.js";

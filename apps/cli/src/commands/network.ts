@@ -1,6 +1,6 @@
 import type { NetworkAttachment, NetworkInfo, NetworkPorts } from "@flotilla/client";
 import type { Command } from "commander";
-import type { Context, ContextOf } from "../context.js";
+import type { Context, ContextOf } from "../command-context.js";
 import { formatOption } from "../output/format-option.js";
 import { type Columns, rowsText } from "../output/rows.js";
 

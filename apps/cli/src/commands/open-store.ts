@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import type { ClusterInfo } from "@flotilla/client";
 import type { KeyValueClient } from "@flotilla/kv/client";
-import type { Context } from "../context.js";
+import type { Context } from "../command-context.js";
 
 /**
  * Connects to the cluster's store, avoiding the members at the URLs in `without`. The client is

@@ -7,19 +7,19 @@ import {
   splitPins,
 } from "@flotilla/client";
 import { Argument, type Command } from "commander";
-import type { Context } from "../context.js";
+import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
-import { numberOption } from "../number-option.js";
+import { singleDrafts, warnOfIdleLinks } from "../folder-plan/idle-links.js";
+import { numberOption } from "../options/number-option.js";
 import { formatOption } from "../output/format-option.js";
 import { type MachineNamer, machineNames } from "../output/machine-names.js";
 import { getMachine } from "../ssh/find-machine.js";
-import { singleDrafts, warnOfIdleLinks } from "../units/idle-links.js";
-import { refuseFolderMember } from "../units/unapplied-edit.js";
-import { unitArgument } from "../units/unit-argument.js";
-import { readDeployedFile } from "../units/unit-source.js";
-import { putRequest } from "./desire.js";
-import { folderArgument } from "./folder/argument.js";
-import { instancesToScale } from "./scale.js";
+import { putRequest } from "../unit-actions/desire.js";
+import { folderArgument } from "../unit-actions/folder/argument.js";
+import { instancesToScale } from "../unit-actions/scale.js";
+import { refuseFolderMember } from "../unit-actions/unapplied-edit.js";
+import { unitArgument } from "../unit-files/unit-argument.js";
+import { readDeployedFile } from "../unit-files/unit-source.js";
 
 const UNIT_VERBS = ["submit", "load", "start", "stop", "unload"] as const;
 const MACHINE_VERBS = ["cordon", "uncordon", "drain"] as const;
@@ -66,7 +66,7 @@ async function plan(
   const namesUnits = verb !== "rebalance" && !MACHINE_VERBS.some((other) => other === verb);
   const folder = namesUnits ? await folderArgument(context.api, verb, names) : undefined;
   if (folder !== undefined) {
-    const { planFolder } = await import("./folder/plan.js");
+    const { planFolder } = await import("../unit-actions/folder/plan.js");
     const { request, result } = await planFolder(context, verb, folder, options);
     return context.output.show(result, () => planText(context, request, result));
   }

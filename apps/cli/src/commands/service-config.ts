@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { ClientError } from "@flotilla/client";
 import type { Command } from "commander";
-import type { Context } from "../context.js";
+import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { formatOption } from "../output/format-option.js";
 

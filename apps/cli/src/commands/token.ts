@@ -1,10 +1,10 @@
 import type { Role, TokenInfo } from "@flotilla/client";
 import { type Command, Option } from "commander";
-import type { Context } from "../context.js";
+import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
+import { spanOption } from "../options/span-option.js";
 import { formatOption } from "../output/format-option.js";
 import { type Columns, rowsText } from "../output/rows.js";
-import { spanOption } from "../span-option.js";
 
 const FIELDS = "id,name,role,created,expires";
 

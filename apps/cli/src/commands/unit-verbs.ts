@@ -1,20 +1,20 @@
 import type { DesiredState, UnitInfo } from "@flotilla/client";
 import type { Command } from "commander";
-import type { ContextOf } from "../context.js";
+import { type UnitContext, withOutcomes } from "../cluster-units/outcome.js";
+import { withoutPatterns } from "../cluster-units/selection.js";
+import { blocking, type GivenWaitOptions, waitOptions } from "../cluster-units/wait-options.js";
+import type { ContextOf } from "../command-context.js";
 import { CliError } from "../errors.js";
-import { ignored } from "../global-options.js";
+import { ignored } from "../options/global-options.js";
 import { withFormat } from "../output/format-option.js";
-import { type UnitContext, withOutcomes } from "../units/outcome.js";
-import { withoutPatterns } from "../units/selection.js";
-import { reportUnappliedEdits } from "../units/unapplied-edit.js";
-import { lowerState, raiseState } from "./desire.js";
-import { destroy } from "./destroy.js";
-import { folderArgument } from "./folder/argument.js";
-import { destroyFolder, stopFolder } from "./folder/stop.js";
-import { reload } from "./reload.js";
-import { restart } from "./restart.js";
-import { scale } from "./scale.js";
-import { blocking, type GivenWaitOptions, waitOptions } from "./wait-options.js";
+import { lowerState, raiseState } from "../unit-actions/desire.js";
+import { destroy } from "../unit-actions/destroy.js";
+import { folderArgument } from "../unit-actions/folder/argument.js";
+import { destroyFolder, stopFolder } from "../unit-actions/folder/stop.js";
+import { reload } from "../unit-actions/reload.js";
+import { restart } from "../unit-actions/restart.js";
+import { scale } from "../unit-actions/scale.js";
+import { reportUnappliedEdits } from "../unit-actions/unapplied-edit.js";
 
 /** Adds `submit`, `load`, `start`, `stop`, `unload`, `destroy`, `restart`, `reload` and `scale`. */
 export function addUnitVerbs(program: Command, context: ContextOf): void {
@@ -30,7 +30,7 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
           const folder = await folderArgument(own.api, verb, units);
           if (folder === undefined) return raiseState(own, units, state, wait);
           // Imported lazily, because it loads the Compose converter.
-          const { applyFolder } = await import("./folder/apply.js");
+          const { applyFolder } = await import("../unit-actions/folder/apply.js");
           await applyFolder(own, folder, wait);
         });
       });

@@ -1,6 +1,6 @@
 import type { Client } from "@flotilla/client";
 import { readContexts } from "@flotilla/client/context";
-import type { Environment } from "../global-options.js";
+import type { Environment } from "../options/global-options.js";
 import { type CompletedCommand, serviceNames } from "./services.js";
 
 /**

@@ -1,4 +1,4 @@
-import type { Environment } from "../global-options.js";
+import type { Environment } from "../options/global-options.js";
 import { printable } from "./printable.js";
 
 const CODES = { green: 32, red: 31, yellow: 33, grey: 90, whiteOnBlack: "97;40" } as const;

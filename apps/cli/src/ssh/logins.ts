@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { contextsPath } from "@flotilla/client/context";
 import type { SshOptions } from "@flotilla/client/ssh";
-import type { Environment } from "../global-options.js";
+import type { Environment } from "../options/global-options.js";
 
 /** The way in which this computer logged in to a machine to set it up. */
 export interface Login extends Pick<SshOptions, "username" | "tunnel"> {

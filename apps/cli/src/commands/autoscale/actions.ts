@@ -1,11 +1,11 @@
 import type { Autoscaler, PutAutoscale } from "@flotilla/client";
 import { AUTOSCALE_LIMITS, formatTimeSpan } from "@flotilla/units";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import { numberOption } from "../../number-option.js";
+import { numberOption } from "../../options/number-option.js";
+import { spanOption } from "../../options/span-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
-import { spanOption } from "../../span-option.js";
-import { unitArgument } from "../../units/unit-argument.js";
+import { unitArgument } from "../../unit-files/unit-argument.js";
 import { ifUnsupported } from "./lookup.js";
 import { decisionText, policyLines } from "./text.js";
 

@@ -1,9 +1,9 @@
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import type { BackupFile, BackupInfo, PostBackupRestore } from "@flotilla/client";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import { onInterrupt } from "../../on-interrupt.js";
+import { onInterrupt } from "../../local-process/on-interrupt.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { longTime } from "../../output/times.js";
 import { printable } from "../images/printable.js";

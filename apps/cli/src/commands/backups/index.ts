@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import type { Context, ContextOf } from "../../context.js";
+import type { Context, ContextOf } from "../../command-context.js";
 import { formatOption } from "../../output/format-option.js";
 import type { Environment } from "./repository.js";
 

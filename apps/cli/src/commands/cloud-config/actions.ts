@@ -16,10 +16,10 @@ import {
   validateCloudConfig,
 } from "@flotilla/cloud";
 import { CliError, Exit } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
+import { spanOption } from "../../options/span-option.js";
 import type { Output } from "../../output/output.js";
 import { printable } from "../../output/printable.js";
-import { spanOption } from "../../span-option.js";
 
 export interface GenerateFlags {
   readonly image: "flotilla" | "cloud-init";

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { CheckpointData, DeploymentPlan, LeaveOutOffer, OmittedData } from "@flotilla/client";
 import { describePause, downtimeWarning } from "@flotilla/internal/compose";
-import { numberOption } from "../../number-option.js";
+import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 

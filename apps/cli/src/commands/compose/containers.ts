@@ -8,7 +8,7 @@ import {
 } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
-import { numberOption } from "../../number-option.js";
+import { numberOption } from "../../options/number-option.js";
 import { getMachine } from "../../ssh/find-machine.js";
 import { type DeployedService, deployedServices, replicaOf, selectDeployed } from "./deployed.js";
 import { type Invocation, projectNameOf } from "./invocation.js";

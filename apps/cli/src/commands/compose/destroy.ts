@@ -1,7 +1,7 @@
 import type { Client } from "@flotilla/client";
 import { ClientError } from "@flotilla/client";
+import { concurrently } from "../../cluster-units/concurrently.js";
 import { CliError } from "../../errors.js";
-import { concurrently } from "../../units/concurrently.js";
 import { ClusterPoller } from "./up/cluster-poller.js";
 
 /** How long a stop may take, in milliseconds. */

@@ -1,7 +1,7 @@
 import type { DeploymentPlan, DownRequest } from "@flotilla/client";
 import type { Project, Service } from "@flotilla/compose";
 import { messageOf } from "@flotilla/internal";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { shownName } from "./deployed.js";

@@ -1,5 +1,5 @@
 import { CliError } from "../../errors.js";
-import { exec } from "../exec/index.js";
+import { exec } from "../../exec/exec.js";
 import { assignments } from "../images/shared.js";
 import { type ChoiceOptions, chooseContainers, hasProcess, machineOf } from "./containers.js";
 import type { Invocation } from "./invocation.js";

@@ -1,6 +1,6 @@
 import { type Command, Option } from "commander";
-import type { ContextOf } from "../../context.js";
-import type { Environment } from "../../global-options.js";
+import type { ContextOf } from "../../command-context.js";
+import type { Environment } from "../../options/global-options.js";
 import { addConfig } from "./config.js";
 import { addContainerCommands } from "./container-commands.js";
 import { addLifecycleCommands } from "./lifecycle-commands.js";

@@ -1,8 +1,8 @@
 import type { Project } from "@flotilla/compose";
 import type { Command } from "commander";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 import { loadComposeProject } from "./project.js";
 
 /** One run of a `flotilla compose` command. */

@@ -1,7 +1,7 @@
 import { createRequire } from "node:module";
 import { type ProcessInfo, splitPins } from "@flotilla/client";
 import { CliError } from "../../errors.js";
-import { numberOption } from "../../number-option.js";
+import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
 import { table } from "../../output/table.js";
 import { ago, bytes, longTime } from "../../output/times.js";

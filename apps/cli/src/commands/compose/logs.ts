@@ -1,10 +1,10 @@
 import { batchesInOrder, type JournalLine, PlainLog } from "@flotilla/client";
 import { serviceOfUnitName } from "@flotilla/internal/compose";
+import { Selection } from "../../cluster-units/selection.js";
 import { CliError } from "../../errors.js";
+import { followUnits } from "../../journal/follow.js";
+import { linesOf, queryOf } from "../../journal/journal.js";
 import { printableOutput } from "../../output/printable.js";
-import { Selection } from "../../units/selection.js";
-import { followUnits } from "../journal/follow.js";
-import { linesOf, queryOf } from "../journal/index.js";
 import { selectDeployed, shortNameOf } from "./deployed.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { plainLines, shownLines, TAIL_MARGIN } from "./log-lines.js";

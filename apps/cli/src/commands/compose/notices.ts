@@ -1,6 +1,6 @@
 import { relative } from "node:path";
 import type { Notice } from "@flotilla/compose/convert";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 
 /** Prints warnings one by one, and ignored keys once for each key and reason. */

@@ -1,5 +1,5 @@
 import { type Mount, type Project, parsePort, type Service, splitCommand } from "@flotilla/compose";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 import { assignments } from "../images/shared.js";
 
 /** The options of `run` that change the service's definition. */

@@ -1,4 +1,4 @@
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { localMachine } from "./data/local-machine.js";
 
 /** Returns the ID of the machine that this command runs on, if it is one of the cluster's. */

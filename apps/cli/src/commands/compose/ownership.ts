@@ -1,7 +1,7 @@
 import { ClientError, type PostDeployment } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 
 /** Returns the resources that these services define, and those that they only use. */

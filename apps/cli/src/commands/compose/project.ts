@@ -1,7 +1,7 @@
 import type { LoadOptions, Project } from "@flotilla/compose";
 import type { Command } from "commander";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 import { printable } from "../../output/printable.js";
 import { envFilesOf, filesOf, findRemembered } from "./remembered.js";
 

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 
 const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
 

@@ -8,7 +8,7 @@ import {
 } from "@flotilla/client";
 import { hostPathsOf, serviceFacts } from "@flotilla/compose/convert";
 import { parseUnitFile, podContainerFiles, readComposeSection } from "@flotilla/units";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 import { hostPathRows, type ServiceFile } from "./data/host-path-rows.js";
 import { isTimer } from "./deployed.js";

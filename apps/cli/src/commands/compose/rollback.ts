@@ -4,9 +4,9 @@ import type {
   RollbackRequest,
   SubmittedDeployment,
 } from "@flotilla/client";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import { numberOption } from "../../number-option.js";
+import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
 import { shortTime } from "../../output/times.js";
 import { requireUpdated } from "../../require-updated.js";

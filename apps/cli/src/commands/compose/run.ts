@@ -4,16 +4,16 @@ import { dockerContainers } from "@flotilla/client/docker";
 import type { Mount, Project } from "@flotilla/compose";
 import { type BindPlan, bindMountsOf } from "@flotilla/compose/convert";
 import { CliError } from "../../errors.js";
-import { printable } from "../../output/printable.js";
-import { lifecycleOf } from "../docker/cluster-lifecycle.js";
-import { runOneOff } from "../images/one-off.js";
+import { runOneOff } from "../../one-off/one-off.js";
 import {
   type MountPlan,
   parseRunMount,
   planMounts,
   type RunMount,
   writesToCopies,
-} from "../images/run-mounts.js";
+} from "../../one-off/run-mounts.js";
+import { printable } from "../../output/printable.js";
+import { lifecycleOf } from "../docker/cluster-lifecycle.js";
 import { credentialsFor } from "../images/shared.js";
 import { containersOf, readTargets } from "./containers.js";
 import { type Invocation, loadWithSelection } from "./invocation.js";

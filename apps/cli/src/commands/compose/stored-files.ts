@@ -1,7 +1,7 @@
 import { createHmac, randomBytes } from "node:crypto";
 import type { Client, SecretInfo } from "@flotilla/client";
 import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
-import { concurrently } from "../../units/concurrently.js";
+import { concurrently } from "../../cluster-units/concurrently.js";
 
 type Kind = StoredFile["kind"];
 

@@ -1,4 +1,4 @@
-import { numberOption } from "../../number-option.js";
+import { numberOption } from "../../options/number-option.js";
 
 /** Parses `--timeout` to milliseconds. */
 export function timeoutOption(text: string | undefined): number | undefined {

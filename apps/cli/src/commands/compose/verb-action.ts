@@ -1,6 +1,6 @@
 import type { Command } from "commander";
-import type { ContextOf } from "../../context.js";
-import type { Environment } from "../../global-options.js";
+import type { ContextOf } from "../../command-context.js";
+import type { Environment } from "../../options/global-options.js";
 import { escapingErrors } from "../images/shared.js";
 import type { Invocation } from "./invocation.js";
 import { withComposeErrors } from "./project.js";

@@ -1,8 +1,8 @@
 import { Command } from "commander";
 import { expect, it } from "vitest";
+import { parseRunMount } from "../../one-off/run-mounts.js";
 import { formatRows } from "../../output/template-rows.js";
 import { createProgram } from "../../program.js";
-import { parseRunMount } from "../images/run-mounts.js";
 import { projectNameOf } from "./invocation.js";
 
 it.each([

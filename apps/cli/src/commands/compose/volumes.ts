@@ -2,7 +2,7 @@ import { ClientError } from "@flotilla/client";
 import { type BindPlan, copyOptions } from "@flotilla/compose/convert";
 import { packPath } from "@flotilla/image/build/context";
 import { messageOf } from "@flotilla/internal";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { TransferProgress } from "../images/progress.js";

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client, IngressInfo, PutDashboard } from "@flotilla/client";
 import { type Command, Option } from "commander";
-import type { Context, ContextOf } from "../../context.js";
+import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { formatOption } from "../../output/format-option.js";
 import { linkLines, reachable } from "./login-link.js";

@@ -1,5 +1,5 @@
 import type { LoginLink } from "@flotilla/client";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 
 /** A login link that another device can open. */
 export interface ReachableLink {

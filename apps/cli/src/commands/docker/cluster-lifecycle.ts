@@ -4,7 +4,7 @@ import {
   type DockerContainer,
   type LaunchRequest,
 } from "@flotilla/client/docker";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { exitCodeOf } from "../compose/containers.js";
 import { fetchPlan } from "../compose/deployment/plan.js";

@@ -1,7 +1,7 @@
 import { projectOfBindVolume } from "@flotilla/internal/compose";
+import { listContainers } from "../../containers/names.js";
 import { isStopped } from "../compose/containers.js";
 import { type Listing, printList } from "./listing.js";
-import { listContainers } from "./names.js";
 import { dockerSize, type Verb } from "./shared.js";
 
 /** An image, a container or a volume. The size of a container's own changes is not measured. */

@@ -1,14 +1,14 @@
 import { readFile } from "node:fs/promises";
 import { messageOf } from "@flotilla/internal";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
+import { type DockerContainer, getContainer, listContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import { exec as execInUnit } from "../../exec/exec.js";
+import type { Environment } from "../../options/global-options.js";
 import { hasProcess, machineOf } from "../compose/containers.js";
 import { type CpOptions, cp as copy } from "../compose/cp.js";
-import { exec as execInUnit } from "../exec/index.js";
 import { assignments } from "../images/shared.js";
 import DETACH_SCRIPT from "./detach.sh?raw";
-import { type DockerContainer, getContainer, listContainers } from "./names.js";
 import type { Verb } from "./shared.js";
 
 /** The options that `exec` and `run` share. */

@@ -1,8 +1,8 @@
 import { ClientError } from "@flotilla/client";
 import { type Command, Option } from "commander";
-import type { ContextOf } from "../../context.js";
+import type { ContextOf } from "../../command-context.js";
 import { CliError, Exit } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 import { type VerbAction, verbAction } from "../compose/verb-action.js";
 import { withBuildOptions } from "../images/build-options.js";
 import { refuseDockerOptions } from "../images/docker-options.js";

@@ -1,12 +1,12 @@
 import type { Client } from "@flotilla/client";
 import { inspectContainer } from "@flotilla/client/docker";
+import { withDetails } from "../../containers/details.js";
+import { findContainer, listContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
 import { toJson } from "../../output/go-functions.js";
 import { compileTemplate } from "../../output/go-template.js";
 import { printable } from "../../output/printable.js";
-import { withDetails } from "./details.js";
 import { imageObject } from "./images.js";
-import { findContainer, listContainers } from "./names.js";
 import { networkObject } from "./networks.js";
 import { forEach, sortedMap, type Verb } from "./shared.js";
 import { volumeObject } from "./volumes.js";

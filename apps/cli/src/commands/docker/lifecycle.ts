@@ -1,6 +1,13 @@
 import { type ContainerChange, refusalOf } from "@flotilla/client/docker";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
+import {
+  type DockerContainer,
+  findContainer,
+  getContainer,
+  listContainers,
+} from "../../containers/names.js";
 import { CliError } from "../../errors.js";
+import { removeAnonymousVolumes } from "../../one-off/one-off.js";
 import { requireUpdated } from "../../require-updated.js";
 import { hasProcess, isStopped } from "../compose/containers.js";
 import { selectDeployed, timerOf } from "../compose/deployed.js";
@@ -16,10 +23,8 @@ import {
   warnOfUnconfirmed,
   withoutReport,
 } from "../compose/unreachable.js";
-import { removeAnonymousVolumes } from "../images/one-off.js";
 import { lifecycleOf } from "./cluster-lifecycle.js";
 import { warnOfLocalEdits } from "./local-edits.js";
-import { type DockerContainer, findContainer, getContainer, listContainers } from "./names.js";
 import { forEach, muted, type Verb } from "./shared.js";
 
 type Containers = readonly DockerContainer[];

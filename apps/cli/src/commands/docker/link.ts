@@ -3,7 +3,7 @@ import { lstat, readFile, writeFile } from "node:fs/promises";
 import { delimiter, isAbsolute, join, resolve } from "node:path";
 import { makeDirectories } from "@flotilla/internal/node";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 import type { Verb } from "./shared.js";
 
 const PROGRAMS = { docker: ["docker"], "docker-compose": ["docker", "compose"] } as const;

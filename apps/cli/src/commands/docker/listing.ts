@@ -1,4 +1,4 @@
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { formatRows } from "../../output/template-rows.js";

@@ -1,5 +1,5 @@
+import type { DockerContainer } from "../../containers/names.js";
 import type { Invocation } from "../compose/invocation.js";
-import type { DockerContainer } from "./names.js";
 
 /** Warns of the local edits that the containers of Compose projects do not get from `action`. */
 export async function warnOfLocalEdits(

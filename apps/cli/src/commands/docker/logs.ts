@@ -1,11 +1,11 @@
 import { once } from "node:events";
 import { type Client, ClientError, type JournalLine, type JournalQuery } from "@flotilla/client";
 import { logTimeText, ownLinesOf } from "@flotilla/client/docker";
+import { getContainer, listContainers } from "../../containers/names.js";
+import { queryOf } from "../../journal/journal.js";
 import { printableOutput } from "../../output/printable.js";
 import { isStopped, machineOf } from "../compose/containers.js";
 import { shownLines, TAIL_MARGIN } from "../compose/log-lines.js";
-import { queryOf } from "../journal/index.js";
-import { getContainer, listContainers } from "./names.js";
 import type { Verb } from "./shared.js";
 
 type LogsOptions = { follow?: boolean; tail?: string; since?: string; timestamps?: boolean };

@@ -7,15 +7,15 @@ import {
   NETWORK_RECORD_SUFFIX,
   networkId,
 } from "@flotilla/client/docker";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
+import { withDetails } from "../../containers/details.js";
+import { checkName, listContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { hasProcess } from "../compose/containers.js";
 import { ifAbsent } from "../compose/ownership.js";
 import { createdNetworks } from "./created-networks.js";
-import { withDetails } from "./details.js";
 import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
-import { checkName, listContainers } from "./names.js";
 import { readOwners } from "./owners.js";
 import { forEach, refuseName, type Verb } from "./shared.js";
 

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { CONTAINER_FILTERS, statusText } from "@flotilla/client/docker";
+import { type Detailed, withDetails } from "../../containers/details.js";
+import { getContainer, listContainers } from "../../containers/names.js";
 import { machineNames } from "../../output/machine-names.js";
 import { ago } from "../../output/times.js";
 import { hasProcess, isStopped } from "../compose/containers.js";
 import { publishedPorts } from "../compose/endpoints.js";
 import { labelsText, wantedStates } from "../compose/ps.js";
 import { usage } from "../top.js";
-import { type Detailed, withDetails } from "./details.js";
 import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
-import { getContainer, listContainers } from "./names.js";
 import { dockerSize, type Verb } from "./shared.js";
 
 const SAMPLE_MS = 1_000;

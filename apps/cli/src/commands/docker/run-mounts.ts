@@ -2,9 +2,8 @@ import { existsSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import type { Client } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import { ownMachine } from "../compose/own-machine.js";
 import {
   isPath,
   type MountPlan,
@@ -12,7 +11,8 @@ import {
   planMounts,
   type RunMount,
   refuseMissing,
-} from "../images/run-mounts.js";
+} from "../../one-off/run-mounts.js";
+import { ownMachine } from "../compose/own-machine.js";
 import type { RunOptions } from "./run-unit.js";
 import type { Inherited } from "./volumes-from.js";
 

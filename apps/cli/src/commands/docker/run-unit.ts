@@ -3,11 +3,11 @@ import { Readable } from "node:stream";
 import { loadProject, type Project } from "@flotilla/compose";
 import { convertProject, localFiles } from "@flotilla/compose/convert";
 import { Option } from "commander";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
+import { type MountPlan, writesToCopies } from "../../one-off/run-mounts.js";
 import { printable } from "../../output/printable.js";
 import { externalRestrictions } from "../compose/external-networks.js";
-import { type MountPlan, writesToCopies } from "../images/run-mounts.js";
 import type { ProcessOptions } from "./exec.js";
 import { SERVICE_KEYS } from "./service-keys.js";
 

@@ -1,5 +1,5 @@
 import { ClientError } from "@flotilla/client";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError, Exit, errorText } from "../../errors.js";
 import type { Invocation } from "../compose/invocation.js";
 import { toCliError } from "../images/shared.js";

@@ -1,5 +1,5 @@
 import type { DockerRight, DockerSocketSettings } from "@flotilla/client";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { table } from "../../output/table.js";

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
+import { withDetails } from "../../containers/details.js";
+import { getContainer, listContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { withDetails } from "./details.js";
-import { getContainer, listContainers } from "./names.js";
 
 /** The mounts that a container takes from others. */
 export interface Inherited {

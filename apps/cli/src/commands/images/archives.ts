@@ -3,7 +3,7 @@ import { type FileHandle, lstat, open, rename, rm } from "node:fs/promises";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { type AciOptions, aciRequest } from "./aci.js";
 import { TransferProgress } from "./progress.js";

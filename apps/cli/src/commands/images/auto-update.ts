@@ -1,4 +1,4 @@
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 
 /** `flotilla image auto-update`. The words of a schedule need no quotes. */

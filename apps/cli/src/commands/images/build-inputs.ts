@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import type { PostBuild } from "@flotilla/client";
-import type { Context } from "../../context.js";
-import type { Environment } from "../../global-options.js";
+import type { Context } from "../../command-context.js";
+import type { Environment } from "../../options/global-options.js";
 
 const PROXY_KINDS = ["http", "https", "ftp", "no", "all"];
 

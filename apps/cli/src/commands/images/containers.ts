@@ -1,6 +1,6 @@
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { getMachine } from "../../ssh/find-machine.js";
-import { unitArgument } from "../../units/unit-argument.js";
+import { unitArgument } from "../../unit-files/unit-argument.js";
 import { printable } from "./printable.js";
 import { TransferProgress } from "./progress.js";
 import { showImages } from "./shared.js";

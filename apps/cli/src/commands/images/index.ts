@@ -1,6 +1,6 @@
 import { type Command, Option } from "commander";
-import type { Context, ContextOf } from "../../context.js";
-import type { Environment } from "../../global-options.js";
+import type { Context, ContextOf } from "../../command-context.js";
+import type { Environment } from "../../options/global-options.js";
 import { withFormat } from "../../output/format-option.js";
 import { loadImages, saveImages } from "./archives.js";
 import { autoUpdate } from "./auto-update.js";

@@ -1,6 +1,6 @@
 import type { ImageHistoryEntry, ImageInfo } from "@flotilla/client";
 import { tryParseReference } from "@flotilla/image/reference";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { showJson } from "../../output/output.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { ago, bytes } from "../../output/times.js";

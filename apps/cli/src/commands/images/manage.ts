@@ -1,7 +1,7 @@
 import { ClientError, type ImageRemoval } from "@flotilla/client";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { Exit, errorText } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 import { bytes } from "../../output/times.js";
 import { TransferProgress } from "./progress.js";
 import { credentialsFor, familiar, showImages, toCliError } from "./shared.js";

@@ -1,10 +1,10 @@
 import type { PostRun } from "@flotilla/client";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import { runOneOff } from "../../one-off/one-off.js";
+import { parseRunMount, planMounts } from "../../one-off/run-mounts.js";
+import type { Environment } from "../../options/global-options.js";
 import { ownMachine } from "../compose/own-machine.js";
-import { runOneOff } from "./one-off.js";
-import { parseRunMount, planMounts } from "./run-mounts.js";
 import { assignments, credentialsFor, toCliError } from "./shared.js";
 
 /** Options of `run`. */

@@ -9,7 +9,7 @@ import {
   type UploadedContext,
 } from "@flotilla/image/build/context";
 import { makeDirectories } from "@flotilla/internal/node";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 import { requireUpdated } from "../../require-updated.js";
 import type { TransferProgress } from "./progress.js";
 

@@ -1,9 +1,9 @@
 import { ClientError, type CredentialsByRegistry, type ImageInfo } from "@flotilla/client";
 import { familiarReference, tryParseReference } from "@flotilla/image/reference";
 import { messageOf } from "@flotilla/internal";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 import { printable, printableOutput } from "./printable.js";
 
 /** Collects the values of a repeated option. */

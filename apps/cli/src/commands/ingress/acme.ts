@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import type { AcmeDnsSettings, AcmeSettings } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import { type Command, Option } from "commander";
-import type { Context, ContextOf } from "../../context.js";
+import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { withFormat } from "../../output/format-option.js";
 import { collectList, switchOption } from "./settings.js";

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { IngressAddress, IngressAddressSettings } from "@flotilla/client";
 import type { Command } from "commander";
-import type { Context, ContextOf } from "../../context.js";
+import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { withFormat } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";

@@ -1,6 +1,6 @@
 import type { IngressCertificate, IngressRoute } from "@flotilla/client";
 import type { Command } from "commander";
-import type { Context, ContextOf } from "../../context.js";
+import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";

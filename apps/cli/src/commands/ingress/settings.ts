@@ -1,7 +1,7 @@
 import type { IngressSettings } from "@flotilla/client";
 import { readAddressRange } from "@flotilla/units";
 import { type Command, Option } from "commander";
-import type { Context, ContextOf } from "../../context.js";
+import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { withFormat } from "../../output/format-option.js";
 

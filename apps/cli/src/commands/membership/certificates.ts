@@ -3,16 +3,16 @@ import { text as readAll } from "node:stream/consumers";
 import type { ClientCertificateInfo, Role } from "@flotilla/client";
 import { decodeBundle, encodeBundle, readContexts } from "@flotilla/client/context";
 import { type Command, Option } from "commander";
-import type { Context, ContextOf } from "../../context.js";
-import { deleteStoredFiles, storeBundle } from "../../contexts/context-bundle.js";
-import { writeContexts } from "../../contexts/contexts-file.js";
-import { isRenewable, renewFiles } from "../../contexts/renewal.js";
+import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
+import { spanOption } from "../../options/span-option.js";
 import { withFormat } from "../../output/format-option.js";
 import type { Output } from "../../output/output.js";
 import { type Columns, rowsText } from "../../output/rows.js";
-import { spanOption } from "../../span-option.js";
+import { deleteStoredFiles, storeBundle } from "../../saved-contexts/context-bundle.js";
+import { writeContexts } from "../../saved-contexts/contexts-file.js";
+import { isRenewable, renewFiles } from "../../saved-contexts/renewal.js";
 
 const ID_LENGTH_SHORT = 12;
 

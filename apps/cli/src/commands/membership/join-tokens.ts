@@ -1,9 +1,9 @@
 import type { JoinRole, JoinTokenInfo } from "@flotilla/client";
 import { type Command, Option } from "commander";
-import type { Context, ContextOf } from "../../context.js";
+import type { Context, ContextOf } from "../../command-context.js";
+import { spanOption } from "../../options/span-option.js";
 import { withFormat } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
-import { spanOption } from "../../span-option.js";
 
 const COLUMNS: Columns<JoinTokenInfo> = {
   id: ({ id }) => id,

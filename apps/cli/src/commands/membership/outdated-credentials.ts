@@ -1,5 +1,5 @@
 import { ClientError } from "@flotilla/client";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 
 /** Names the credentials of CI jobs that a change of the managers has left behind. */

@@ -5,7 +5,7 @@ import { readContexts } from "@flotilla/client/context";
 import { Command } from "commander";
 import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../../test/context.js";
-import { writeContexts } from "../../contexts/contexts-file.js";
+import { writeContexts } from "../../saved-contexts/contexts-file.js";
 import { otherGates, saveLogin } from "../../ssh/logins.js";
 import { addRoles } from "./roles.js";
 

@@ -1,9 +1,9 @@
 // Keeps this computer's contexts working after `machine remove`.
 import type { MemberInfo } from "@flotilla/client";
 import { type NamedContext, readContexts } from "@flotilla/client/context";
-import type { Context } from "../../context.js";
-import { writeContexts } from "../../contexts/contexts-file.js";
-import type { Environment } from "../../global-options.js";
+import type { Context } from "../../command-context.js";
+import type { Environment } from "../../options/global-options.js";
+import { writeContexts } from "../../saved-contexts/contexts-file.js";
 import { type Login, readLogins, saveLogin } from "../../ssh/logins.js";
 
 /** The machines of one `machine remove`. */

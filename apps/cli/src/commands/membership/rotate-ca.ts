@@ -1,12 +1,12 @@
 import { type CaRotation, ClientError } from "@flotilla/client";
 import type { Command } from "commander";
-import type { Context, ContextOf } from "../../context.js";
-import { isRenewable, renewFiles } from "../../contexts/renewal.js";
+import { poll } from "../../cluster-units/wait.js";
+import { type GivenWaitOptions, waitOptions } from "../../cluster-units/wait-options.js";
+import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { withFormat } from "../../output/format-option.js";
-import { poll } from "../../units/wait.js";
+import { isRenewable, renewFiles } from "../../saved-contexts/renewal.js";
 import { stepText } from "../rotation-text.js";
-import { type GivenWaitOptions, waitOptions } from "../wait-options.js";
 
 const STEPS = {
   none: "starting",

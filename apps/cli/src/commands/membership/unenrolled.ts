@@ -1,5 +1,5 @@
 import type { Client, DownMachine } from "@flotilla/client";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { machineId } from "../../output/machine-names.js";
 import { type Columns, rowsText } from "../../output/rows.js";

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { PoolInfo, PoolMachineInfo } from "@flotilla/client";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import { numberOption } from "../../number-option.js";
+import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { ago } from "../../output/times.js";

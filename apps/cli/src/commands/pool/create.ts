@@ -1,11 +1,11 @@
 import type { PutPool } from "@flotilla/client";
 import { CloudError, readSource } from "@flotilla/cloud";
 import { ProviderError } from "@flotilla/cloud/providers";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
-import { numberOption } from "../../number-option.js";
-import { spanOption } from "../../span-option.js";
+import type { Environment } from "../../options/global-options.js";
+import { numberOption } from "../../options/number-option.js";
+import { spanOption } from "../../options/span-option.js";
 import { limitsText } from "./actions.js";
 import { type Flags, PROVIDERS } from "./providers.js";
 

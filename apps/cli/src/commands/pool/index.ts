@@ -1,6 +1,6 @@
 import { type Command, Option } from "commander";
-import type { ContextOf } from "../../context.js";
-import type { Environment } from "../../global-options.js";
+import type { ContextOf } from "../../command-context.js";
+import type { Environment } from "../../options/global-options.js";
 import { formatOption, withFormat } from "../../output/format-option.js";
 import type { RemoveFlags, SizeFlags } from "./actions.js";
 import type { CreateFlags } from "./create.js";

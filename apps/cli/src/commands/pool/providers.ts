@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import type { PutPool } from "@flotilla/client";
 import { Option } from "commander";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 
 /** The values of a command's options, by their camel-case names. */
 export type Flags = Readonly<Record<string, string | string[] | boolean | undefined>>;

@@ -1,6 +1,6 @@
 import type { ProjectDetail, ProjectGrants, ProjectInfo, ProjectLimits } from "@flotilla/client";
 import { parseSize } from "@flotilla/units";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import type { ContextOf } from "../../context.js";
+import type { ContextOf } from "../../command-context.js";
 import { withFormat } from "../../output/format-option.js";
 import type { GrantOptions } from "./actions.js";
 

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import type { ContextOf } from "../../context.js";
+import type { ContextOf } from "../../command-context.js";
 import { withFormat } from "../../output/format-option.js";
 import { raftInspect } from "./inspect.js";
 import { raftVerify } from "./verify.js";

@@ -1,6 +1,6 @@
 import type { Entry } from "@flotilla/raft";
 import type { FolderReport } from "@flotilla/raft/node";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { table } from "../../output/table.js";
 import { chosenEntries, entryText, entryType } from "./entries.js";
 import { reading } from "./folder.js";

@@ -1,5 +1,5 @@
 import type { FolderDamage, FolderReport } from "@flotilla/raft/node";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { reading } from "./folder.js";
 

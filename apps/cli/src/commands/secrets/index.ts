@@ -1,8 +1,8 @@
 import type { PutSecretResult, SecretInfo, SecretKind } from "@flotilla/client";
 import type { Command } from "commander";
-import type { Context, ContextOf } from "../../context.js";
+import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { warnOfClosedRoutes } from "../ingress/closed-routes.js";

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { messageOf } from "@flotilla/internal";
 import type { Command } from "commander";
-import type { ContextOf } from "../../context.js";
+import type { ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { formatOption } from "../../output/format-option.js";
 import { readValue } from "./read-value.js";

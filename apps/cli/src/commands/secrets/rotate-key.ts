@@ -1,10 +1,10 @@
 import { ClientError, type KeyRotation } from "@flotilla/client";
 import type { Command } from "commander";
-import type { ContextOf } from "../../context.js";
+import { poll } from "../../cluster-units/wait.js";
+import { type GivenWaitOptions, waitOptions } from "../../cluster-units/wait-options.js";
+import type { ContextOf } from "../../command-context.js";
 import { withFormat } from "../../output/format-option.js";
-import { poll } from "../../units/wait.js";
 import { stepText } from "../rotation-text.js";
-import { type GivenWaitOptions, waitOptions } from "../wait-options.js";
 
 const STEPS = {
   distribute: "copying the new key to the managers",

@@ -10,7 +10,7 @@ import {
   UnitStore,
 } from "@flotilla/units";
 import { CliError } from "../../errors.js";
-import { limitedFileSystem } from "../../units/unit-file-limit.js";
+import { limitedFileSystem } from "../../unit-files/unit-file-limit.js";
 import { bootTargets, DEFAULT_TARGET } from "./boot-targets.js";
 
 /**

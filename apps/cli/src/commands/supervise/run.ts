@@ -10,7 +10,7 @@ import {
 } from "@flotilla/supervisor";
 import { mangleUnitName, serviceNameOf } from "@flotilla/units";
 import { CliError, Exit } from "../../errors.js";
-import { spanOption } from "../../span-option.js";
+import { spanOption } from "../../options/span-option.js";
 import { DEFAULT_TARGET } from "./boot-targets.js";
 import { refuseClusterValues } from "./cluster-values.js";
 import { readUnitFolder, type UnitFolder } from "./folder.js";

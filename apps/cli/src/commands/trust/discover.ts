@@ -5,9 +5,9 @@ import {
   proxyFromEnvironment,
   systemCertificates,
 } from "@flotilla/image/registry";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 import { prompt } from "../images/prompt.js";
 import { trustKeys } from "./policy.js";
 

@@ -1,8 +1,8 @@
 import { Argument, type Command } from "commander";
-import type { Context, ContextOf } from "../../context.js";
-import { createOutput } from "../../create-context.js";
+import type { Context, ContextOf } from "../../command-context.js";
+import { createOutput } from "../../command-line/create-context.js";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 import { withFormat } from "../../output/format-option.js";
 import { escapingErrors } from "../images/shared.js";
 import type { DiscoverOptions } from "./discover.js";

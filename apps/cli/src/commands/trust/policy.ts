@@ -1,5 +1,5 @@
 import type { TrustChange, TrustedKey } from "@flotilla/client";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { printable } from "../images/printable.js";

@@ -9,9 +9,9 @@ import {
   signImage,
 } from "@flotilla/image/signature";
 import { messageOf } from "@flotilla/internal";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 import type { Output } from "../../output/output.js";
 import { prompt } from "../images/prompt.js";
 import { credentialsFor, familiar } from "../images/shared.js";

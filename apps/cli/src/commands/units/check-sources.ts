@@ -8,7 +8,7 @@ import {
   type UnitFileSystem,
   type UnitStore,
 } from "@flotilla/units";
-import { limitedFileSystem } from "../../units/unit-file-limit.js";
+import { limitedFileSystem } from "../../unit-files/unit-file-limit.js";
 import { judge, masked } from "./judge.js";
 import { judgeQuadlet } from "./judge-quadlet.js";
 import { checkOrderOf, filesOf, loadWithNamed } from "./order.js";

@@ -12,12 +12,12 @@ import {
   withPodContainers,
 } from "@flotilla/units";
 import { CliError } from "../../errors.js";
-import { contentOf } from "../../folder/folder.js";
-import { loadFolder } from "../../folder/load-folder.js";
-import { dropInsOf } from "../../units/local-drop-ins.js";
-import { readPodContainers } from "../../units/pod-files.js";
-import { readUnitText } from "../../units/unit-file-limit.js";
-import { isContainerPath } from "../../units/unit-source.js";
+import { contentOf } from "../../folder-compiler/folder.js";
+import { loadFolder } from "../../folder-compiler/load-folder.js";
+import { dropInsOf } from "../../unit-files/local-drop-ins.js";
+import { readPodContainers } from "../../unit-files/pod-files.js";
+import { readUnitText } from "../../unit-files/unit-file-limit.js";
+import { isContainerPath } from "../../unit-files/unit-source.js";
 import { labelOf } from "./check-sources.js";
 import { refusedByCluster } from "./judge.js";
 import type { Source } from "./sources.js";

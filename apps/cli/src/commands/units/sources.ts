@@ -4,7 +4,7 @@ import { messageOf } from "@flotilla/internal";
 import { isValidUnitName, UnitStore } from "@flotilla/units";
 import { decodeUnitFile, findUnitFiles, nodeFileSystem, ownerOfDropIn } from "@flotilla/units/node";
 import { CliError } from "../../errors.js";
-import { checkUnitSize, readUnitBytes } from "../../units/unit-file-limit.js";
+import { checkUnitSize, readUnitBytes } from "../../unit-files/unit-file-limit.js";
 import { NO_FOLDER } from "./unit-folder.js";
 
 /** A unit file that was named on the command line. */

@@ -10,7 +10,7 @@ import {
 } from "@flotilla/units";
 import { CliError, Exit } from "../../errors.js";
 import { isDataFormat, showData } from "../../output/output.js";
-import { limitedFileSystem } from "../../units/unit-file-limit.js";
+import { limitedFileSystem } from "../../unit-files/unit-file-limit.js";
 import { printError, printOut } from "./terminal.js";
 
 export interface StoreOptions {

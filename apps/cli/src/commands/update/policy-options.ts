@@ -1,8 +1,8 @@
 import type { UpdatePolicy } from "@flotilla/client";
 import type { Command } from "commander";
 import { CliError } from "../../errors.js";
-import { numberOption } from "../../number-option.js";
-import { spanOption } from "../../span-option.js";
+import { numberOption } from "../../options/number-option.js";
+import { spanOption } from "../../options/span-option.js";
 
 /** The options that {@link withPolicy} adds. */
 export interface PolicyOptions {

@@ -5,7 +5,7 @@ import {
   type UpdateInfo,
   type UpdateStatus,
 } from "@flotilla/client";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { table } from "../../output/table.js";

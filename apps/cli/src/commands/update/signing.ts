@@ -3,7 +3,7 @@ import { basename } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import { createSigningKey, ociArchitecture, UpdateError, writeRelease } from "@flotilla/update";
 import { CliError } from "../../errors.js";
-import { numberOption } from "../../number-option.js";
+import { numberOption } from "../../options/number-option.js";
 import type { Output } from "../../output/output.js";
 
 /** The options of `flotilla update sign`. */

@@ -7,9 +7,9 @@ import { contextsPath } from "@flotilla/client/context";
 import { messageOf } from "@flotilla/internal";
 import { makeDirectories } from "@flotilla/internal/node";
 import { createSigningKey, type PublicKey, parsePublicKey } from "@flotilla/update";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../global-options.js";
+import type { Environment } from "../../options/global-options.js";
 
 /**
  * Returns a private key whose releases the cluster accepts: the given one, or this computer's. Only a

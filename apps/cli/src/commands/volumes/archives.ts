@@ -1,7 +1,7 @@
 import { pipeline, Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 import type { BackupQuery, RestoreQuery } from "@flotilla/client";
-import type { Context } from "../../context.js";
+import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { openArchive, writeArchive } from "../images/archives.js";
 import { TransferProgress } from "../images/progress.js";

@@ -7,12 +7,12 @@ import type {
   VolumeInfo,
 } from "@flotilla/client";
 import { type Command, Option } from "commander";
-import type { Context, ContextOf } from "../../context.js";
+import { untilArrived } from "../../cluster-units/replaced.js";
+import type { Context, ContextOf } from "../../command-context.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { bytes } from "../../output/times.js";
-import { untilArrived } from "../../units/replaced.js";
-import { unitArgument } from "../../units/unit-argument.js";
+import { unitArgument } from "../../unit-files/unit-argument.js";
 import { addSnapshots } from "./snapshots.js";
 import { lossText, standbyText } from "./standby-text.js";
 import { unlinkedText } from "./unlinked.js";

@@ -1,6 +1,6 @@
 import type { MoveResult, VolumeSnapshot } from "@flotilla/client";
 import type { Command } from "commander";
-import type { ContextOf } from "../../context.js";
+import type { ContextOf } from "../../command-context.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { ago } from "../../output/times.js";

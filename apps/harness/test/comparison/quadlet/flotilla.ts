@@ -1,6 +1,6 @@
 import { basename } from "node:path";
-import { draftsOf } from "../../../../cli/src/folder/folder.js";
-import { loadFolder } from "../../../../cli/src/folder/load-folder.js";
+import { draftsOf } from "../../../../cli/src/folder-compiler/folder.js";
+import { loadFolder } from "../../../../cli/src/folder-compiler/load-folder.js";
 import { type Facts, mountFact, networkFact, sorted } from "./facts.js";
 
 /** Returns the facts of a folder's containers and pods, by the names of their files. */

@@ -1,6 +1,6 @@
 import type { PostRelocation } from "@flotilla/client";
 import { OPEN_TO_ALL } from "@flotilla/compose/convert";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { printable } from "../../../output/printable.js";
 import { seedVolume } from "../volumes.js";
 import type { PlannedBind } from "./bind-rows.js";

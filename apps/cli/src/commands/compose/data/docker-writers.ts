@@ -4,9 +4,9 @@ import {
   DOCKER_WRITERS_CAPABILITY,
   type MachineInfo,
 } from "@flotilla/client";
+import { concurrently } from "../../../cluster-units/concurrently.js";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
-import { concurrently } from "../../../units/concurrently.js";
 
 /** Throws if Docker runs a container of the project that writes to one of a machine's paths. */
 export async function refuseDockerWriters(

@@ -1,6 +1,6 @@
 import type { Client } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import { concurrently } from "../../../units/concurrently.js";
+import { concurrently } from "../../../cluster-units/concurrently.js";
 import { anonymousWarning, mayLeaveData } from "./anonymous.js";
 import type { DataGroup } from "./groups.js";
 import { hasStandby, standbyLosses } from "./standby-loss.js";

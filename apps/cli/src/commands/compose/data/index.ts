@@ -1,7 +1,7 @@
 import type { PathMount } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import { type Conversion, type ConvertedService, hostPathsOf } from "@flotilla/compose/convert";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import type { StoredFiles } from "../stored-files.js";

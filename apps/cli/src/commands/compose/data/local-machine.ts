@@ -1,7 +1,7 @@
 import { stat } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
 import { type Client, ClientError, type MachineInfo } from "@flotilla/client";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { readAhead } from "../../../read-ahead.js";
 import { isWindowsPath } from "../../../windows.js";
 

@@ -1,5 +1,5 @@
 import { realpath } from "node:fs/promises";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import type { PlannedBind } from "./bind-rows.js";
 
 /**

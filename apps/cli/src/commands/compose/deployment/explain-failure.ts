@@ -1,6 +1,6 @@
 import { type DeploymentFailure, type DeploymentInfo, withComposeNames } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { CliError, errorText } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import { lastLines } from "../up/last-lines.js";

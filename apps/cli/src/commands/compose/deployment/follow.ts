@@ -1,6 +1,6 @@
 import type { DeploymentInfo } from "@flotilla/client";
-import type { Context } from "../../../context.js";
-import { onInterrupt } from "../../../on-interrupt.js";
+import type { Context } from "../../../command-context.js";
+import { onInterrupt } from "../../../local-process/on-interrupt.js";
 import { printable } from "../../../output/printable.js";
 import { type FindUnconfirmed, stopLine } from "../unreachable.js";
 import { lastLines } from "../up/last-lines.js";

@@ -1,5 +1,5 @@
 import type { DeploymentPlan, DeploymentRequest } from "@flotilla/client";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { printable } from "../../../output/printable.js";
 import { requireUpdated } from "../../../require-updated.js";
 

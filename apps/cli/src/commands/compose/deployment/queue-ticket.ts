@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import type { DeploymentInfo, Turn } from "@flotilla/client";
-import type { Context } from "../../../context.js";
-import { onInterrupt } from "../../../on-interrupt.js";
+import type { Context } from "../../../command-context.js";
+import { onInterrupt } from "../../../local-process/on-interrupt.js";
 import { printable } from "../../../output/printable.js";
 import { shortTime } from "../../../output/times.js";
 import { withRetries } from "../up/cluster-poller.js";

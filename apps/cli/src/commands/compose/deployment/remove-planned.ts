@@ -1,5 +1,5 @@
 import type { DeploymentPlan, RemoveRequest } from "@flotilla/client";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { muted } from "../../docker/shared.js";
 import { follow } from "./follow.js";
 import { submitInTurn } from "./submit.js";

@@ -1,5 +1,5 @@
 import type { KilledContainer } from "@flotilla/client";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { printable } from "../../../output/printable.js";
 import { lifecycleOf } from "../../docker/cluster-lifecycle.js";
 import { shownName } from "../deployed.js";

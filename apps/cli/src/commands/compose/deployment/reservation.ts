@@ -6,7 +6,7 @@ import {
   type PostPreparation,
 } from "@flotilla/client";
 import { CliError } from "../../../errors.js";
-import { onInterrupt } from "../../../on-interrupt.js";
+import { onInterrupt } from "../../../local-process/on-interrupt.js";
 
 /** The cluster ends a reservation after 30 s without renewal. */
 const RENEWAL_MS = 5_000;

@@ -5,7 +5,7 @@ import {
   type PutDeployment,
   type SubmittedDeployment,
 } from "@flotilla/client";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { withRetries } from "../up/cluster-poller.js";
 import { follow } from "./follow.js";
 import { QueueTicket } from "./queue-ticket.js";

@@ -1,7 +1,7 @@
 // Names the local edits that `start`, `restart` or an `up` of some services does not apply.
 import { composeCommand } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { printable } from "../../../output/printable.js";
 import { deployedServices } from "../deployed.js";
 import type { Invocation } from "../invocation.js";

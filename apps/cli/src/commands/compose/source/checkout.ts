@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { composeCommand, SOURCE_LIMITS, type SourceInfo } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import { CliError } from "../../../errors.js";
-import { numberOption } from "../../../number-option.js";
+import { numberOption } from "../../../options/number-option.js";
 import { printable } from "../../../output/printable.js";
 import { type Invocation, projectNameOf } from "../invocation.js";
 import { portablePath } from "./paths.js";

@@ -2,7 +2,7 @@
 import { readFile, stat } from "node:fs/promises";
 import { type ProjectSource, SOURCE_LIMITS, type SourceFile } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { printable } from "../../../output/printable.js";
 import { portablePath } from "./paths.js";
 

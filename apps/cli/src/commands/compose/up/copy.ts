@@ -2,9 +2,9 @@ import type { Client, CopyPlan, CopyRequest, ImageInfo } from "@flotilla/client"
 import { type ConvertedService, serviceFacts } from "@flotilla/compose/convert";
 import { parseUnitFile, podContainerFiles, withoutPodContainers } from "@flotilla/units";
 import { CliError } from "../../../errors.js";
-import { numberOption } from "../../../number-option.js";
+import { numberOption } from "../../../options/number-option.js";
+import { spanOption } from "../../../options/span-option.js";
 import { longTime } from "../../../output/times.js";
-import { spanOption } from "../../../span-option.js";
 import { ifAbsent } from "../ownership.js";
 
 /** The options of `up` that make the project a copy of another. */

@@ -3,7 +3,7 @@
 import type { DockerSocketUser } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { printable } from "../../../output/printable.js";
 
 /** A service with one of these variables is a site of such a proxy. */

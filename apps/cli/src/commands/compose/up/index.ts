@@ -1,5 +1,5 @@
 import { isActiveDeployment, type SubmittedDeployment } from "@flotilla/client";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { readAhead } from "../../../read-ahead.js";
 import { pauseWarning, withEstimate } from "../checkpoints.js";
 import { follow } from "../deployment/follow.js";

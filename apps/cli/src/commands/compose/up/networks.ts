@@ -1,5 +1,5 @@
 import type { Project } from "@flotilla/compose";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { createdNetworks } from "../../docker/created-networks.js";
 
 /** Every cluster has these. */

@@ -1,7 +1,7 @@
 import type { UpRequest } from "@flotilla/client";
 import { CliError } from "../../../errors.js";
-import { boolean, type Environment } from "../../../global-options.js";
-import { spanOption } from "../../../span-option.js";
+import { boolean, type Environment } from "../../../options/global-options.js";
+import { spanOption } from "../../../options/span-option.js";
 import { timeoutOption } from "../timeout-option.js";
 import type { CopyOptions } from "./copy.js";
 import type { ImageOptions } from "./images.js";

@@ -1,6 +1,6 @@
 import type { Client, CopyPlan, DeploymentPlan } from "@flotilla/client";
 import { ClientError, type UpRequest } from "@flotilla/client";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { CliError } from "../../../errors.js";
 import { printWarnings } from "../deployment/plan.js";
 import { checkConfinement } from "./confinement.js";

@@ -9,7 +9,7 @@ import type {
 import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
-import { numberOption } from "../../../number-option.js";
+import { numberOption } from "../../../options/number-option.js";
 import { readAhead } from "../../../read-ahead.js";
 import { refuseOutdated } from "../../../require-updated.js";
 import type { PlannedBind } from "../data/bind-rows.js";

@@ -1,4 +1,4 @@
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { pauseWarning } from "../checkpoints.js";
 import { printNotices } from "../notices.js";
 import { hiddenVariableRows } from "./hidden-variables.js";

@@ -1,6 +1,6 @@
 import type { DockerSocketUser } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 
 const SWITCH = "flotilla docker socket --use flotilla switches the cluster to Flotilla's";
 

@@ -7,7 +7,7 @@ import {
   type UnitStateInfo,
 } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { printable } from "../../../output/printable.js";
 import { shownName } from "../deployed.js";
 import { publishedPorts } from "../endpoints.js";

@@ -1,6 +1,6 @@
 import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { goalOf, type UpOptions } from "./options.js";
 
 /** A wait counts as long after this time, in milliseconds. */

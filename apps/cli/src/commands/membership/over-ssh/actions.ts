@@ -3,14 +3,18 @@ import type { Client } from "@flotilla/client";
 import { decodeBundle } from "@flotilla/client/context";
 import type { SshOptions } from "@flotilla/client/ssh";
 import type { Command } from "commander";
-import type { Context } from "../../../context.js";
-import { storeBundle } from "../../../contexts/context-bundle.js";
-import { createOutput } from "../../../create-context.js";
+import type { Context } from "../../../command-context.js";
+import { createOutput } from "../../../command-line/create-context.js";
 import { releaseVersion } from "../../../distribution/source.js";
 import { CliError } from "../../../errors.js";
-import { type Environment, type GlobalOptions, sshOptions } from "../../../global-options.js";
+import {
+  type Environment,
+  type GlobalOptions,
+  sshOptions,
+} from "../../../options/global-options.js";
 import type { Output } from "../../../output/output.js";
 import { printable } from "../../../output/printable.js";
+import { storeBundle } from "../../../saved-contexts/context-bundle.js";
 import { readLogins, saveLogin } from "../../../ssh/logins.js";
 import { warnOfCredentials } from "../outdated-credentials.js";
 import { closedWarning, limitWarning, ufwWarning, webServerWarning } from "./obstacles.js";

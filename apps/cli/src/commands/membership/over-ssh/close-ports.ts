@@ -1,7 +1,7 @@
 // Deletes the ufw rules that the set-up has added for machines which are now removed.
 import type { MemberInfo } from "@flotilla/client";
 import type { SshOptions } from "@flotilla/client/ssh";
-import type { Context } from "../../../context.js";
+import type { Context } from "../../../command-context.js";
 import { CliError } from "../../../errors.js";
 import { type Login, mayHaveRules } from "../../../ssh/logins.js";
 import type { Removal } from "../removed-contexts.js";

@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
-import type { ContextOf } from "../../../context.js";
+import type { ContextOf } from "../../../command-context.js";
 import { withSource } from "../../../distribution/options.js";
-import type { Environment } from "../../../global-options.js";
+import type { Environment } from "../../../options/global-options.js";
 import { withFormat } from "../../../output/format-option.js";
 import type { SetupOptions } from "./plan.js";
 

@@ -9,10 +9,10 @@ import {
 import type { SshOptions } from "@flotilla/client/ssh";
 import { throughTunnel } from "@flotilla/client/ssh";
 import { messageOf } from "@flotilla/internal";
-import { deleteStoredFiles } from "../../../contexts/context-bundle.js";
-import { writeContexts } from "../../../contexts/contexts-file.js";
 import { CliError } from "../../../errors.js";
-import type { Environment } from "../../../global-options.js";
+import type { Environment } from "../../../options/global-options.js";
+import { deleteStoredFiles } from "../../../saved-contexts/context-bundle.js";
+import { writeContexts } from "../../../saved-contexts/contexts-file.js";
 import type { Server } from "./server.js";
 
 const REQUEST_MS = 10_000;

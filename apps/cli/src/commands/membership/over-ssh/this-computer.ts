@@ -2,7 +2,7 @@
 import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from "node:child_process";
 import type { NamedContext } from "@flotilla/client/context";
 import { CliError } from "../../../errors.js";
-import type { Environment } from "../../../global-options.js";
+import type { Environment } from "../../../options/global-options.js";
 import { rootCommand, Server } from "./server.js";
 
 /** The user who gets the context. */

@@ -1,0 +1,30 @@
+import type { Client, Connection } from "@flotilla/client";
+import type { SshOptions } from "@flotilla/client/ssh";
+import type { Command } from "commander";
+import type { CredentialFiles } from "./options/global-options.js";
+import type { Output } from "./output/output.js";
+import type { Paint } from "./output/terminal.js";
+
+/** The API client, output and settings that a command uses. */
+export interface Context {
+  readonly api: Client;
+  /** Opens a raw connection with the endpoints and credentials of `api`. */
+  readonly connect: () => Connection;
+  /** The node is reached through a unix socket of this computer. */
+  readonly isLocal?: boolean;
+  /** One of the endpoints is such a socket, as in the context that `flotillad init` saves. */
+  readonly hasSocket?: boolean;
+  /** Tells whether an answer came from a machine that has no contact with the store. */
+  readonly isStale?: () => boolean;
+  /** The PEM files that verify the nodes and the store, and that authenticate this client. */
+  readonly files: CredentialFiles;
+  readonly ssh: SshOptions;
+  /** Writes to standard output in the requested format. */
+  readonly output: Output;
+  readonly paint: Paint;
+  /** One line to standard error. */
+  readonly warn: (line: string) => void;
+}
+
+/** Creates the context of a running command from its options. */
+export type ContextOf = (command: Command) => Context;

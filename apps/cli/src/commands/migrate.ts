@@ -1,0 +1,27 @@
+import type { Command } from "commander";
+import type { ContextOf } from "../command-context.js";
+import type { Environment } from "../options/global-options.js";
+import { formatOption } from "../output/format-option.js";
+import { verbAction } from "./compose/verb-action.js";
+
+/** Adds `flotilla migrate`. Its commands are loaded only when they run. */
+export function addMigrate(program: Command, context: ContextOf, environment: Environment): void {
+  const action = verbAction(context, environment);
+  const migrate = program
+    .command("migrate")
+    .description("move this server's Compose projects from Docker, or back");
+  const add = (name: string, description: string): Command =>
+    migrate
+      .command(`${name} [projects...]`)
+      .description(description)
+      .option("--dry-run", "print the plan and change nothing")
+      .option("-y, --yes", "do not ask for confirmation")
+      .addOption(formatOption());
+
+  add("from-docker", "move projects from Docker, with their images and data (default: all)").action(
+    action(async () => (await import("../migrate/command.js")).fromDocker),
+  );
+  add("to-docker", "hand projects back with their present data (default: all that moved)").action(
+    action(async () => (await import("../migrate/command.js")).toDocker),
+  );
+}

@@ -1,0 +1,86 @@
+import { constants } from "node:os";
+import type { PostExec } from "@flotilla/client";
+import { Command } from "commander";
+import type { Context } from "../command-context.js";
+import { containerInPlaceOf } from "../containers/names.js";
+import { CliError, Exit } from "../errors.js";
+import { writeStandard } from "../local-process/standard-streams.js";
+import { getMachine } from "../ssh/find-machine.js";
+import { unitArgument } from "../unit-files/unit-argument.js";
+import { OwnInput, terminalOption } from "./own-input.js";
+
+/** A runtime's error message is within this much of the output. */
+const REASON_BYTES = 4_096;
+const BACKGROUND_WARNING = `flotilla: the command left a background process, whose further output is lost
+hint: redirect that output, as in: program >/tmp/log 2>&1 &`;
+
+/** Options of `flotilla exec`. */
+export interface ExecOptions {
+  readonly machine?: string;
+  readonly interactive?: boolean;
+  readonly tty?: boolean;
+  /** Only for a container. */
+  readonly process?: Pick<PostExec, "user" | "environment" | "workingDirectory">;
+}
+
+/**
+ * Creates `flotilla exec`, which runs a command in a service's context and passes on its output and
+ * exit code.
+ */
+export function execCommand(context: (command: Command) => Context): Command {
+  return new Command("exec")
+    .description("run a command in a service's context: its user, environment and container")
+    .argument("<unit>")
+    .argument("<command...>", "program and arguments")
+    .option("-i, --interactive", "forward standard input and signals to the command")
+    .option("-t, --tty", "allocate a terminal; use -it for a shell")
+    .option("-m, --machine <id>", "the machine, for a unit that runs on several")
+    .action(async (unit: string, argv: string[], options: ExecOptions, command: Command) => {
+      const own = context(command);
+      const container = await containerInPlaceOf(own.api, unit);
+      const name = container?.unit.name ?? unitArgument(unit).name.name;
+      const machine = container?.unit.global ? container.state?.machine : undefined;
+      await exec(own, name, argv, { ...(machine && { machine }), ...options });
+    });
+}
+
+/** Runs a command in a unit, and exits with its code. */
+export async function exec(
+  { api, warn }: Context,
+  unit: string,
+  argv: readonly string[],
+  { machine, interactive = false, tty = false, process: settings }: ExecOptions,
+): Promise<void> {
+  const body: PostExec = {
+    argv,
+    ...settings,
+    ...terminalOption(tty, interactive),
+    ...(machine === undefined ? {} : { machine: (await getMachine(api, machine)).id }),
+  };
+  using own = interactive ? new OwnInput({ hasTerminal: tty }) : undefined;
+  let first = "";
+  for await (const piece of api.execRaw(unit, body, own)) {
+    if (piece.type === "output") {
+      const { stream, data } = piece;
+      if (first.length < REASON_BYTES) first += Buffer.from(data.subarray(0, REASON_BYTES));
+      await writeStandard(stream, data);
+      continue;
+    }
+    own?.[Symbol.dispose]();
+    if (piece.truncated) warn(BACKGROUND_WARNING);
+    // A container runtime prints the reason itself.
+    if (piece.reason !== undefined && !first.includes(piece.reason))
+      warn(`flotilla: ${piece.reason}`);
+    if (piece.signal !== undefined) throw new Exit(codeOf(piece.signal));
+    if (piece.code !== 0) throw new Exit(piece.code ?? 1);
+    return;
+  }
+  throw new CliError("the connection closed before the command exited");
+}
+
+/** Returns the shell's exit code for a process killed by this signal. */
+function codeOf(signal: string): number {
+  // The C library reserves the first two real-time signals, 32 and 33.
+  const [, offset = ""] = /^SIGRTMIN\+?(\d*)$/.exec(signal) ?? [];
+  return 128 + (constants.signals[signal as NodeJS.Signals] ?? 34 + Number(offset));
+}

@@ -1,0 +1,103 @@
+/** Finds a folder's units in the cluster. Each has an [X-Folder] section, and there is no other record. */
+import { resolve } from "node:path";
+import { type Client, splitPins, type UnitDetail } from "@flotilla/client";
+import { parseUnitFile, parseUnitName } from "@flotilla/units";
+import { concurrently } from "../cluster-units/concurrently.js";
+import { CliError } from "../errors.js";
+import { Draft } from "../folder-compiler/draft.js";
+import { folderNameOf, unitFilesIn } from "../folder-compiler/listing.js";
+
+export const SECTION = "X-Folder";
+
+/** A unit in the cluster. */
+export interface DeployedUnit extends UnitDetail {
+  /** Its file without pins. */
+  readonly source: string;
+  readonly draft: Draft;
+}
+
+/** Units by name. The containers of pods are among them. */
+export type Deployed = ReadonlyMap<string, DeployedUnit>;
+
+export function asDeployed(unit: UnitDetail): DeployedUnit {
+  const { source } = splitPins(unit.content);
+  const file = parseUnitFile(source, { file: unit.name });
+  return { ...unit, source, draft: new Draft(parseUnitName(unit.name), [file]) };
+}
+
+/** Returns the name of the folder that a unit was started from, if any. */
+export function folderOf(unit: UnitDetail): string | undefined {
+  if (!unit.content.includes(SECTION)) return undefined;
+  return asDeployed(unit).draft.value(SECTION, "Name");
+}
+
+/** Reads those of the named units that exist. */
+export async function readUnits(api: Client, names: readonly string[]): Promise<Deployed> {
+  const found: DeployedUnit[] = [];
+  await concurrently(names, async (name) => {
+    const unit = await api.findUnit(name);
+    if (unit !== undefined) found.push(asDeployed(unit));
+  });
+  found.sort((a, b) => (a.name < b.name ? -1 : 1));
+  return new Map(found.map((unit) => [unit.name, unit]));
+}
+
+/** Reads the units of the folder with this name. */
+export async function readMembers(api: Client, folder: string): Promise<Deployed> {
+  const [units, machines] = await Promise.all([api.units(), api.machines()]);
+  // 0.5.0 lacks this capability, and does not list a unit's folder.
+  const isListed = machines.every(({ capabilities }) => capabilities?.includes("path-treatments"));
+  const candidates = units.filter((unit) => (isListed ? unit.folder === folder : !unit.compose));
+  const names = candidates.map(({ name }) => name);
+  const read = await readUnits(api, names);
+  return new Map([...read].filter(([, unit]) => folderOf(unit) === folder));
+}
+
+/**
+ * Returns the directory that a folder was first started from, in a form that fits a unit's line. It never
+ * changes, so another checkout restarts nothing.
+ */
+export function originOf(directory: string, deployed: Deployed): string {
+  const [recorded] = [...deployed.values()].flatMap(
+    ({ draft }) => draft.value(SECTION, "Origin") ?? [],
+  );
+  return recorded ?? pathOf(directory);
+}
+
+/** Tells whether a directory is another checkout of a folder, or only has the same name. */
+export function isElsewhere(directory: string, deployed: Deployed): boolean {
+  return originOf(directory, deployed) !== pathOf(directory);
+}
+
+function pathOf(directory: string): string {
+  return encodeURI(resolve(directory));
+}
+
+/** Reads a directory's units. Throws if they may belong to another application's directory of the same name. */
+export async function readDeployed(api: Client, directory: string): Promise<Deployed> {
+  const name = folderNameOf(directory);
+  const deployed = await readMembers(api, name);
+  const files = unitFilesIn(directory);
+  const withoutFile = [...deployed.values()].filter(
+    ({ draft }) => !files.includes(draft.value(SECTION, "File") ?? ""),
+  );
+  if (withoutFile.length === 0) return deployed;
+
+  const units = [...new Set(withoutFile.map((unit) => unit.pod ?? unit.name))].join(" ");
+  if (withoutFile.length === deployed.size) {
+    throw new CliError(`the cluster's folder ${name} has no file in common with ${directory}`, {
+      code: "unit-differs",
+      hint: `rename the directory, or remove the other folder with flotilla destroy ${units}`,
+    });
+  }
+  if (!isElsewhere(directory, deployed)) return deployed;
+
+  const origin = originOf(directory, deployed);
+  throw new CliError(
+    `the cluster's folder ${name} is from ${origin}, and has units that ${directory} lacks`,
+    {
+      code: "unit-differs",
+      hint: `rename the directory; if it is the same application, run flotilla destroy ${units} first`,
+    },
+  );
+}

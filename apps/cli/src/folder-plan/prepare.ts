@@ -1,0 +1,213 @@
+/** Turns a directory into ordinary units and their desired states. The cluster knows nothing else of it. */
+import { createHash } from "node:crypto";
+import { basename } from "node:path";
+import type { DesiredState } from "@flotilla/client";
+import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
+import { labelOf } from "@flotilla/internal/node";
+import { formatDiagnostic } from "@flotilla/units";
+import type { Context } from "../command-context.js";
+import { StoredFiles } from "../commands/compose/stored-files.js";
+import type { Draft } from "../folder-compiler/draft.js";
+import {
+  contentOf,
+  draftsOf,
+  type Folder,
+  type FolderUnit,
+  type LocalVariables,
+} from "../folder-compiler/folder.js";
+import { Graph } from "../folder-compiler/graph.js";
+import { findGroups, type Group, modelOf, tieGroup } from "../folder-compiler/groups.js";
+import { loadFolder } from "../folder-compiler/load-folder.js";
+import { printable } from "../output/printable.js";
+import {
+  refuseTakenNames,
+  reportProblems,
+  warnOfLeftVolumes,
+  warnOfOutsideLinks,
+  warnOfSharedVolumes,
+} from "./checks.js";
+import {
+  type Deployed,
+  type DeployedUnit,
+  isElsewhere,
+  originOf,
+  readDeployed,
+  readUnits,
+  SECTION,
+} from "./deployed.js";
+import { planPaths } from "./paths.js";
+
+/** A unit as the folder wants it. */
+export interface WantedUnit {
+  readonly name: string;
+  readonly content: string;
+  /** The least state that it should have. A timer or a command may have raised it. */
+  readonly desired: DesiredState;
+  /** It has no machine until another unit has one. */
+  readonly isFollower: boolean;
+  /** The cluster's version. */
+  readonly known: DeployedUnit | undefined;
+  /** The cluster has another file for it. */
+  readonly isEdited: boolean;
+}
+
+/** The changes that a folder asks of a cluster. */
+export interface PreparedFolder {
+  /** The templates, and then the units in the order of their start. */
+  readonly units: readonly WantedUnit[];
+  /** The containers that should run in its pods. */
+  readonly containers: readonly string[];
+  /** The units that it had before, and no longer defines. */
+  readonly removed: readonly DeployedUnit[];
+  /** Explains each local path: verb, path, explanation. */
+  readonly pathRows: readonly string[][];
+  /** Sends the variables, uploads and volumes that the units need. */
+  readonly provide: () => Promise<void>;
+}
+
+/** Reads a directory and the cluster, and prints the warnings. It changes nothing. */
+export async function prepareFolder(context: Context, directory: string): Promise<PreparedFolder> {
+  const { api } = context;
+  const folder = loadFolder(directory);
+  reportProblems(context, folder);
+
+  const drafts = folder.units.flatMap(draftsOf);
+  const deployed = await readDeployed(api, directory);
+  const origin = originOf(directory, deployed);
+  if (isElsewhere(directory, deployed)) {
+    context.warn(
+      printable(`warning: ${directory} is taken for a copy of ${origin}, which has the same name`),
+    );
+  }
+
+  const newNames = drafts.map(({ name }) => name.name).filter((name) => !deployed.has(name));
+  const namesakes = await readUnits(api, newNames);
+  await refuseTakenNames(api, folder, namesakes);
+  const known: Deployed = new Map([...deployed, ...namesakes]);
+
+  const graph = new Graph(drafts);
+  const { groups, warnings } = findGroups(folder, graph);
+  for (const warning of warnings) context.warn(formatDiagnostic(warning));
+  const launched = launchedUnits(folder, graph, groups);
+
+  // The paths come before the leaders, because a treatment can tie a unit to a machine.
+  const stored = await StoredFiles.open(api, folder.name);
+  for (const draft of drafts) mark(draft, folder, origin);
+  const secrets = folder.variables.flatMap((variables) => asSecret(variables, folder, stored));
+  const paths = await planPaths(context, { folder, groups, deployed: known, stored });
+  markJobs(graph, launched);
+  const earlier = new Map([...known].map(([name, { draft }]) => [name, draft]));
+  for (const group of groups) tieGroup(group, { graph, started: launched, deployed: earlier });
+
+  warnOfLeftVolumes(context, folder, known);
+  await warnOfSharedVolumes(context, folder, known);
+  await warnOfOutsideLinks(context, graph);
+
+  const own = wantedUnits(folder, graph, launched, known);
+  const units = [...own, ...scaledInstances(own, deployed)];
+  const containers = folder.units.flatMap((unit) => unit.containers);
+  return {
+    units,
+    containers: containers
+      .filter((container) => launched.has(container))
+      .map(({ name }) => name.name),
+    removed: [...deployed.values()].filter(
+      ({ name, pod }) => pod === undefined && !units.some((unit) => unit.name === name),
+    ),
+    pathRows: paths.rows,
+    async provide() {
+      await stored.store([...secrets, ...paths.files]);
+      await paths.createVolumes();
+    },
+  };
+}
+
+/** Returns what [Install] enables, with all that it pulls in. If it enables nothing, the whole folder counts. */
+function launchedUnits(folder: Folder, graph: Graph, groups: readonly Group[]): Set<Draft> {
+  const enabled = graph.nodes.filter(({ name }) => folder.enabled.has(name.name));
+  const started = graph.startedWith(enabled.length > 0 ? enabled : graph.standalone());
+
+  // The machine runs a job for the unit that pulls it in. A launch of its own would run it twice.
+  const isRunByMachine = (draft: Draft): boolean => {
+    const neighbours = groups
+      .map((group) => group.flatMap(draftsOf))
+      .find((all) => all.includes(draft));
+    return graph.isJobOf(draft, (other) => started.has(other) && !!neighbours?.includes(other));
+  };
+  return new Set([...started].filter((draft) => !isRunByMachine(draft)));
+}
+
+function mark(draft: Draft, folder: Folder, origin: string): void {
+  draft.add(SECTION, "Name", folder.name);
+  draft.add(SECTION, "Origin", origin);
+  draft.add(SECTION, "File", basename(draft.path));
+  // The instances that `scale` makes inherit this line.
+  if (draft.name.isTemplate) draft.add(SECTION, "Template", "yes");
+}
+
+/** A job that is not launched runs only when another unit starts. Its edit must therefore change that unit. */
+function markJobs(graph: Graph, launched: ReadonlySet<Draft>): void {
+  for (const draft of launched) {
+    for (const job of graph.jobsOf(draft).filter((other) => !launched.has(other))) {
+      const digest = createHash("sha256").update(job.text()).digest("hex").slice(0, 16);
+      draft.add(SECTION, "Job", `${job.name.name} ${digest}`);
+    }
+  }
+}
+
+/** Replaces a unit's local env files with a secret. Its name depends on the values, so an edit is a new version. */
+function asSecret(
+  { draft, values, lines }: LocalVariables,
+  folder: Folder,
+  stored: StoredFiles,
+): StoredFile | [] {
+  draft.remove(...lines);
+  if (values.size === 0) return [];
+
+  const value = Buffer.from(JSON.stringify(Object.fromEntries([...values].sort())));
+  const label = labelOf(`env.${draft.name.prefix}`);
+  const name = `${storedFilePrefix(folder.name)}${label}.${stored.fingerprint(value)}`;
+  draft.add("X-Flotilla", "Secret", `${name},type=variables`);
+  return { kind: "secret", name, value, origin: draft.path };
+}
+
+function wantedUnits(
+  folder: Folder,
+  graph: Graph,
+  launched: ReadonlySet<Draft>,
+  deployed: Deployed,
+): WantedUnit[] {
+  // A pod takes the turn of its last container.
+  const order = graph.inStartOrder();
+  const turnOf = (unit: FolderUnit): number =>
+    Math.max(...draftsOf(unit).map((draft) => order.indexOf(draft)));
+
+  return folder.units
+    .toSorted((a, b) => turnOf(a) - turnOf(b))
+    .map((unit) => {
+      const { name, isTemplate, type } = unit.name;
+      const { fleet } = modelOf(unit);
+      const content = contentOf(unit);
+      const known = deployed.get(name);
+      const idle = isTemplate || (type === "timer" && !fleet.global) ? "inactive" : "loaded";
+      return {
+        name,
+        content,
+        desired: launched.has(unit.own) ? "launched" : idle,
+        isFollower: fleet.machineOf.length > 0,
+        known,
+        isEdited: known !== undefined && known.source !== content,
+      };
+    });
+}
+
+/** Returns the instances that were made from the folder's templates by other commands. They follow them. */
+function scaledInstances(units: readonly WantedUnit[], deployed: Deployed): WantedUnit[] {
+  const byName = new Map(units.map((unit) => [unit.name, unit]));
+  return [...deployed.values()].flatMap((known) => {
+    const { name, draft, source } = known;
+    const template = byName.get(draft.name.template ?? "");
+    if (template === undefined || byName.has(name) || !draft.value(SECTION, "Template")) return [];
+    return { ...template, name, desired: "launched", known, isEdited: source !== template.content };
+  });
+}

@@ -1,0 +1,188 @@
+// Applies the operations of `flotilla compose` to a project, without their output.
+
+import { createHash } from "node:crypto";
+import { type Client, isActiveDeployment, oneOffOf, type UnitInfo } from "@flotilla/client";
+import type { Project, Service } from "@flotilla/compose";
+import { Command } from "commander";
+import type { Context } from "../../command-context.js";
+import { deployedFiles } from "../../commands/compose/conversion.js";
+import { follow } from "../../commands/compose/deployment/follow.js";
+import { QueueTicket } from "../../commands/compose/deployment/queue-ticket.js";
+import { deploy } from "../../commands/compose/deployment/submit.js";
+import { type Invocation, loadWithSelection } from "../../commands/compose/invocation.js";
+import { ifAbsent } from "../../commands/compose/ownership.js";
+import { loadComposeProject, withComposeErrors } from "../../commands/compose/project.js";
+import { requireStopped, track } from "../../commands/compose/unreachable.js";
+import type { UpOptions } from "../../commands/compose/up/options.js";
+import { type PlannedUp, planUp } from "../../commands/compose/up/plan.js";
+import { type ReadProject, readProject } from "../../commands/compose/up/read-project.js";
+import { review } from "../../commands/compose/up/review.js";
+import { submitUp } from "../../commands/compose/up/submit.js";
+import { CliError } from "../../errors.js";
+import type { Environment } from "../../options/global-options.js";
+import type { ProjectOptions } from "../journal/records.js";
+
+/** A project's files, and the number of containers of each service that has any. */
+export interface Deployable {
+  readonly options: ProjectOptions;
+  readonly environment: Environment;
+  readonly replicas: Readonly<Record<string, number>>;
+}
+
+/** The options of an `up` that only creates containers, from the images that the cluster has. */
+export const CREATE_ONLY: UpOptions = {
+  deps: false,
+  start: false,
+  pull: "never",
+  build: false,
+  checkpoint: false,
+};
+
+/** Converts a project for the cluster. It changes nothing. */
+export function convert(context: Context, project: Deployable): Promise<ReadProject> {
+  return withComposeErrors(async () => {
+    const invocation = invocationOf(context, project);
+    const { names, options } = await argumentsOf(invocation, project);
+    const loaded = await loadWithSelection(invocation, names);
+    return readProject(invocation, { ...loaded, names }, options);
+  });
+}
+
+/** Returns a project's volumes. A service without a container may have data too. */
+export function declaredVolumesOf({ project, data }: ReadProject): Project["volumes"] {
+  return { ...data.wholeProject?.volumes, ...project.volumes };
+}
+
+/** Throws if a project's services write to a copy of a local path, which Docker would not see. */
+export function requireInPlace({ binds }: ReadProject): void {
+  const copied = binds.find(
+    ({ inPlace, action, isWritable }) => isWritable && !inPlace && action !== "host",
+  );
+  if (copied === undefined) return;
+  throw new CliError(`Flotilla uses a copy of ${copied.shown}, which Docker cannot take back`, {
+    hint: `set x-flotilla.binds: { ${copied.shown}: in-place }; a deployed project then needs an up`,
+  });
+}
+
+/** Plans the creation of a project's containers. It changes nothing, and throws if they could not run. */
+export async function planCreation(context: Context, project: Deployable): Promise<PlannedUp> {
+  const planned = await planUp(silent(context), await convert(context, project), CREATE_ONLY);
+  await review(silent(context), planned.read, planned.plan, CREATE_ONLY);
+  return planned;
+}
+
+/** Creates a project's containers, and starts none. A plan that was made earlier shortens the downtime. */
+export async function createProject(
+  context: Context,
+  project: Deployable,
+  earlier?: PlannedUp,
+): Promise<void> {
+  const planned = earlier ?? (await planCreation(context, project));
+  const invocation = invocationOf(context, project);
+  await using ticket = new QueueTicket(invocation.context, project.options.name);
+  await follow(invocation.context, await submitUp(invocation, planned, ticket, CREATE_ONLY));
+}
+
+/** Starts these units, and records the `completed` ones as such. All others stay stopped. */
+export async function startProject(
+  context: Context,
+  project: string,
+  units: readonly string[],
+  completed: readonly string[] = [],
+): Promise<void> {
+  if (units.length + completed.length === 0) return;
+  const resume = { completed, at: Date.now() };
+  await deploy(silent(context), project, { action: "start", units, resume });
+}
+
+/** Stops all containers and schedules of a project. Throws if a machine has not confirmed that. */
+export async function stopProject(context: Context, project: string): Promise<void> {
+  const { api } = context;
+  await cancelDeployments(api, project);
+  const units = (await unitsOf(api, project)).map(({ name }) => name);
+  if (units.length === 0) return;
+
+  // The named units include those of inactive profiles.
+  const { plan } = await deploy(silent(context), project, { action: "stop", units, scope: {} });
+  requireStopped(await track(api, plan.reaches)());
+}
+
+/** Removes a project's containers. Its volumes, images and history stay. */
+export async function removeProject(context: Context, project: string): Promise<void> {
+  if ((await unitsOf(context.api, project)).length === 0) return;
+  await deploy(silent(context), project, { action: "down" });
+}
+
+/** Lists a project's units, with its one-off containers. */
+export async function unitsOf(api: Client, project: string): Promise<UnitInfo[]> {
+  return (await api.units()).filter((unit) => projectOfUnit(unit) === project);
+}
+
+/** Returns the Compose project of a unit, or of a container of `compose run`. */
+export function projectOfUnit(unit: UnitInfo): string | undefined {
+  const oneOff = oneOffOf(unit);
+  return oneOff?.command === "compose" ? oneOff.project : unit.compose?.project;
+}
+
+/** Returns a digest that changes with a project's settings, images and replicas. */
+export async function signatureOf(api: Client, project: string): Promise<string> {
+  const units = (await unitsOf(api, project)).filter(({ compose, pod }) => compose && !pod);
+  const hashes = units.map(({ name, hash }) => `${name} ${hash}`);
+  // A change in place keeps a unit's hash.
+  const files = await deployedFiles(api, project, units);
+  return createHash("sha256")
+    .update([...hashes, ...files.values()].sort().join("\n"))
+    .digest("hex");
+}
+
+/** Cancels the deployment that an interrupted command has left, so that the next need not wait for it. */
+async function cancelDeployments(api: Client, project: string): Promise<void> {
+  const deployments = (await api.deployments.list(project).catch(ifAbsent)) ?? [];
+  for (const { id } of deployments.filter(isActiveDeployment))
+    await api.deployments.cancel(project, id);
+}
+
+/** Returns the services to name and to scale, as far as the containers differ from the files. */
+async function argumentsOf(
+  { command, environment }: Invocation,
+  { replicas }: Deployable,
+): Promise<{ names: string[]; options: UpOptions }> {
+  const { services } = await loadComposeProject(command, environment, { quiet: true });
+  const differing = Object.entries(services).filter(
+    ([name, service]) => replicasOf(service) !== (replicas[name] ?? 0),
+  );
+  const isPartial = differing.some(([name]) => !replicas[name]);
+  const scale = differing.flatMap(([name]) => (replicas[name] ? `${name}=${replicas[name]}` : []));
+  const options = { ...CREATE_ONLY, ...(scale.length > 0 && { scale }) };
+  return { names: isPartial ? Object.keys(replicas) : [], options };
+}
+
+/** Returns the number of containers that a service's definition asks for. */
+export function replicasOf({ scale, deploy }: Service): number {
+  return scale ?? deploy?.replicas ?? 1;
+}
+
+/** Returns the replicas of a project, given the service of each container. */
+export function countByService(services: readonly string[]): Deployable["replicas"] {
+  const countOf = (service: string): number => services.filter((other) => other === service).length;
+  return Object.fromEntries(services.map((service) => [service, countOf(service)]));
+}
+
+function invocationOf(context: Context, { options, environment }: Deployable): Invocation {
+  const compose = new Command("compose")
+    .setOptionValue("projectName", options.name)
+    .setOptionValue("projectDirectory", options.directory)
+    .setOptionValue("file", options.files)
+    .setOptionValue("envFile", options.envFiles)
+    .setOptionValue("profile", options.profiles);
+  const inFolder = { ...environment, PWD: options.directory };
+  return { context: silent(context), command: compose.command("up"), environment: inFolder };
+}
+
+function silent(context: Context): Context {
+  return {
+    ...context,
+    output: context.output.writingBy(async () => undefined),
+    warn: () => undefined,
+  };
+}

@@ -1,0 +1,149 @@
+import { type IncomingMessage, request } from "node:http";
+import { json, text } from "node:stream/consumers";
+import { pipeline } from "node:stream/promises";
+import { messageOf } from "@flotilla/internal";
+import { CliError } from "../../errors.js";
+import type { Environment } from "../../options/global-options.js";
+import type {
+  DockerContainer,
+  DockerImage,
+  DockerInfo,
+  DockerNetwork,
+  DockerVolume,
+} from "./types.js";
+
+const USUAL_SOCKET = "/var/run/docker.sock";
+const NOT_FOUND = "docker-not-found";
+
+/** Options of one request. */
+export interface DockerRequest {
+  readonly query?: Readonly<Record<string, string>>;
+  /** A value to send as JSON. */
+  readonly body?: unknown;
+  /** A tar archive to send instead. */
+  readonly archive?: AsyncIterable<Uint8Array>;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Returns the path of Docker's socket. Throws if `DOCKER_HOST` names no unix socket. */
+export function dockerSocketOf(environment: Environment): string {
+  const host = environment["DOCKER_HOST"];
+  if (!host) return USUAL_SOCKET;
+  if (host.startsWith("unix://")) return host.slice("unix://".length);
+  throw new CliError(`cannot use DOCKER_HOST=${host}: a move reads Docker's files on this server`, {
+    hint: "run the command on Docker's server, with DOCKER_HOST unset or set to unix://PATH",
+    exitCode: 2,
+  });
+}
+
+/** A client of the Engine API. Its paths have no version, so each Docker answers in its own. */
+export class DockerClient {
+  readonly socket: string;
+
+  constructor(socket: string) {
+    this.socket = socket;
+  }
+
+  /** Returns the response, which the caller must read. Rejects for a status of 400 or above. */
+  async stream(
+    method: string,
+    path: string,
+    options: DockerRequest = {},
+  ): Promise<IncomingMessage> {
+    const response = await this.#send(method, path, options).catch((cause: unknown) => {
+      throw new CliError(`cannot reach Docker at ${this.socket}: ${messageOf(cause)}`, {
+        code: "docker-unreachable",
+        hint: "start Docker and run the command as root; DOCKER_HOST selects another socket",
+        cause,
+      });
+    });
+    const status = response.statusCode ?? 500;
+    if (status < 400) return response;
+    const code = status === 404 ? NOT_FOUND : "docker-refused";
+    throw new CliError(`Docker refused ${method} ${path}: ${await reasonOf(response)}`, { code });
+  }
+
+  /** Returns the parsed response. */
+  async json<T>(method: string, path: string, options?: DockerRequest): Promise<T> {
+    return (await json(await this.stream(method, path, options))) as T;
+  }
+
+  /** Waits for the whole response, and discards it. */
+  async call(method: string, path: string, options?: DockerRequest): Promise<void> {
+    await text(await this.stream(method, path, options));
+  }
+
+  info(): Promise<DockerInfo> {
+    return this.json("GET", "/info");
+  }
+
+  /** Inspects all containers, stopped ones too, that match filters such as `{ label: ["a=b"] }`. */
+  async containers(
+    filters: Readonly<Record<string, readonly string[]>> = {},
+  ): Promise<DockerContainer[]> {
+    const query = { all: "1", filters: JSON.stringify(filters) };
+    const listed = await this.json<{ Id: string }[]>("GET", "/containers/json", { query });
+    const containers: DockerContainer[] = [];
+    for (const { Id } of listed) {
+      const container = await this.container(Id);
+      if (container) containers.push(container);
+    }
+    return containers;
+  }
+
+  container(id: string): Promise<DockerContainer | undefined> {
+    return this.#find(`/containers/${encodeURIComponent(id)}/json`);
+  }
+
+  image(reference: string): Promise<DockerImage | undefined> {
+    return this.#find(`/images/${encodeURI(reference)}/json`);
+  }
+
+  volume(name: string): Promise<DockerVolume | undefined> {
+    return this.#find(`/volumes/${encodeURIComponent(name)}`);
+  }
+
+  async volumes(): Promise<DockerVolume[]> {
+    const { Volumes } = await this.json<{ Volumes: DockerVolume[] | null }>("GET", "/volumes");
+    return Volumes ?? [];
+  }
+
+  networks(): Promise<DockerNetwork[]> {
+    return this.json("GET", "/networks");
+  }
+
+  async #find<T>(path: string): Promise<T | undefined> {
+    try {
+      return await this.json<T>("GET", path);
+    } catch (error) {
+      if (error instanceof CliError && error.code === NOT_FOUND) return undefined;
+      throw error;
+    }
+  }
+
+  #send(method: string, path: string, options: DockerRequest): Promise<IncomingMessage> {
+    const { query, body, archive, signal } = options;
+    return new Promise((resolve, reject) => {
+      const outgoing = request({
+        socketPath: this.socket,
+        method,
+        path: query ? `${path}?${new URLSearchParams(query)}` : path,
+        headers: { "content-type": archive ? "application/x-tar" : "application/json" },
+        agent: false,
+        signal,
+      });
+      outgoing.on("response", resolve).on("error", reject);
+      if (archive) pipeline(archive, outgoing).catch(reject);
+      else outgoing.end(body === undefined ? undefined : JSON.stringify(body));
+    });
+  }
+}
+
+async function reasonOf(response: IncomingMessage): Promise<string> {
+  const body = await text(response);
+  try {
+    return (JSON.parse(body) as { message?: string }).message ?? body;
+  } catch {
+    return body.trim();
+  }
+}

@@ -1,0 +1,51 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { homedir } from "node:os";
+import { text } from "node:stream/consumers";
+import { messageOf } from "@flotilla/internal";
+import { CliError } from "../../errors.js";
+import type { Environment } from "../../options/global-options.js";
+import type { ProjectOptions } from "../journal/records.js";
+import type { DockerClient } from "./client.js";
+
+const SHOWN_LINES = 5;
+
+/** Runs `docker compose` for a project. Only its own containers satisfy a later `docker compose up`. */
+export async function dockerCompose(
+  docker: DockerClient,
+  { name, directory, files, envFiles, profiles }: ProjectOptions,
+  environment: Environment,
+  args: readonly string[],
+): Promise<void> {
+  const options = [
+    `--project-name=${name}`,
+    `--project-directory=${directory}`,
+    ...files.map((file) => `--file=${file}`),
+    ...envFiles.map((file) => `--env-file=${file}`),
+    ...profiles.map((profile) => `--profile=${profile}`),
+  ];
+  const child = spawn("docker", ["compose", ...options, ...args], {
+    cwd: directory,
+    env: {
+      // HOME may be that of the project's owner, whose plug-ins must not run as root.
+      DOCKER_CONFIG: `${homedir()}/.docker`,
+      ...environment,
+      DOCKER_HOST: `unix://${docker.socket}`,
+      DOCKER_CONTEXT: undefined,
+      COMPOSE_REMOVE_ORPHANS: "false",
+    },
+    stdio: ["ignore", "ignore", "pipe"],
+    // The terminal's hangup must not reach it.
+    detached: true,
+  });
+
+  const failure = `docker compose ${args[0]} failed for project ${name}`;
+  const [errors, [status]] = await Promise.all([text(child.stderr), once(child, "close")]).catch(
+    (cause: unknown) => {
+      const hint = "install Docker's command and its Compose plug-in";
+      throw new CliError(`${failure}: ${messageOf(cause)}`, { hint, cause });
+    },
+  );
+  if (status !== 0)
+    throw new CliError(failure, { details: errors.trim().split("\n").slice(-SHOWN_LINES) });
+}

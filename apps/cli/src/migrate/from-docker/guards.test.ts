@@ -1,0 +1,72 @@
+import { tmpdir } from "node:os";
+import { expect, it } from "vitest";
+import { dockerContainer } from "../../../test/docker-container.js";
+import { refuseHiddenAddresses } from "../plan/port-addresses.js";
+import { movedProjects } from "./plan.js";
+import { cleanupCommands, undoArrival } from "./run.js";
+import { refuseChangedStates } from "./switch.js";
+import { requireRoomToUndo } from "./way-back.js";
+
+it("stops nothing for an undo whose copies do not fit", async () => {
+  const sides = {
+    api: { volumes: { importDirectory: async () => ({ volumes: tmpdir() }) } },
+    docker: { info: async () => ({ DockerRootDir: tmpdir() }) },
+  };
+  const move = { direction: "from-docker", step: "verify", volumes: [{ bytes: 2 ** 60 }] };
+  await expect(undoArrival(sides, move, ["web is unhealthy"])).rejects.toMatchObject({
+    details: ["web is unhealthy", expect.stringContaining("not enough disk space")],
+  });
+  await expect(requireRoomToUndo(sides, { ...move, step: "create" })).resolves.toBeUndefined();
+});
+
+it("refuses a port whose address only Docker's daemon sets", () => {
+  const ports = (HostIp) => ({ "80/tcp": [{ HostIp, HostPort: "8080" }] });
+  const check = (written, actual) => () =>
+    refuseHiddenAddresses(
+      dockerContainer("shop/web", {
+        HostConfig: { PortBindings: ports(written) },
+        NetworkSettings: { Networks: { bridge: {} }, Ports: ports(actual) },
+      }),
+    );
+  expect(check("", "127.0.0.1")).toThrow("port 8080 of shop-web to 127.0.0.1");
+  expect(check("127.0.0.1", "127.0.0.1")).not.toThrow();
+  expect(check("", "0.0.0.0")).not.toThrow();
+});
+
+it("refuses a plan whose containers have started or stopped since", () => {
+  const check = (wasRunning, Running) => () =>
+    refuseChangedStates({ projects: [{ containers: [{ id: "shop-job", wasRunning }] }] }, [
+      dockerContainer("shop/job", { State: { Running } }),
+    ]);
+  expect(check(true, false)).toThrow("has stopped");
+  expect(check(false, true)).toThrow("has started");
+  expect(check(true, true)).not.toThrow();
+});
+
+it("moves a project again that was taken back by hand", async () => {
+  const session = {
+    api: { units: async () => [{ name: "both-web@1.service", compose: { project: "both" } }] },
+    journal: { state: { projects: [{ name: "both" }, { name: "down" }, { name: "back" }] } },
+  };
+  const containers = [
+    dockerContainer("both/web"),
+    dockerContainer("down/web", { State: { Running: false } }),
+    dockerContainer("back/web"),
+  ];
+  expect(await movedProjects(session, containers)).toEqual(["both", "down"]);
+});
+
+it("names only the moved projects for the cleanup, and spares a volume with Compose files", () => {
+  const move = {
+    projects: [{ name: "shop" }, { name: "tools" }],
+    volumes: [
+      { project: "shop", dockerName: "shop_data" },
+      { project: "tools", dockerName: "tools_stacks" },
+    ],
+  };
+  const earlier = { remembered: { directory: "/var/lib/docker/volumes/tools_stacks/_data/7" } };
+  expect(cleanupCommands(move, [earlier])).toEqual([
+    "docker compose -p shop down --volumes --rmi all",
+    "docker compose -p tools down --rmi all  # tools_stacks has Compose files that are in use",
+  ]);
+});

@@ -1,0 +1,95 @@
+import { migrateDirectory } from "../../commands/compose/remembered.js";
+import type { PlannedUp } from "../../commands/compose/up/plan.js";
+import { reserveAtBoot } from "../boot-routes.js";
+import { planCreation } from "../cluster/projects.js";
+import type { VolumeTransfer } from "../data/index.js";
+import { importImages } from "../images/index.js";
+import { writeAdditions } from "../journal/folders.js";
+import { type Arrival, type MovedProject, newMoveId, savedContainer } from "../journal/records.js";
+import { isRestricted } from "../plan/networks.js";
+import { isManager } from "../plan/roles.js";
+import { beginStep, type Session } from "../session.js";
+import { recordBaseline } from "../verify/index.js";
+import { type Candidate, deployableOf } from "./examine.js";
+import type { ArrivalPlan } from "./plan.js";
+import { reliesOnAutomaticSocket } from "./socket-access.js";
+
+/** The deployments that were planned before the switch, by project. */
+export type EarlyPlans = Map<string, PlannedUp>;
+
+/** Returns the record of a planned move, and writes the files that it refers to. */
+export async function newArrival(
+  { api, environment }: Session,
+  plan: ArrivalPlan,
+): Promise<Arrival> {
+  const projects: MovedProject[] = [];
+  for (const { moved, additions } of plan.candidates) {
+    const remembered = await writeAdditions(
+      migrateDirectory(environment),
+      moved.remembered,
+      additions,
+    );
+    projects.push({ ...moved, remembered });
+  }
+
+  const own = projects.flatMap(({ containers }) => containers.map(({ id }) => id));
+  return {
+    direction: "from-docker",
+    step: "images",
+    id: newMoveId(),
+    projects,
+    networks: plan.networks,
+    volumes: plan.volumes,
+    managers: plan.managers.filter(({ Id }) => !own.includes(Id)).map(savedContainer),
+    keepsSocketSetting: await reliesOnAutomaticSocket(api),
+    hasCreated: false,
+    kept: [],
+  };
+}
+
+/** Does all that is possible while Docker serves. It changes nothing of Docker's. */
+export async function prepareArrival(
+  session: Session,
+  plan: ArrivalPlan,
+  move: Arrival,
+  transfer: VolumeTransfer,
+): Promise<EarlyPlans> {
+  await beginStep(session, move, "images", "Importing the images that Docker runs");
+  const images = await importImages(session, plan.images);
+  const plannable = plan.candidates
+    .filter((candidate) => canPlanEarly(candidate, move))
+    .map(({ moved }) => moved.name);
+  const plans: EarlyPlans = new Map();
+  for (const project of move.projects) {
+    project.images = images.filter((image) => image.project === project.name);
+    if (plannable.includes(project.name))
+      plans.set(project.name, await planCreation(session.context, deployableOf(project)));
+  }
+
+  await beginStep(session, move, "copy", "Copying the volumes while Docker serves");
+  await transfer.prepare();
+
+  await beginStep(session, move, "record", "Recording how the services answer");
+  const pairs = plan.candidates
+    .flatMap(({ pairs }) => pairs)
+    .filter(({ container }) => !isManager(container));
+  move.baseline = await recordBaseline(session, "from-docker", pairs, move.networks);
+  await reserveAtBoot([...session.journal.state.networks, ...move.networks]);
+  return plans;
+}
+
+/** Tells whether the cluster can plan a project while Docker still has its networks and volumes. */
+function canPlanEarly({ moved, read: { project } }: Candidate, move: Arrival): boolean {
+  const joined = move.networks.filter(({ network }) =>
+    moved.externalNetworks.includes(network.Name),
+  );
+  const attachments = Object.values(project.services).flatMap(({ networks = {} }) =>
+    Object.values(networks),
+  );
+  return (
+    !joined.some(({ network }) => isRestricted(network)) &&
+    !attachments.some((attachment) => attachment?.ipv4_address) &&
+    !Object.values(project.networks).some(({ ipam }) => ipam.config?.length) &&
+    !Object.values(project.volumes).some(({ external }) => external)
+  );
+}

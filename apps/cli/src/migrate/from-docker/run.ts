@@ -1,0 +1,161 @@
+import { CliError } from "../../errors.js";
+import { reserveAtBoot } from "../boot-routes.js";
+import { signatureOf } from "../cluster/projects.js";
+import { VolumeTransfer } from "../data/index.js";
+import { nameOf } from "../docker/labels.js";
+import { containersOfProjects, retire } from "../docker/lifecycle.js";
+import { failureLines } from "../failure.js";
+import {
+  type Arrival,
+  type Departure,
+  hasReached,
+  isSwitching,
+  type LeavingProject,
+  type MovedProject,
+  newMoveId,
+  savedContainer,
+} from "../journal/records.js";
+import { outlastTerminal, type Session } from "../session.js";
+import { resumeDeparture } from "../to-docker/run.js";
+import type { ArrivalPlan } from "./plan.js";
+import { type EarlyPlans, newArrival, prepareArrival } from "./prepare.js";
+import { restartedContainers, switchToFlotilla } from "./switch.js";
+import { requireNoRival, requireRoomToUndo } from "./way-back.js";
+
+/** Carries out a plan. If the switch fails, the projects return to Docker. */
+export async function runArrival(session: Session, plan: ArrivalPlan): Promise<void> {
+  const move = await newArrival(session, plan);
+  await complete(session, move, (transfer) => prepareArrival(session, plan, move, transfer));
+}
+
+/** Continues a switch that was interrupted. */
+export async function resumeArrival(session: Session, move: Arrival): Promise<void> {
+  const restarted = await restartedContainers(session, move);
+  const names = restarted.map(nameOf).join(" ");
+  if (restarted.length > 0 && hasReached(move, "start")) {
+    if (restarted.some(({ State }) => State.Running)) {
+      throw new CliError(
+        `cannot continue: Flotilla has the data, but Docker has started ${names}`,
+        {
+          hint: `run docker stop ${names}; what they have written to volumes stays in Docker`,
+        },
+      );
+    }
+    session.context.warn(
+      `warning: Docker has run ${names} since the copy; what they wrote to volumes stays in Docker`,
+    );
+    await retire(session, restarted);
+  } else if (restarted.length > 0) move.id = newMoveId();
+
+  await complete(session, move, async () => new Map());
+}
+
+/** Tells whether the user has deployed a project since its unfinished move started it. */
+export async function isSuperseded({ api, journal }: Session, move: Arrival): Promise<boolean> {
+  if (!hasReached(move, "start")) return false;
+  for (const { name, signature } of journal.state.projects) {
+    const isArriving = move.projects.some((project) => project.name === name);
+    if (isArriving && signature !== (await signatureOf(api, name))) return true;
+  }
+  return false;
+}
+
+/** Turns an unfinished switch around. Docker's containers become as they were, with any new writes. */
+export async function undoArrival(
+  session: Session,
+  move: Arrival,
+  failure?: readonly string[],
+): Promise<void> {
+  await requireRoomToUndo(session, move, failure);
+  await requireNoRival(session, move, failure);
+  const projects: LeavingProject[] = [];
+  for (const {
+    name,
+    containers: planned,
+    images,
+    definedNetworks,
+    externalNetworks,
+  } of move.projects) {
+    const present = await containersOfProjects(session.docker, [{ name }]);
+    const containers = present.map(
+      (container) => planned.find(({ id }) => id === container.Id) ?? savedContainer(container),
+    );
+    projects.push({
+      name,
+      running: [],
+      volumes: {},
+      networks: [...definedNetworks, ...externalNetworks],
+      images,
+      containers,
+    });
+  }
+
+  const departure: Departure = {
+    direction: "to-docker",
+    step: "stop-flotilla",
+    id: newMoveId(),
+    projects,
+    volumes: hasReached(move, "start") ? move.volumes : [],
+    kept: [],
+    undoes: { hasCreated: move.hasCreated, ...(failure && { failure }) },
+  };
+  await resumeDeparture(session, departure);
+}
+
+async function complete(
+  session: Session,
+  move: Arrival,
+  prepare: (transfer: VolumeTransfer) => Promise<EarlyPlans>,
+): Promise<void> {
+  const { journal, say } = session;
+  try {
+    await using transfer = new VolumeTransfer(session, "from-docker", move.volumes, move.id);
+    const plans = await prepare(transfer);
+    outlastTerminal();
+    await switchToFlotilla(session, move, transfer, plans);
+  } catch (error) {
+    if (!isSwitching(move)) {
+      await journal.endMove();
+      // A reservation that stays is harmless, and must not hide the error.
+      await reserveAtBoot(journal.state.networks).catch(() => undefined);
+      throw error;
+    }
+    const failure = failureLines(error);
+    say(`The move has failed, and is being undone: ${failure[0]}`);
+    await journal.releaseSpace();
+    return undoArrival(session, move, failure);
+  }
+  await journal.endMove();
+  printResult(session, move);
+}
+
+function printResult({ journal, say }: Session, move: Arrival): void {
+  const { projects, kept } = move;
+  say(
+    `Flotilla now runs ${projects.map(({ name }) => name).join(", ")}. Use flotilla compose in their folders.`,
+  );
+  for (const copy of kept)
+    say(`  The data of an earlier move is kept; flotilla volume rm ${copy} deletes it.`);
+  say(
+    "Docker keeps its stopped containers, images and volumes. flotilla migrate to-docker goes back.",
+  );
+  say("To free that space later, run:");
+  for (const command of cleanupCommands(move, journal.state.projects)) say(`  ${command}`);
+}
+
+/** Returns the commands that delete what Docker still has of the projects of a move, and of no other. */
+export function cleanupCommands(
+  { projects, volumes }: Arrival,
+  allMoved: readonly MovedProject[],
+): string[] {
+  // A manager such as Portainer keeps the files of its stacks in a volume.
+  const withFiles = volumes.filter(({ dockerName }) =>
+    allMoved.some(({ remembered }) => remembered.directory.includes(`/volumes/${dockerName}/`)),
+  );
+  return projects.map(({ name }) => {
+    const kept = withFiles.find(({ project }) => project === name);
+    return kept
+      ? `docker compose -p ${name} down --rmi all  # ${kept.dockerName} has Compose files that are in use`
+      : `docker compose -p ${name} down --volumes --rmi all`;
+  });
+}

@@ -1,0 +1,180 @@
+/**
+ * The switch from Docker. Its order keeps the two sides from running at once, wherever it is interrupted:
+ *
+ * 1. Docker's containers lose their restart policies, and stop. No boot starts them after that.
+ * 2. The data is copied, and Flotilla's containers are created but not started.
+ * 3. The journal records the step `start`. Before it, Docker has the present data; after it, Flotilla.
+ */
+import { CliError } from "../../errors.js";
+import { allSettled, bothSettled, forProjects } from "../all-settled.js";
+import { createNetworks, releaseSubnets } from "../cluster/networks.js";
+import { createProject, signatureOf, startProject, stopProject } from "../cluster/projects.js";
+import type { VolumeTransfer } from "../data/index.js";
+import { nameOf } from "../docker/labels.js";
+import { containersOfProjects, existingContainers, retire } from "../docker/lifecycle.js";
+import { removeNetworks } from "../docker/networks.js";
+import type { DockerContainer } from "../docker/types.js";
+import { remember } from "../journal/folders.js";
+import { type Arrival, hasReached, isSwitching } from "../journal/records.js";
+import { creationRounds } from "../plan/creation-order.js";
+import { isOneOff } from "../plan/inventory.js";
+import { isManager } from "../plan/roles.js";
+import { beginStep, type Session } from "../session.js";
+import { verifyMove } from "../verify/index.js";
+import { deployableOf } from "./examine.js";
+import type { EarlyPlans } from "./prepare.js";
+import { withSocketAccess } from "./socket-access.js";
+
+/** Switches to Flotilla, or continues that. Each step can be repeated. Throws if the result differs. */
+export async function switchToFlotilla(
+  session: Session,
+  move: Arrival,
+  transfer: VolumeTransfer,
+  plans: EarlyPlans,
+): Promise<void> {
+  const { api, context, docker } = session;
+  if (!hasReached(move, "start")) {
+    await stopDocker(session, move);
+
+    await beginStep(session, move, "copy-changes", "Copying the last changes");
+    const [kept] = await bothSettled(
+      transfer.finish(),
+      removeNetworks(docker, move.networks, move.projects),
+    );
+    move.kept = [...new Set([...move.kept, ...kept])];
+
+    move.hasCreated = true;
+    await beginStep(session, move, "networks", "Moving the networks' subnets");
+    await createNetworks(api, move.networks);
+
+    await beginStep(session, move, "create", "Creating Flotilla's containers");
+    await createProjects(session, move, plans);
+    const restarted = await restartedContainers(session, move);
+    if (restarted.length > 0)
+      throw new CliError(
+        `something has started ${restarted.map(nameOf).join(", ")} during the move`,
+      );
+  }
+
+  await beginStep(session, move, "start", "Starting the projects");
+  await forProjects(session, move.projects, ({ name, running, completed }) =>
+    startProject(context, name, running, completed),
+  );
+
+  await beginStep(session, move, "verify", "Comparing the services with the record");
+  const images = move.projects.flatMap((project) => project.images);
+  const details = move.baseline
+    ? await verifyMove(session, move.baseline, { images, volumes: move.volumes })
+    : [];
+  if (details.length > 0)
+    throw new CliError("the services differ from what Docker ran", { details });
+}
+
+/** Returns the projects' containers that Docker has started or created since the move stopped them. */
+export async function restartedContainers(
+  { docker }: Session,
+  { projects, lastStarts }: Arrival,
+): Promise<DockerContainer[]> {
+  const containers = await containersOfProjects(docker, projects);
+  return containers.filter(
+    ({ Id, State }) => State.Running || State.StartedAt !== lastStarts?.[Id],
+  );
+}
+
+async function stopDocker(session: Session, move: Arrival): Promise<void> {
+  const {
+    docker,
+    journal: { state },
+  } = session;
+  const isResumed = isSwitching(move);
+  const containers = await plannedContainers(session, move);
+  if (!isResumed) {
+    refuseChangedStates(move, containers);
+    const names = move.networks.map(({ network }) => network.Name);
+    const others = state.projects.filter(
+      ({ name }) => !move.projects.some((one) => one.name === name),
+    );
+    state.projects = [...others, ...move.projects];
+    state.networks = [
+      ...state.networks.filter(({ network }) => !names.includes(network.Name)),
+      ...move.networks,
+    ];
+    state.managers = [...state.managers, ...move.managers];
+  }
+
+  await beginStep(session, move, "stop-docker", "Stopping Docker's containers");
+  // Someone may have started the containers that an interrupted move had created.
+  if (move.hasCreated)
+    await allSettled(move.projects, ({ name }) => stopProject(session.context, name));
+  await retire(session, [
+    ...(await existingContainers(docker, move.managers)),
+    ...containers.filter(isManager),
+  ]);
+  await retire(
+    session,
+    containers.filter((container) => !isManager(container)),
+  );
+
+  const stopped = await containersOfProjects(docker, move.projects);
+  move.lastStarts = Object.fromEntries(stopped.map(({ Id, State }) => [Id, State.StartedAt]));
+}
+
+/** Throws if the plan would run a job again that has finished since, or leave out a container that has started. */
+export function refuseChangedStates(
+  { projects }: Arrival,
+  containers: readonly DockerContainer[],
+): void {
+  const planned = projects.flatMap((project) => project.containers);
+  const changed = containers.find(({ Id, State }) =>
+    planned.some(({ id, wasRunning }) => id === Id && wasRunning !== State.Running),
+  );
+  if (changed === undefined) return;
+  const event = changed.State.Running ? "started" : "stopped";
+  throw new CliError(`${nameOf(changed)} has ${event} since the plan was made`, {
+    hint: "Docker still serves; run the command again",
+  });
+}
+
+/** Returns the projects' containers. Throws if one is new, because the plan's images and volumes may not fit it. */
+async function plannedContainers(
+  { docker }: Session,
+  { projects }: Arrival,
+): Promise<DockerContainer[]> {
+  const planned = projects.flatMap(({ containers }) => containers.map(({ id }) => id));
+  const containers = await containersOfProjects(docker, projects);
+  const added = containers.find(
+    (container) =>
+      !planned.includes(container.Id) && (container.State.Running || !isOneOff(container)),
+  );
+  if (added === undefined) return containers;
+  throw new CliError(`Docker has created ${nameOf(added)} since the plan was made`, {
+    hint: "run the command again",
+  });
+}
+
+async function createProjects(session: Session, move: Arrival, plans: EarlyPlans): Promise<void> {
+  const { api, context, environment, journal } = session;
+  await withSocketAccess(session, move, async () => {
+    for (const round of creationRounds(move.projects)) {
+      await forProjects(session, round, async (project) => {
+        await createProject(context, deployableOf(project), plans.get(project.name));
+        plans.delete(project.name);
+      });
+    }
+  });
+
+  // The units now have the subnets that their files define, and a later edit must be able to change those.
+  const declared = move.networks.filter(({ isDeclared }) => isDeclared);
+  await releaseSubnets(
+    api,
+    declared.map(({ network }) => network.Name),
+  );
+
+  const arriving = journal.state.projects.filter(({ name }) =>
+    move.projects.some((project) => project.name === name),
+  );
+  for (const project of arriving) await remember(environment, project.remembered);
+  await allSettled(arriving, async (project) => {
+    project.signature = await signatureOf(api, project.name);
+  });
+}

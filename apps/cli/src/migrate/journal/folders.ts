@@ -1,0 +1,91 @@
+// Writes the options that `flotilla compose` reads in the folder of a moved project.
+import { randomBytes } from "node:crypto";
+import { rm, stat } from "node:fs/promises";
+import { join } from "node:path";
+import {
+  envFilesOf,
+  filesOf,
+  folderRecordPath,
+  type Remembered,
+  readFolderRecord,
+  realPathOf,
+} from "../../commands/compose/remembered.js";
+import type { Environment } from "../../options/global-options.js";
+import { replaceFile } from "./files.js";
+import type { MovedProject, ProjectOptions } from "./records.js";
+
+/** The settings that a project's own files lack. */
+export interface Additions {
+  readonly variables: Readonly<Record<string, string>>;
+  /** Compose keys, by service. */
+  readonly services: Readonly<Record<string, object>>;
+}
+
+/**
+ * Writes a project's additions into `directory`, for the owner of its folder. Each move uses new
+ * names, because older revisions and Docker's containers may refer to earlier files.
+ */
+export async function writeAdditions(
+  directory: string,
+  project: Remembered,
+  { variables, services }: Additions,
+): Promise<Remembered> {
+  const { uid } = await stat(project.directory);
+  async function write(extension: string, text: string): Promise<string> {
+    const path = join(directory, `${project.name}-${randomBytes(4).toString("hex")}.${extension}`);
+    await replaceFile(path, text, { uid });
+    return path;
+  }
+
+  const lines = Object.entries(variables).map(([name, value]) => `${name}=${quoted(value)}\n`);
+  const override = JSON.stringify({ services }, undefined, 2).replaceAll("$", () => "$$");
+  return {
+    ...project,
+    ...(lines.length > 0 && { variablesFile: await write("env", lines.join("")) }),
+    ...(Object.keys(services).length > 0 && { overrideFile: await write("yaml", override) }),
+  };
+}
+
+function quoted(value: string): string {
+  const escaped = value
+    .replace(/["$\\]/g, "\\$&")
+    .replaceAll("\n", "\\n")
+    .replaceAll("\r", "\\r");
+  return `"${escaped}"`;
+}
+
+/** Returns the options that load a moved project as it ran under Docker. */
+export function optionsOf({
+  remembered,
+  profiles,
+}: Pick<MovedProject, "remembered" | "profiles">): ProjectOptions {
+  const { name, directory } = remembered;
+  return {
+    name,
+    directory,
+    files: filesOf(remembered),
+    envFiles: envFilesOf(remembered),
+    profiles,
+  };
+}
+
+/** Makes a project's options the defaults of its folder. */
+export function remember(environment: Environment, project: Remembered): Promise<void> {
+  return replaceEntry(environment, project, [project]);
+}
+
+/** Undoes {@link remember}. The additions stay, because Docker's containers may refer to them. */
+export function forget(environment: Environment, project: Remembered): Promise<void> {
+  return replaceEntry(environment, project, []);
+}
+
+async function replaceEntry(
+  environment: Environment,
+  { name, directory }: Remembered,
+  entries: readonly Remembered[],
+): Promise<void> {
+  const path = folderRecordPath(environment, realPathOf(directory));
+  const projects = [...readFolderRecord(path).filter((other) => other.name !== name), ...entries];
+  if (projects.length === 0) return rm(path, { force: true });
+  await replaceFile(path, `${JSON.stringify({ projects }, undefined, 2)}\n`, { mode: 0o644 });
+}

@@ -1,0 +1,181 @@
+// Decides whether Docker's old containers can take a project back, or else how it gets new ones.
+import { existsSync } from "node:fs";
+import { composeCommand, type ServicePlan } from "@flotilla/client";
+import { bindVolumePrefix } from "@flotilla/compose/convert";
+import { isStopped } from "../../commands/compose/containers.js";
+import { isInEffect } from "../../commands/compose/data/groups.js";
+import { isTimer } from "../../commands/compose/deployed.js";
+import { fetchSourceInfo } from "../../commands/compose/source/recorded.js";
+import type { ReadProject } from "../../commands/compose/up/read-project.js";
+import { upRequest } from "../../commands/compose/up/request.js";
+import type { Detailed } from "../../containers/details.js";
+import { CliError } from "../../errors.js";
+import {
+  CREATE_ONLY,
+  convert,
+  countByService,
+  declaredVolumesOf,
+  requireInPlace,
+  signatureOf,
+  unitsOf,
+} from "../cluster/projects.js";
+import { dockerCompose } from "../docker/compose.js";
+import { existingContainers } from "../docker/lifecycle.js";
+import type { LeavingProject, MovedProject } from "../journal/records.js";
+import { type NetworkRoles, networkRolesOf } from "../plan/creation-order.js";
+import { isPredefined } from "../plan/groups.js";
+import { loadWithProfiles } from "../plan/recover-project.js";
+import { note, type Row } from "../plan/rows.js";
+import type { Session } from "../session.js";
+import { refuseCopy, refuseRemotePaths } from "./guards.js";
+
+/** A project that Docker can run. */
+export type Examined = LeavingProject & NetworkRoles;
+
+/** Examines a project without changing anything. Throws the reason if it cannot move. */
+export async function examine(
+  session: Session,
+  name: string,
+  containers: readonly Detailed[],
+): Promise<{ project: Examined; rows: Row[] }> {
+  const regular = containers.filter(({ isOneOff }) => !isOneOff);
+  const oneOff = containers.find((container) => container.isOneOff && !isStopped(container));
+  if (oneOff)
+    throw new CliError(`the one-off container ${oneOff.name} is running`, {
+      hint: "wait for its end",
+    });
+  if (regular.length === 0)
+    throw new CliError("it is down, so its images and settings are unknown", {
+      hint: "run flotilla compose create in its folder",
+    });
+  await refuseCopy(session, name);
+  await refuseRemotePaths(session, name, regular);
+
+  const moved = session.journal.state.projects.find((project) => project.name === name);
+  const earlierNetworks = moved ? [...moved.definedNetworks, ...moved.externalNetworks] : [];
+  const timers = (await unitsOf(session.api, name)).filter(
+    (unit) => isTimer(unit.name) && unit.desired === "launched",
+  );
+  const live = regular.filter((container) => !isStopped(container)).map(({ unit }) => unit);
+  const project = {
+    name,
+    running: [...live, ...timers].map((unit) => unit.name),
+    networks: [
+      ...new Set([...earlierNetworks, ...regular.flatMap(({ networks }) => networks)]),
+    ].filter((network) => !isPredefined(network)),
+    images: moved?.images ?? [],
+    volumes: moved?.volumes ?? {},
+    containers: [],
+  };
+  if (moved && (await isCurrent(session, moved))) {
+    const { definedNetworks, externalNetworks } = moved;
+    return { project: { ...project, definedNetworks, externalNetworks }, rows: [] };
+  }
+
+  const { recreation, read } = await planRecreation(session, name, regular, moved);
+  return {
+    project: {
+      ...project,
+      ...networkRolesOf(read.project),
+      recreation,
+      volumes: declaredVolumesOf(read),
+    },
+    rows: extensionNotes(read),
+  };
+}
+
+/** Tells whether Docker still has containers with a project's present images and settings. */
+async function isCurrent(
+  { api, docker }: Session,
+  { name, signature, containers }: MovedProject,
+): Promise<boolean> {
+  const existing = await existingContainers(docker, containers);
+  // A local path can become a copy in the cluster without any change to its units.
+  const hasCopies = (await api.volumes.list()).some(
+    (volume) =>
+      volume.name.startsWith(bindVolumePrefix(name)) && isInEffect(volume) && !volume.path,
+  );
+  return (
+    !hasCopies &&
+    existing.length === containers.length &&
+    signature === (await signatureOf(api, name))
+  );
+}
+
+/** Finds the files from which Docker Compose creates the containers. They must be what Flotilla runs. */
+async function planRecreation(
+  session: Session,
+  name: string,
+  containers: readonly Detailed[],
+  moved: MovedProject | undefined,
+): Promise<{ recreation: NonNullable<LeavingProject["recreation"]>; read: ReadProject }> {
+  const { api, context, docker } = session;
+  const source = await fetchSourceInfo(api, name);
+  if (source === undefined || !source.composeFiles.every((file) => existsSync(file))) {
+    const hint = `run flotilla compose -p ${name} checkout FOLDER, and deploy it from there`;
+    throw new CliError("the files that it was deployed from are not on this server", { hint });
+  }
+
+  const { directory, composeFiles: files, envFiles } = source;
+  const shell = { ...session.environment, ...moved?.remembered.identity, PWD: directory };
+  const services = containers.map(({ service }) => service);
+  const loading = {
+    cwd: directory,
+    projectDirectory: directory,
+    name,
+    files,
+    envFiles,
+    environment: shell,
+  };
+  const inputs = (await loadWithProfiles(loading, services)).inputs?.();
+  const options = { name, directory, files, envFiles, profiles: inputs?.profiles ?? [] };
+  const replicas = countByService(services);
+  const read = await convert(context, { options, environment: shell, replicas });
+
+  const plan = await api.deployments.plan(
+    name,
+    upRequest({ ...read, recreates: () => false }, CREATE_ONLY),
+  );
+  const differing = [...plan.services.filter(differs), ...read.orphans].map(
+    ({ service }) => service,
+  );
+  if (differing.length > 0) {
+    throw new CliError(
+      `its files or variables differ from what Flotilla runs, for ${differing.join(", ")}`,
+      {
+        hint: `undo the edits, or apply them: ${composeCommand(name, source)} up --remove-orphans`,
+      },
+    );
+  }
+  requireInPlace(read);
+  await dockerCompose(docker, options, shell, ["config", "--quiet"]);
+
+  // An interrupted move may continue in another shell.
+  const words = [...(inputs?.contents.values() ?? [])].flatMap((content) =>
+    Buffer.from(content).toString().split(/\W+/),
+  );
+  const used = Object.entries(shell).filter(
+    ([key]) => key === "HOME" || key === "PWD" || words.includes(key),
+  );
+  return {
+    recreation: {
+      options,
+      environment: Object.fromEntries(used),
+      replicas,
+    },
+    read,
+  };
+}
+
+function differs({ action, changed }: ServicePlan): boolean {
+  return action === "create" || changed.length > 0;
+}
+
+function extensionNotes({ project }: ReadProject): Row[] {
+  return Object.entries(project.services).flatMap(([name, service]) => {
+    const keys = Object.keys(service["x-flotilla"] ?? {});
+    return keys.length > 0
+      ? note(project.name, `${name} loses the x-flotilla settings ${keys.join(", ")}`)
+      : [];
+  });
+}

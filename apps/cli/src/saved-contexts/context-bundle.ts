@@ -1,0 +1,43 @@
+import { createHash } from "node:crypto";
+import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { ContextBundle, NamedContext } from "@flotilla/client/context";
+import type { Environment } from "../options/global-options.js";
+import { certificatesDirectory } from "./contexts-file.js";
+
+/** Writes a bundle's certificates and key beside the contexts file, and returns its context. */
+export function storeBundle(environment: Environment, bundle: ContextBundle): NamedContext {
+  const id = createHash("sha256").update(bundle.certificate).digest("hex").slice(0, 16);
+  const directory = join(certificatesDirectory(environment), id);
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const write = (name: string, text: string): string => {
+    const path = join(directory, name);
+    writeFileSync(`${path}.${process.pid}`, text, { mode: 0o600 });
+    renameSync(`${path}.${process.pid}`, path);
+    return path;
+  };
+  return {
+    endpoint: bundle.endpoints.join(),
+    caFile: write("ca.crt", bundle.ca),
+    certFile: write("client.crt", bundle.certificate),
+    keyFile: write("client.key", bundle.key),
+  };
+}
+
+/** Deletes the files that were stored for a context, unless one of the remaining contexts uses them. */
+export function deleteStoredFiles(
+  environment: Environment,
+  { keyFile }: NamedContext,
+  remaining: Readonly<Record<string, NamedContext>>,
+): void {
+  if (keyFile === undefined || dirname(dirname(keyFile)) !== certificatesDirectory(environment))
+    return;
+  const directory = dirname(keyFile);
+  const files = Object.values(remaining).flatMap((each) => [
+    each.caFile,
+    each.certFile,
+    each.keyFile,
+  ]);
+  if (files.some((file) => file !== undefined && dirname(file) === directory)) return;
+  rmSync(directory, { recursive: true, force: true });
+}

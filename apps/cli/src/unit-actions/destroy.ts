@@ -1,0 +1,62 @@
+import { ClientError } from "@flotilla/client";
+import { attemptAll } from "../cluster-units/attempt-all.js";
+import { attempt, type UnitContext } from "../cluster-units/outcome.js";
+import { withoutPodContainers } from "../cluster-units/pod-arguments.js";
+import { poll, shareBefore, type WaitOptions } from "../cluster-units/wait.js";
+import { warnUnknown } from "./desire.js";
+
+/**
+ * `flotilla destroy`: removes units and waits until no machine has them. Unknown units are skipped.
+ * All are removed before any is awaited, or a later one could be scheduled into the room freed by
+ * the first.
+ */
+export async function destroy(
+  context: UnitContext,
+  args: readonly string[],
+  options: WaitOptions & { readonly block: boolean },
+): Promise<void> {
+  const whole = await withoutPodContainers(context.api, args);
+  const removed = await attemptAll(context, whole, (own, { name: { name } }) => remove(own, name));
+  await reportRemovals(context, removed, options);
+}
+
+/** Waits until destroyed units are on no machine, and reports each. One listing serves all that are gone. */
+export async function reportRemovals(
+  context: UnitContext,
+  removed: readonly string[],
+  { block, ...wait }: WaitOptions & { readonly block: boolean },
+): Promise<void> {
+  let loaded: ReadonlySet<string> | undefined;
+  for (const [index, name] of removed.entries()) {
+    await attempt(context, name, async () => {
+      if (block && loaded?.has(name) !== false) {
+        loaded = await untilGone(context, name, { ...wait, share: shareBefore(index, removed) });
+      }
+      await context.outcomes.add({ unit: name, result: "destroyed" }, `Destroyed ${name}\n`);
+    });
+  }
+}
+
+/** Destroys a unit. Returns its name, or undefined if it did not exist. */
+async function remove(context: UnitContext, name: string): Promise<string | undefined> {
+  try {
+    await context.api.destroy(name);
+    return name;
+  } catch (error) {
+    if (!ClientError.is(error) || error.code !== "unknown-unit") throw error;
+    await warnUnknown(context, name);
+    return undefined;
+  }
+}
+
+/** Resolves to the units that are still loaded. */
+function untilGone(context: UnitContext, name: string, wait: WaitOptions): Promise<Set<string>> {
+  return poll(context, `${name} to be removed`, wait, async () => {
+    const states = await context.api.states();
+    const left = states.filter((state) => state.name === name);
+    const [first] = left;
+    return first === undefined
+      ? { value: new Set(states.map((state) => state.name)) }
+      : { waiting: `still loaded on ${left.length} machines (${first.active})` };
+  });
+}

@@ -1,0 +1,59 @@
+/** `stop` and `destroy` of a folder. They go by the cluster's units, so they work whatever the files say now. */
+import type { Client } from "@flotilla/client";
+import type { UnitContext } from "../../cluster-units/outcome.js";
+import { CliError } from "../../errors.js";
+import { Graph } from "../../folder-compiler/graph.js";
+import { type DeployedUnit, readDeployed } from "../../folder-plan/deployed.js";
+import { type DesireOptions, report, takeAll } from "../desire.js";
+import { destroy } from "../destroy.js";
+
+const TRIGGER = /\.(?:timer|socket|path|automount)$/;
+
+/** Returns the cluster's units of a directory, and throws if there are none. */
+export async function membersOf(api: Client, directory: string): Promise<DeployedUnit[]> {
+  const deployed = await readDeployed(api, directory);
+  if (deployed.size > 0) return [...deployed.values()];
+  throw new CliError(`no unit in the cluster was started from the folder ${directory}`, {
+    code: "unknown-unit",
+    hint: "if its units were started singly, name them; flotilla list-unit-files lists them",
+  });
+}
+
+export async function stopFolder(
+  context: UnitContext,
+  directory: string,
+  options: DesireOptions,
+): Promise<void> {
+  await stopInOrder(context, await membersOf(context.api, directory), options);
+}
+
+/** Removes a folder's units. Its volumes stay. */
+export async function destroyFolder(
+  context: UnitContext,
+  directory: string,
+  options: DesireOptions,
+): Promise<void> {
+  const members = await membersOf(context.api, directory);
+  const silent = { ...context, outcomes: { add: async () => undefined } };
+  await stopInOrder(silent, members, options);
+
+  const names = members.map(({ name }) => name);
+  await destroy(context, names, options);
+}
+
+/** Stops units in the reverse order of their start. Those that would start others again come first. */
+export async function stopInOrder(
+  context: UnitContext,
+  units: readonly DeployedUnit[],
+  options: DesireOptions,
+): Promise<void> {
+  const loaded = units.filter(({ desired }) => desired !== "inactive");
+  const ordered = new Graph(loaded.map(({ draft }) => draft)).inStartOrder().reverse();
+  const starters = ordered.filter(
+    (draft) => TRIGGER.test(draft.name.name) || draft.lines("Unit", "Upholds").length > 0,
+  );
+  for (const { name } of new Set([...starters, ...ordered])) {
+    const stopping = await takeAll(context, [name.name], "loaded");
+    await report(context, stopping, "loaded", { ...options, verb: "stop" });
+  }
+}

@@ -1,0 +1,103 @@
+/** Finds the local edits that a command does not apply. A command that meets one must not report success. */
+
+import { existsSync } from "node:fs";
+import { basename, dirname } from "node:path";
+import type { UnitDetail } from "@flotilla/client";
+import { serviceNameOf } from "@flotilla/units";
+import type { UnitContext } from "../cluster-units/outcome.js";
+import type { Context } from "../command-context.js";
+import { CliError } from "../errors.js";
+import { folderNameOf, isDirectory } from "../folder-compiler/listing.js";
+import { folderOf } from "../folder-plan/deployed.js";
+import { dropInsOf, isIncluded } from "../unit-files/local-drop-ins.js";
+import { isSameFile } from "../unit-files/same-file.js";
+import { type UnitArgument, unitArgument } from "../unit-files/unit-argument.js";
+import {
+  dropInOwner,
+  hasContainerSection,
+  readTemplateFile,
+  readUnitFile,
+} from "../unit-files/unit-source.js";
+
+/**
+ * Returns an error if the local files of an argument differ from the cluster's version of the unit or its
+ * template. `fix` names the option that would apply the unit's own file.
+ */
+export async function unappliedEdit(
+  context: Context,
+  unit: UnitArgument,
+  known: UnitDetail,
+  fix?: string,
+): Promise<CliError | undefined> {
+  const own = readUnitFile(unit);
+  const local = own ?? readTemplateFile(unit);
+  if (local === undefined)
+    return known.name === unit.name.name ? strayDropIn(unit, known) : undefined;
+
+  if (folderOf(known) !== undefined) {
+    const isEdited = await isEditedInFolder(context, known, unit.path);
+    return isEdited ? differs(known, unit.path, folderHint(known)) : undefined;
+  }
+  if (isSameFile(known, local)) return undefined;
+
+  const path = own === undefined ? unit.path.replace(/@[^/\\]*(?=\.\w+$)/, "@") : unit.path;
+  const how = (own !== undefined && fix) || `flotilla deploy ${path}`;
+  return differs(known, path, `use ${how} to apply the file`);
+}
+
+/** Tells whether the folder of the file at `path` would give a unit another version than it has. */
+async function isEditedInFolder(
+  context: Context,
+  known: UnitDetail,
+  path: string,
+): Promise<boolean> {
+  const directory = dirname(path);
+  if (folderNameOf(directory) !== folderOf(known)) return true;
+
+  const { prepareFolder } = await import("../folder-plan/prepare.js");
+  const { units } = await prepareFolder({ ...context, warn: () => undefined }, directory);
+  return units.find(({ name }) => name === (known.pod ?? known.name))?.isEdited ?? true;
+}
+
+/** Adds a failure for each argument whose local file differs from the cluster's, for commands that send none. */
+export async function reportUnappliedEdits(
+  context: UnitContext,
+  args: readonly string[],
+): Promise<void> {
+  // A bare name asks for the cluster's unit, as after a rollback.
+  for (const unit of args.filter((arg) => existsSync(arg) && !isDirectory(arg)).map(unitArgument)) {
+    const known = await context.api.findUnit(unit.name.name);
+    const edit = known && (await unappliedEdit(context, unit, known));
+    if (edit !== undefined) context.failures.push(edit);
+  }
+}
+
+/** Throws if a unit belongs to a folder. Alone, its file would lose its paths, networks and placement. */
+export function refuseFolderMember(known: UnitDetail | undefined): void {
+  if (known === undefined || folderOf(known) === undefined) return;
+  throw new CliError(`cannot deploy ${known.name} alone: it belongs to a folder`, {
+    code: "unit-differs",
+    hint: folderHint(known),
+  });
+}
+
+function folderHint(known: UnitDetail): string {
+  return `run flotilla deploy with the directory of the folder ${folderOf(known)}`;
+}
+
+function differs({ name }: UnitDetail, path: string, hint: string): CliError {
+  const message = `unit ${name} in the cluster differs from ${path}, which was not applied`;
+  return new CliError(message, { code: "unit-differs", hint });
+}
+
+function strayDropIn(unit: UnitArgument, { name, content }: UnitDetail): CliError | undefined {
+  // Shared drop-ins, such as a template's, say nothing about this unit in particular.
+  const unused = dropInsOf(dropInOwner(unit, hasContainerSection(content))).find(
+    (path) => serviceNameOf(basename(dirname(path), ".d")) === name && !isIncluded(content, path),
+  );
+  if (unused === undefined) return undefined;
+  return new CliError(`${unused} is not applied: no unit file lies beside it`, {
+    code: "unit-differs",
+    hint: "put the unit's file there, and deploy it",
+  });
+}
