@@ -60,15 +60,15 @@ export const AREAS = {
     ],
   },
   "folders of units": {
-    sources: [packages("units"), cli("folder units"), commands("folder units")],
+    sources: [packages("units"), cli("folder- unit- cluster-units"), commands("units")],
     tests: [harnessTests("folders units fleet comparison/quadlet compatibility/timers")],
   },
   "the move from Docker": {
-    sources: [commands("migrate"), packages("internal/src/tree-copy")],
+    sources: [cli("migrate"), commands("migrate"), packages("internal/src/tree-copy")],
     tests: [harnessTests("migrate")],
   },
   "Docker's API": {
-    sources: [features("docker-api"), commands("docker")],
+    sources: [features("docker-api"), cli("containers"), commands("docker")],
     tests: [harnessTests("docker-api compatibility/ingress-and-traefik")],
   },
   "projects and access": {
@@ -99,7 +99,12 @@ export const AREAS = {
     tests: [harnessTests("network failover/waiting-client ingress/address migrate/subnets")],
   },
   images: {
-    sources: [features("images spreading"), packages("image"), commands("images trust")],
+    sources: [
+      features("images spreading"),
+      packages("image"),
+      cli("one-off"),
+      commands("images trust"),
+    ],
     tests: [harnessTests("images disk durability/power-loss")],
   },
   "containers and the agent": {
@@ -107,7 +112,8 @@ export const AREAS = {
       daemon("agent"),
       features("pods"),
       packages("container supervisor runtime-api"),
-      commands("exec journal supervise"),
+      cli("exec journal"),
+      commands("supervise"),
     ],
     tests: [
       harnessTests("units pods fleet failover exec supervise membership/runtime-choice"),
@@ -161,7 +167,10 @@ export const AREAS = {
     ],
   },
   "the rest of the CLI": {
-    sources: ["apps/cli", cli("completion contexts distribution output")],
+    sources: [
+      "apps/cli",
+      cli("command-line completion distribution local-process options output saved-contexts"),
+    ],
     tests: [harnessTests("cli bad-input ci-client connect-timeout fleet windows compose/verbs")],
   },
   "the rest of the daemon, and shared code": {
