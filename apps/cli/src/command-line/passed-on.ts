@@ -1,6 +1,6 @@
 import type { Command } from "commander";
-import { composeArguments } from "../commands/compose/arguments.js";
 import { dockerArguments } from "../commands/docker/arguments.js";
+import { composeArguments } from "../projects/arguments.js";
 
 /** The commands that run a user's program, and the number of arguments before that program. */
 const ARGUMENTS_BEFORE: Readonly<Record<string, number>> = { exec: 1, run: 1, ssh: 1 };

@@ -5,6 +5,7 @@ import { withContainerArguments } from "../cluster-units/pod-arguments.js";
 import { Selection } from "../cluster-units/selection.js";
 import type { Context, ContextOf } from "../command-context.js";
 import { Exit } from "../errors.js";
+import { printable } from "../images/printable.js";
 import { type JournalCommandOptions, journal } from "../journal/journal.js";
 import { JOURNAL_FORMATS, journalText } from "../journal/line-text.js";
 import { ignored } from "../options/global-options.js";
@@ -20,7 +21,6 @@ import { ago, bytes, longTime } from "../output/times.js";
 import { unitArgument } from "../unit-files/unit-argument.js";
 import { autoscalersOf } from "./autoscale/lookup.js";
 import { explanationLines } from "./autoscale/text.js";
-import { printable } from "./images/printable.js";
 import { standbyLines } from "./volumes/standby-text.js";
 
 /** Adds `cat`, `status`, `journal`, `explain` and `cluster`. */

@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import type { ContextOf } from "../command-context.js";
 import type { Environment } from "../options/global-options.js";
 import { formatOption } from "../output/format-option.js";
-import { verbAction } from "./compose/verb-action.js";
+import { verbAction } from "../projects/verb-action.js";
 
 /** Adds `flotilla migrate`. Its commands are loaded only when they run. */
 export function addMigrate(program: Command, context: ContextOf, environment: Environment): void {

@@ -1,7 +1,7 @@
 import type { UnitInfo } from "@flotilla/client";
 import type { Command } from "commander";
-import { loadComposeProject } from "../commands/compose/project.js";
 import type { Environment } from "../options/global-options.js";
+import { loadComposeProject } from "../projects/load-project.js";
 
 /** The command whose argument is being completed. */
 export interface CompletedCommand {

@@ -6,7 +6,6 @@ import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
 import { labelOf } from "@flotilla/internal/node";
 import { formatDiagnostic } from "@flotilla/units";
 import type { Context } from "../command-context.js";
-import { StoredFiles } from "../commands/compose/stored-files.js";
 import type { Draft } from "../folder-compiler/draft.js";
 import {
   contentOf,
@@ -19,6 +18,7 @@ import { Graph } from "../folder-compiler/graph.js";
 import { findGroups, type Group, modelOf, tieGroup } from "../folder-compiler/groups.js";
 import { loadFolder } from "../folder-compiler/load-folder.js";
 import { printable } from "../output/printable.js";
+import { StoredFiles } from "../projects/stored-files.js";
 import {
   refuseTakenNames,
   reportProblems,

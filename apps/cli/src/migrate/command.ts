@@ -1,11 +1,11 @@
 // The course of both commands: continue an interrupted switch, or else plan, confirm and run a move.
 import { VOLUME_IMPORT_CAPABILITY } from "@flotilla/client";
-import { confirm } from "../commands/compose/confirm.js";
-import type { Invocation } from "../commands/compose/invocation.js";
-import { migrateDirectory } from "../commands/compose/remembered.js";
-import { keepsSources } from "../commands/compose/source/recorded.js";
 import { CliError } from "../errors.js";
 import { onInterrupt } from "../local-process/on-interrupt.js";
+import { confirm } from "../projects/confirm.js";
+import type { Invocation } from "../projects/invocation.js";
+import { migrateDirectory } from "../projects/remembered.js";
+import { keepsSources } from "../projects/source/recorded.js";
 import { projectOfUnit } from "./cluster/projects.js";
 import { noRoomError } from "./data/index.js";
 import { planArrival } from "./from-docker/plan.js";

@@ -9,11 +9,11 @@ import {
 } from "@flotilla/client";
 import { abortable, messageOf } from "@flotilla/internal";
 import type { Context } from "../command-context.js";
-import { printable } from "../commands/images/printable.js";
-import { TransferProgress } from "../commands/images/progress.js";
 import { CliError, Exit } from "../errors.js";
 import { inBase64, OwnInput, terminalOption } from "../exec/own-input.js";
+import { printable } from "../images/printable.js";
 import { writeStandard } from "../local-process/standard-streams.js";
+import { TransferProgress } from "../output/transfer-progress.js";
 import type { CopiedPath } from "./run-mounts.js";
 
 /** How a one-off container is connected to this process. */

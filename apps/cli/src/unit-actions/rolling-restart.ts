@@ -5,7 +5,7 @@ import {
   type PutRollingRestart,
   type RollingRestartInfo,
 } from "@flotilla/client";
-import { withRetries } from "../commands/compose/up/cluster-poller.js";
+import { withRetries } from "../projects/cluster-poller.js";
 
 const POLL_MS = 200;
 

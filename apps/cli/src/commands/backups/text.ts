@@ -5,9 +5,9 @@ import type {
   MissingFiles,
   RestoredData,
 } from "@flotilla/client";
+import { printable } from "../../images/printable.js";
 import { table } from "../../output/table.js";
 import { ago, bytes, longTime } from "../../output/times.js";
-import { printable } from "../images/printable.js";
 
 const ADVICE =
   "To avoid a stop, give the volume x-flotilla: { backup: freeze }, snapshots, or a dump command.";

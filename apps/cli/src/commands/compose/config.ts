@@ -3,7 +3,7 @@ import { type Command, Option } from "commander";
 import { createOutput } from "../../command-line/create-context.js";
 import type { Environment } from "../../options/global-options.js";
 import { formatOption } from "../../output/format-option.js";
-import { loadComposeProject, withComposeErrors } from "./project.js";
+import { loadComposeProject, withComposeErrors } from "../../projects/load-project.js";
 
 /** The options that print a list instead of the project, with their help. */
 const LISTS = {

@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
+import { collect } from "../../images/shared.js";
 import { withFormat } from "../../output/format-option.js";
-import { collect } from "../images/shared.js";
-import type { VerbAction } from "./verb-action.js";
+import type { VerbAction } from "../../projects/verb-action.js";
 
 const INDEX = ["--index <number>", "the replica (default: the first that runs)"] as const;
 const MACHINE = ["-m, --machine <name>", "the machine, for a global service"] as const;
@@ -52,7 +52,7 @@ function addOneOffs(compose: Command, action: VerbAction): void {
     .option(...MACHINE)
     .option("-a, --archive", "keep the owners of files that are copied out; needs root")
     .option("-L, --follow-link", "if the source is a symbolic link, copy its target")
-    .action(action(async () => (await import("./cp.js")).cp));
+    .action(action(async () => (await import("../../projects/cp.js")).cp));
   compose
     .command("port-forward <service> <ports...>")
     .description("connect local ports to a service's, as LOCAL:CONTAINER, until Ctrl-C")

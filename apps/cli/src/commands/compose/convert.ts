@@ -1,6 +1,6 @@
 import { convertProject, localFiles } from "@flotilla/compose/convert";
-import { type Invocation, loadWithSelection } from "./invocation.js";
-import { printNotices } from "./notices.js";
+import { type Invocation, loadWithSelection } from "../../projects/invocation.js";
+import { printNotices } from "../../projects/notices.js";
 
 /** `flotilla compose convert`. Stored files are named without the suffix that `up` gives them. */
 export async function convert(invocation: Invocation, names: readonly string[]): Promise<void> {

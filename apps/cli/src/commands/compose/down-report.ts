@@ -1,7 +1,7 @@
 // Formats what `flotilla compose down` removes and keeps.
 import type { DeploymentPlan, DownRequest, KeptVolume } from "@flotilla/client";
 import { printable } from "../../output/printable.js";
-import { shownName } from "./deployed.js";
+import { shownName } from "../../projects/deployed.js";
 
 /** The result of a `down`, as `-o json` prints it. */
 export interface DownResult {

@@ -4,9 +4,15 @@ import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { shownName } from "./deployed.js";
-import { fetchPlan, printWarnings } from "./deployment/plan.js";
-import { deploy } from "./deployment/submit.js";
+import { shownName } from "../../projects/deployed.js";
+import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
+import { deploy } from "../../projects/deployment/submit.js";
+import { type Invocation, projectNameOf } from "../../projects/invocation.js";
+import { loadComposeProject } from "../../projects/load-project.js";
+import { ifAbsent } from "../../projects/ownership.js";
+import { warnOfOtherDirectory } from "../../projects/source/other-directory.js";
+import { stopTimeoutOf } from "../../projects/timeout-option.js";
+import { track, warnOfUnconfirmed } from "../../projects/unreachable.js";
 import {
   dryRunText,
   keptVolumeLines,
@@ -14,13 +20,7 @@ import {
   summaryText,
   volumesKeptAs,
 } from "./down-report.js";
-import { type Invocation, projectNameOf } from "./invocation.js";
-import { ifAbsent } from "./ownership.js";
-import { loadComposeProject } from "./project.js";
 import { scopeOf } from "./selection.js";
-import { warnOfOtherDirectory } from "./source/other-directory.js";
-import { stopTimeoutOf } from "./timeout-option.js";
-import { track, warnOfUnconfirmed } from "./unreachable.js";
 
 /** Options of `flotilla compose down`. */
 export interface DownOptions {

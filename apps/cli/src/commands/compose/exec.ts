@@ -1,8 +1,13 @@
 import { CliError } from "../../errors.js";
 import { exec } from "../../exec/exec.js";
-import { assignments } from "../images/shared.js";
-import { type ChoiceOptions, chooseContainers, hasProcess, machineOf } from "./containers.js";
-import type { Invocation } from "./invocation.js";
+import { assignments } from "../../images/shared.js";
+import {
+  type ChoiceOptions,
+  chooseContainers,
+  hasProcess,
+  machineOf,
+} from "../../projects/containers.js";
+import type { Invocation } from "../../projects/invocation.js";
 
 /** Options of `flotilla compose exec`. */
 export interface ExecInServiceOptions extends ChoiceOptions {

@@ -1,11 +1,11 @@
 import { type Command, Option } from "commander";
 import type { ContextOf } from "../../command-context.js";
 import type { Environment } from "../../options/global-options.js";
+import { verbAction } from "../../projects/verb-action.js";
 import { addConfig } from "./config.js";
 import { addContainerCommands } from "./container-commands.js";
 import { addLifecycleCommands } from "./lifecycle-commands.js";
 import { addUnsupported } from "./unsupported.js";
-import { verbAction } from "./verb-action.js";
 
 /** Adds `flotilla compose`. Its commands import `@flotilla/compose` only when they run. */
 export function addCompose(program: Command, context: ContextOf, environment: Environment): void {

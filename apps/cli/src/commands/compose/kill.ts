@@ -1,10 +1,15 @@
 import { parseSignal } from "@flotilla/units";
 import { CliError } from "../../errors.js";
-import { fetchPlan, printWarnings } from "./deployment/plan.js";
+import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
+import { type Invocation, projectNameOf } from "../../projects/invocation.js";
+import {
+  requireReached,
+  requireStopped,
+  track,
+  withoutReport,
+} from "../../projects/unreachable.js";
 import { reportKill } from "./deployment/report-kill.js";
-import { type Invocation, projectNameOf } from "./invocation.js";
 import { readSelection } from "./selection.js";
-import { requireReached, requireStopped, track, withoutReport } from "./unreachable.js";
 
 /** `flotilla compose kill`. As in Docker, a container that gets SIGKILL is not restarted. */
 export async function kill(

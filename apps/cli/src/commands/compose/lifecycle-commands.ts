@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
+import { collect } from "../../images/shared.js";
 import { withFormat } from "../../output/format-option.js";
-import { collect } from "../images/shared.js";
-import type { VerbAction } from "./verb-action.js";
+import type { VerbAction } from "../../projects/verb-action.js";
 
 /** Adds the verbs that deploy and remove a project. Their code is loaded when they run. */
 export function addLifecycleCommands(compose: Command, action: VerbAction): void {
@@ -99,7 +99,7 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .action(action(async () => (await import("./rollback.js")).rollback));
   withFormat(compose.command("rm-checkpoint <revision>"))
     .description("delete the checkpoint of a revision")
-    .action(action(async () => (await import("./checkpoints.js")).removeCheckpoint));
+    .action(action(async () => (await import("../../projects/checkpoints.js")).removeCheckpoint));
   withFormat(compose.command("restart [services...]"))
     .description("restart containers, one replica after another, and wait for health in between")
     .option("-t, --timeout <seconds>", "time before SIGKILL (default: stop_grace_period)")

@@ -1,11 +1,12 @@
 import { createRequire } from "node:module";
 import { type ProcessInfo, splitPins } from "@flotilla/client";
 import { CliError } from "../../errors.js";
+import { shortDigest } from "../../images/printable.js";
 import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
 import { table } from "../../output/table.js";
 import { ago, bytes, longTime } from "../../output/times.js";
-import { shortDigest } from "../images/printable.js";
+import { readSnapshot } from "../../projects/cluster-poller.js";
 import {
   type ChoiceOptions,
   chooseContainers,
@@ -15,13 +16,12 @@ import {
   machineOf,
   oneOffsOf,
   readTargets,
-} from "./containers.js";
-import { replicaOf, selectDeployed } from "./deployed.js";
-import { portsText, readPorts } from "./endpoints.js";
-import { type Invocation, isAsDocker } from "./invocation.js";
-import { ifAbsent } from "./ownership.js";
+} from "../../projects/containers.js";
+import { replicaOf, selectDeployed } from "../../projects/deployed.js";
+import { portsText, readPorts } from "../../projects/endpoints.js";
+import { type Invocation, isAsDocker } from "../../projects/invocation.js";
+import { ifAbsent } from "../../projects/ownership.js";
 import { containerOf } from "./unit-details.js";
-import { readSnapshot } from "./up/cluster-poller.js";
 
 interface ListOptions {
   readonly format?: string;

@@ -5,9 +5,9 @@ import { CliError } from "../../errors.js";
 import { followUnits } from "../../journal/follow.js";
 import { linesOf, queryOf } from "../../journal/journal.js";
 import { printableOutput } from "../../output/printable.js";
-import { selectDeployed, shortNameOf } from "./deployed.js";
-import { type Invocation, projectNameOf } from "./invocation.js";
-import { plainLines, shownLines, TAIL_MARGIN } from "./log-lines.js";
+import { selectDeployed, shortNameOf } from "../../projects/deployed.js";
+import { type Invocation, projectNameOf } from "../../projects/invocation.js";
+import { plainLines, shownLines, TAIL_MARGIN } from "../../projects/log-lines.js";
 
 /** Options of `flotilla compose logs`. */
 export interface LogsOptions {

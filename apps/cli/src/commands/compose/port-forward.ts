@@ -10,9 +10,9 @@ import {
   chooseContainers,
   hasProcess,
   machineOf,
-} from "./containers.js";
-import { type Invocation, projectNameOf } from "./invocation.js";
-import { isServing } from "./status.js";
+} from "../../projects/containers.js";
+import { type Invocation, projectNameOf } from "../../projects/invocation.js";
+import { isServing } from "../../projects/status.js";
 
 /** Connections to one port at a time. Further ones are closed, with a warning. */
 const CONNECTIONS_MAX = 1_024;

@@ -7,16 +7,16 @@ import {
 } from "@flotilla/compose/convert";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
+import type { PlannedBind } from "../../projects/data/bind-rows.js";
+import { ProjectData } from "../../projects/data/index.js";
+import { deployedServices } from "../../projects/deployed.js";
+import type { Invocation } from "../../projects/invocation.js";
+import { checkOwners, resourcesOf } from "../../projects/ownership.js";
+import { StoredFiles } from "../../projects/stored-files.js";
+import { checkConfinement } from "../../projects/up/confinement.js";
+import { fetchImages, type ImageOptions, planImages } from "../../projects/up/images.js";
+import { checkCluster } from "../../projects/up/preflight.js";
 import { requireUpdated } from "../../require-updated.js";
-import type { PlannedBind } from "./data/bind-rows.js";
-import { ProjectData } from "./data/index.js";
-import { deployedServices } from "./deployed.js";
-import type { Invocation } from "./invocation.js";
-import { checkOwners, resourcesOf } from "./ownership.js";
-import { StoredFiles } from "./stored-files.js";
-import { checkConfinement } from "./up/confinement.js";
-import { fetchImages, type ImageOptions, planImages } from "./up/images.js";
-import { checkCluster } from "./up/preflight.js";
 
 /** A one-off container of a service. */
 export interface OneOffRequest {

@@ -13,6 +13,7 @@ import { machineNames } from "../../output/machine-names.js";
 import { table } from "../../output/table.js";
 import { formatRows, type TemplateRow } from "../../output/template-rows.js";
 import { ago, longTime } from "../../output/times.js";
+import type { Snapshot } from "../../projects/cluster-poller.js";
 import {
   type Container,
   containersOf,
@@ -21,11 +22,10 @@ import {
   isStopped,
   oneOffsOf,
   readTargets,
-} from "./containers.js";
-import { shortNameOf } from "./deployed.js";
-import { mayHaveIngress, portsText, readPorts } from "./endpoints.js";
-import { type Invocation, isAsDocker } from "./invocation.js";
-import type { Snapshot } from "./up/cluster-poller.js";
+} from "../../projects/containers.js";
+import { shortNameOf } from "../../projects/deployed.js";
+import { mayHaveIngress, portsText, readPorts } from "../../projects/endpoints.js";
+import { type Invocation, isAsDocker } from "../../projects/invocation.js";
 
 /** Options of `flotilla compose ps`. */
 export interface PsOptions {

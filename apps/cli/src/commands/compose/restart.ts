@@ -1,10 +1,10 @@
-import { fetchPlan } from "./deployment/plan.js";
-import { deploy } from "./deployment/submit.js";
-import { warnOfUnappliedEdits } from "./edits/warnings.js";
-import { type Invocation, projectNameOf } from "./invocation.js";
+import { fetchPlan } from "../../projects/deployment/plan.js";
+import { deploy } from "../../projects/deployment/submit.js";
+import { warnOfUnappliedEdits } from "../../projects/edits/warnings.js";
+import { type Invocation, projectNameOf } from "../../projects/invocation.js";
+import { stopTimeoutOf } from "../../projects/timeout-option.js";
+import { requireReached, track, withoutReport } from "../../projects/unreachable.js";
 import { readRestartSelection } from "./selection.js";
-import { stopTimeoutOf } from "./timeout-option.js";
-import { requireReached, track, withoutReport } from "./unreachable.js";
 
 /** Options of `flotilla compose restart`. */
 export interface RestartOptions {

@@ -5,9 +5,9 @@ import { splitPins, withPins } from "@flotilla/client";
 import { loadProject } from "@flotilla/compose";
 import { convertProject, hostPathsOf, localFiles } from "@flotilla/compose/convert";
 import { expect, it, onTestFinished } from "vitest";
-import { hostPathRows } from "./data/host-path-rows.js";
+import { hostPathRows } from "../../projects/data/host-path-rows.js";
+import { deploymentsOf } from "../../projects/up/pods.js";
 import { accessRows } from "./restored-access.js";
-import { deploymentsOf } from "./up/pods.js";
 
 const SOCKET = "/var/run/docker.sock:/var/run/docker.sock";
 const SERVICES = {

@@ -10,9 +10,9 @@ import { hostPathsOf, serviceFacts } from "@flotilla/compose/convert";
 import { parseUnitFile, podContainerFiles, readComposeSection } from "@flotilla/units";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
-import { hostPathRows, type ServiceFile } from "./data/host-path-rows.js";
-import { isTimer } from "./deployed.js";
-import { socketRows } from "./up/socket-rows.js";
+import { hostPathRows, type ServiceFile } from "../../projects/data/host-path-rows.js";
+import { isTimer } from "../../projects/deployed.js";
+import { socketRows } from "../../projects/up/socket-rows.js";
 
 /**
  * Returns the plan's rows for the paths of machines and the sockets that a rollback's services mount. It

@@ -1,13 +1,13 @@
 import type { RemoveRequest } from "@flotilla/client";
 import { printable } from "../../output/printable.js";
-import { confirm } from "./confirm.js";
-import { shownName } from "./deployed.js";
-import { fetchPlan, printWarnings } from "./deployment/plan.js";
-import { removePlanned } from "./deployment/remove-planned.js";
-import { type Invocation, projectNameOf } from "./invocation.js";
+import { confirm } from "../../projects/confirm.js";
+import { shownName } from "../../projects/deployed.js";
+import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
+import { removePlanned } from "../../projects/deployment/remove-planned.js";
+import { type Invocation, projectNameOf } from "../../projects/invocation.js";
+import { track, warnOfUnconfirmed } from "../../projects/unreachable.js";
 import { readSelection } from "./selection.js";
 import { requestStop } from "./stop.js";
-import { track, warnOfUnconfirmed } from "./unreachable.js";
 
 /** Options of `flotilla compose rm`. */
 export interface RmOptions {

@@ -1,7 +1,7 @@
 import { ClientError } from "@flotilla/client";
 import { expect, it } from "vitest";
+import { planText } from "../../projects/up/plan-text.js";
 import { rollback } from "./rollback.js";
-import { planText } from "./up/plan-text.js";
 
 const NOTHING = { instances: [], add: [], start: [], remove: [], replace: [] };
 const PLAN = {

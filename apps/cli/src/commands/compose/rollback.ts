@@ -9,16 +9,16 @@ import { CliError } from "../../errors.js";
 import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
 import { shortTime } from "../../output/times.js";
+import { nameOf, offersText, omittedRow } from "../../projects/checkpoints.js";
+import { confirm } from "../../projects/confirm.js";
+import { follow } from "../../projects/deployment/follow.js";
+import { printWarnings } from "../../projects/deployment/plan.js";
+import { submitInTurn } from "../../projects/deployment/submit.js";
+import { type Invocation, projectNameOf } from "../../projects/invocation.js";
+import { changesText, containersText } from "../../projects/up/plan-text.js";
 import { requireUpdated } from "../../require-updated.js";
-import { nameOf, offersText, omittedRow } from "./checkpoints.js";
-import { confirm } from "./confirm.js";
-import { follow } from "./deployment/follow.js";
-import { printWarnings } from "./deployment/plan.js";
-import { submitInTurn } from "./deployment/submit.js";
-import { type Invocation, projectNameOf } from "./invocation.js";
 import { accessRows } from "./restored-access.js";
 import { givenProfiles } from "./selection.js";
-import { changesText, containersText } from "./up/plan-text.js";
 
 /** Options of `flotilla compose rollback`. */
 export interface RollbackOptions {

@@ -4,6 +4,7 @@ import { dockerContainers } from "@flotilla/client/docker";
 import type { Mount, Project } from "@flotilla/compose";
 import { type BindPlan, bindMountsOf } from "@flotilla/compose/convert";
 import { CliError } from "../../errors.js";
+import { credentialsFor } from "../../images/shared.js";
 import { runOneOff } from "../../one-off/one-off.js";
 import {
   type MountPlan,
@@ -13,14 +14,13 @@ import {
   writesToCopies,
 } from "../../one-off/run-mounts.js";
 import { printable } from "../../output/printable.js";
+import { containersOf, readTargets } from "../../projects/containers.js";
+import { type Invocation, loadWithSelection } from "../../projects/invocation.js";
+import { ownMachine } from "../../projects/own-machine.js";
+import type { ImageOptions } from "../../projects/up/images.js";
 import { lifecycleOf } from "../docker/cluster-lifecycle.js";
-import { credentialsFor } from "../images/shared.js";
-import { containersOf, readTargets } from "./containers.js";
-import { type Invocation, loadWithSelection } from "./invocation.js";
 import { type Overrides, withOneOff } from "./one-off-service.js";
-import { ownMachine } from "./own-machine.js";
 import { type ProvidedService, provideService } from "./provide.js";
-import type { ImageOptions } from "./up/images.js";
 import { up } from "./up/index.js";
 
 /** Options of `flotilla compose run`. */

@@ -3,10 +3,14 @@ import type { CommandScope, ServiceSelection } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import { messageOf } from "@flotilla/internal";
 import { printable } from "../../output/printable.js";
-import type { Invocation } from "./invocation.js";
-import { type ComposeOptions, loadComposeProject } from "./project.js";
-import { loadUnderOwnName } from "./source/other-directory.js";
-import { fetchSourceInfo, keepsSources, loadsWithoutOptions } from "./source/recorded.js";
+import type { Invocation } from "../../projects/invocation.js";
+import { type ComposeOptions, loadComposeProject } from "../../projects/load-project.js";
+import { loadUnderOwnName } from "../../projects/source/other-directory.js";
+import {
+  fetchSourceInfo,
+  keepsSources,
+  loadsWithoutOptions,
+} from "../../projects/source/recorded.js";
 
 /** Returns the fields of a request for the named services, or for the active ones if none is named. */
 export async function readSelection(

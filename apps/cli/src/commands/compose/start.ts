@@ -1,7 +1,7 @@
-import { fetchPlan } from "./deployment/plan.js";
-import { deploy } from "./deployment/submit.js";
-import { warnOfUnappliedEdits } from "./edits/warnings.js";
-import { type Invocation, projectNameOf } from "./invocation.js";
+import { fetchPlan } from "../../projects/deployment/plan.js";
+import { deploy } from "../../projects/deployment/submit.js";
+import { warnOfUnappliedEdits } from "../../projects/edits/warnings.js";
+import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 import { readSelection } from "./selection.js";
 
 /** `flotilla compose start`. Like Docker's, it waits for health only where `depends_on` does. */

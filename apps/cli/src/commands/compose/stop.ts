@@ -1,10 +1,10 @@
-import { follow } from "./deployment/follow.js";
-import { fetchPlan, printWarnings } from "./deployment/plan.js";
-import { submitInTurn } from "./deployment/submit.js";
-import { type Invocation, projectNameOf } from "./invocation.js";
+import { follow } from "../../projects/deployment/follow.js";
+import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
+import { submitInTurn } from "../../projects/deployment/submit.js";
+import { type Invocation, projectNameOf } from "../../projects/invocation.js";
+import { stopTimeoutOf } from "../../projects/timeout-option.js";
+import { requireStopped, track, type Unconfirmed } from "../../projects/unreachable.js";
 import { readSelection } from "./selection.js";
-import { stopTimeoutOf } from "./timeout-option.js";
-import { requireStopped, track, type Unconfirmed } from "./unreachable.js";
 
 /** Options of `flotilla compose stop`. */
 export interface StopOptions {

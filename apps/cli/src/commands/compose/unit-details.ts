@@ -1,5 +1,5 @@
 import { type ContainerSection, loadUnit, parseUnitFile } from "@flotilla/units";
-import { mayHaveIngress } from "./endpoints.js";
+import { mayHaveIngress } from "../../projects/endpoints.js";
 
 /** Returns the URLs under which the ingress serves a unit. */
 export function ingressUrls(unit: string, content: string): string[] {

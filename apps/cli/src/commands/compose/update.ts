@@ -7,13 +7,13 @@ import {
 } from "@flotilla/client";
 import { familiarReference, formatReference, parseReference } from "@flotilla/image/reference";
 import { CliError } from "../../errors.js";
+import { credentialsFor } from "../../images/shared.js";
 import { printable } from "../../output/printable.js";
-import { TransferProgress } from "../images/progress.js";
-import { credentialsFor } from "../images/shared.js";
-import { checkpointText, dataRows, pauseWarning } from "./checkpoints.js";
-import { fetchPlan, printWarnings } from "./deployment/plan.js";
-import { deploy } from "./deployment/submit.js";
-import { type Invocation, projectNameOf } from "./invocation.js";
+import { TransferProgress } from "../../output/transfer-progress.js";
+import { checkpointText, dataRows, pauseWarning } from "../../projects/checkpoints.js";
+import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
+import { deploy } from "../../projects/deployment/submit.js";
+import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 
 /** Options of `flotilla compose update`. */
 export interface UpdateOptions {

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { parseRunMount } from "../../one-off/run-mounts.js";
 import { formatRows } from "../../output/template-rows.js";
 import { createProgram } from "../../program.js";
-import { projectNameOf } from "./invocation.js";
+import { projectNameOf } from "../../projects/invocation.js";
 
 it.each([
   ["watch web --no-up", "up --build"],

@@ -1,9 +1,15 @@
 import { CliError, Exit } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { containersOf, exitCodeOf, hasProcess, isStopped, readTargets } from "./containers.js";
+import { ClusterPoller } from "../../projects/cluster-poller.js";
+import {
+  containersOf,
+  exitCodeOf,
+  hasProcess,
+  isStopped,
+  readTargets,
+} from "../../projects/containers.js";
+import type { Invocation } from "../../projects/invocation.js";
 import { down } from "./down.js";
-import type { Invocation } from "./invocation.js";
-import { ClusterPoller } from "./up/cluster-poller.js";
 
 /** `flotilla compose wait`. It exits with the last code other than 0. */
 export async function wait(

@@ -1,6 +1,6 @@
 import { isOneOf } from "@flotilla/internal";
 import type { Command } from "commander";
-import { composeArguments, readOption } from "../compose/arguments.js";
+import { composeArguments, readOption } from "../../projects/arguments.js";
 
 /** The verbs whose first operand is followed by the container's own command line. */
 const WITH_PROGRAM = ["create", "exec", "run"];

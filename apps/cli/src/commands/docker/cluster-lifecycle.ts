@@ -6,12 +6,12 @@ import {
 } from "@flotilla/client/docker";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import { exitCodeOf } from "../compose/containers.js";
-import { fetchPlan } from "../compose/deployment/plan.js";
-import { deploy } from "../compose/deployment/submit.js";
-import { requireReached, track, withoutReport } from "../compose/unreachable.js";
-import { ClusterPoller } from "../compose/up/cluster-poller.js";
-import { lastLines } from "../compose/up/last-lines.js";
+import { ClusterPoller } from "../../projects/cluster-poller.js";
+import { exitCodeOf } from "../../projects/containers.js";
+import { lastLines } from "../../projects/deployment/last-lines.js";
+import { fetchPlan } from "../../projects/deployment/plan.js";
+import { deploy } from "../../projects/deployment/submit.js";
+import { requireReached, track, withoutReport } from "../../projects/unreachable.js";
 import { muted } from "./shared.js";
 
 /** Returns the operations that start and stop containers. They follow the cluster through its API. */

@@ -1,6 +1,6 @@
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import { listContainers } from "../../containers/names.js";
-import { isStopped } from "../compose/containers.js";
+import { isStopped } from "../../projects/containers.js";
 import { type Listing, printList } from "./listing.js";
 import { dockerSize, type Verb } from "./shared.js";
 

@@ -4,7 +4,7 @@ import { isOneOf } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { ago } from "../../output/times.js";
-import { confirm } from "../compose/confirm.js";
+import { confirm } from "../../projects/confirm.js";
 import { type BuildOptions, build as buildImage } from "../images/build.js";
 import { type LoginOptions, login as logIn } from "../images/login.js";
 import { transfer } from "../images/manage.js";

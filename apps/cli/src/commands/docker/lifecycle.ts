@@ -8,13 +8,12 @@ import {
 } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
 import { removeAnonymousVolumes } from "../../one-off/one-off.js";
-import { requireUpdated } from "../../require-updated.js";
-import { hasProcess, isStopped } from "../compose/containers.js";
-import { selectDeployed, timerOf } from "../compose/deployed.js";
-import { fetchPlan, printWarnings } from "../compose/deployment/plan.js";
-import { removePlanned } from "../compose/deployment/remove-planned.js";
-import { destroyAndWait } from "../compose/destroy.js";
-import { stopTimeoutOf } from "../compose/timeout-option.js";
+import { hasProcess, isStopped } from "../../projects/containers.js";
+import { selectDeployed, timerOf } from "../../projects/deployed.js";
+import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
+import { removePlanned } from "../../projects/deployment/remove-planned.js";
+import { destroyAndWait } from "../../projects/destroy.js";
+import { stopTimeoutOf } from "../../projects/timeout-option.js";
 import {
   reachOf,
   requireReached,
@@ -22,7 +21,8 @@ import {
   track,
   warnOfUnconfirmed,
   withoutReport,
-} from "../compose/unreachable.js";
+} from "../../projects/unreachable.js";
+import { requireUpdated } from "../../require-updated.js";
 import { lifecycleOf } from "./cluster-lifecycle.js";
 import { warnOfLocalEdits } from "./local-edits.js";
 import { forEach, muted, type Verb } from "./shared.js";

@@ -1,5 +1,5 @@
 import type { DockerContainer } from "../../containers/names.js";
-import type { Invocation } from "../compose/invocation.js";
+import type { Invocation } from "../../projects/invocation.js";
 
 /** Warns of the local edits that the containers of Compose projects do not get from `action`. */
 export async function warnOfLocalEdits(
@@ -11,7 +11,7 @@ export async function warnOfLocalEdits(
   if (members.length === 0) return;
 
   // The other commands for containers need not load the converter.
-  const { warnOfUnappliedEdits } = await import("../compose/edits/warnings.js");
+  const { warnOfUnappliedEdits } = await import("../../projects/edits/warnings.js");
   for (const project of new Set(members.map((member) => member.project))) {
     const ownMembers = members.filter((member) => member.project === project);
     const services = ownMembers.map((member) => member.service);

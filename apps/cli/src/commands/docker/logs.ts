@@ -4,8 +4,8 @@ import { logTimeText, ownLinesOf } from "@flotilla/client/docker";
 import { getContainer, listContainers } from "../../containers/names.js";
 import { queryOf } from "../../journal/journal.js";
 import { printableOutput } from "../../output/printable.js";
-import { isStopped, machineOf } from "../compose/containers.js";
-import { shownLines, TAIL_MARGIN } from "../compose/log-lines.js";
+import { isStopped, machineOf } from "../../projects/containers.js";
+import { shownLines, TAIL_MARGIN } from "../../projects/log-lines.js";
 import type { Verb } from "./shared.js";
 
 type LogsOptions = { follow?: boolean; tail?: string; since?: string; timestamps?: boolean };

@@ -12,7 +12,7 @@ import {
   type RunMount,
   refuseMissing,
 } from "../../one-off/run-mounts.js";
-import { ownMachine } from "../compose/own-machine.js";
+import { ownMachine } from "../../projects/own-machine.js";
 import type { RunOptions } from "./run-unit.js";
 import type { Inherited } from "./volumes-from.js";
 

@@ -7,7 +7,7 @@ import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { type MountPlan, writesToCopies } from "../../one-off/run-mounts.js";
 import { printable } from "../../output/printable.js";
-import { externalRestrictions } from "../compose/external-networks.js";
+import { externalRestrictions } from "../../projects/external-networks.js";
 import type { ProcessOptions } from "./exec.js";
 import { SERVICE_KEYS } from "./service-keys.js";
 

@@ -1,8 +1,8 @@
 import { ClientError } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { CliError, Exit, errorText } from "../../errors.js";
-import type { Invocation } from "../compose/invocation.js";
-import { toCliError } from "../images/shared.js";
+import { toCliError } from "../../images/shared.js";
+import type { Invocation } from "../../projects/invocation.js";
 
 /** The action of a `flotilla docker` command. */
 export type Verb<Options = object> = (

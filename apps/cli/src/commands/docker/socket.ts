@@ -3,7 +3,7 @@ import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { table } from "../../output/table.js";
-import { accessText } from "../compose/up/socket-rows.js";
+import { accessText } from "../../projects/up/socket-rows.js";
 import type { Verb } from "./shared.js";
 
 interface SocketOptions extends Partial<DockerSocketSettings> {

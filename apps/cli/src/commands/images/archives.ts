@@ -5,9 +5,9 @@ import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
+import { showImages } from "../../images/shared.js";
+import { TransferProgress } from "../../output/transfer-progress.js";
 import { type AciOptions, aciRequest } from "./aci.js";
-import { TransferProgress } from "./progress.js";
-import { showImages } from "./shared.js";
 
 const CHUNK_BYTES = 256 * 1024;
 const LAYOUT_HINT = "for an OCI layout, run: tar -C DIRECTORY -c . | flotilla image load";

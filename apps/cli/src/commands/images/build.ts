@@ -5,10 +5,10 @@ import type { LocalContextOptions } from "@flotilla/image/build/context";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
+import { implicitBuildArgs, sentContexts } from "../../images/build-inputs.js";
+import { assignments, credentialsFor, showImages } from "../../images/shared.js";
 import type { Environment } from "../../options/global-options.js";
-import { implicitBuildArgs, sentContexts } from "./build-inputs.js";
-import { TransferProgress } from "./progress.js";
-import { assignments, credentialsFor, showImages } from "./shared.js";
+import { TransferProgress } from "../../output/transfer-progress.js";
 
 /** Options of `image build`. */
 export interface BuildOptions {
@@ -61,7 +61,12 @@ export async function build(
   using progress = new TransferProgress(process.stderr, { quiet });
   const { api } = context;
   const built = source
-    ? (await import("./send-build.js")).sendBuild(api, { body, source, environment, progress })
+    ? (await import("../../images/send-build.js")).sendBuild(api, {
+        body,
+        source,
+        environment,
+        progress,
+      })
     : api.images.build(body, progress.count("sending the context", process.stdin), progress);
   await showImages(context, "Built", await built, quiet);
 }

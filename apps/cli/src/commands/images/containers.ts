@@ -1,9 +1,9 @@
 import type { Context } from "../../command-context.js";
+import { printable } from "../../images/printable.js";
+import { showImages } from "../../images/shared.js";
+import { TransferProgress } from "../../output/transfer-progress.js";
 import { getMachine } from "../../ssh/find-machine.js";
 import { unitArgument } from "../../unit-files/unit-argument.js";
-import { printable } from "./printable.js";
-import { TransferProgress } from "./progress.js";
-import { showImages } from "./shared.js";
 
 /** Options of `diff` and `commit`. */
 export interface ContainerOptions {

@@ -1,5 +1,6 @@
 import { type Command, Option } from "commander";
 import type { Context, ContextOf } from "../../command-context.js";
+import { collect, escapingErrors } from "../../images/shared.js";
 import type { Environment } from "../../options/global-options.js";
 import { withFormat } from "../../output/format-option.js";
 import { loadImages, saveImages } from "./archives.js";
@@ -12,7 +13,6 @@ import { inspectImages, listImages, showHistory } from "./list.js";
 import { login, logout } from "./login.js";
 import { pruneImages, removeImages, transfer } from "./manage.js";
 import { run } from "./run.js";
-import { collect, escapingErrors } from "./shared.js";
 
 /** Makes a command's action from a function of its context, then its arguments and options. */
 type Act = <A extends unknown[]>(

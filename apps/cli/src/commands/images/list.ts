@@ -1,11 +1,11 @@
 import type { ImageHistoryEntry, ImageInfo } from "@flotilla/client";
 import { tryParseReference } from "@flotilla/image/reference";
 import type { Context } from "../../command-context.js";
+import { printable, shortDigest } from "../../images/printable.js";
+import { familiar } from "../../images/shared.js";
 import { showJson } from "../../output/output.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { ago, bytes } from "../../output/times.js";
-import { printable, shortDigest } from "./printable.js";
-import { familiar } from "./shared.js";
 
 /** Options of `image ls`. */
 export interface ListOptions {

@@ -1,11 +1,11 @@
 import type { PostRun } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
+import { assignments, credentialsFor, toCliError } from "../../images/shared.js";
 import { runOneOff } from "../../one-off/one-off.js";
 import { parseRunMount, planMounts } from "../../one-off/run-mounts.js";
 import type { Environment } from "../../options/global-options.js";
-import { ownMachine } from "../compose/own-machine.js";
-import { assignments, credentialsFor, toCliError } from "./shared.js";
+import { ownMachine } from "../../projects/own-machine.js";
 
 /** Options of `run`. */
 export interface RunOptions {

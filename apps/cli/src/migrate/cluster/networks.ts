@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, ClientError, type NetworkSubnet } from "@flotilla/client";
-import { ifAbsent } from "../../commands/compose/ownership.js";
+import { ifAbsent } from "../../projects/ownership.js";
 import { allSettled } from "../all-settled.js";
 import type { SavedNetwork } from "../journal/records.js";
 

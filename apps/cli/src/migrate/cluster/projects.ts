@@ -5,21 +5,21 @@ import { type Client, isActiveDeployment, oneOffOf, type UnitInfo } from "@floti
 import type { Project, Service } from "@flotilla/compose";
 import { Command } from "commander";
 import type { Context } from "../../command-context.js";
-import { deployedFiles } from "../../commands/compose/conversion.js";
-import { follow } from "../../commands/compose/deployment/follow.js";
-import { QueueTicket } from "../../commands/compose/deployment/queue-ticket.js";
-import { deploy } from "../../commands/compose/deployment/submit.js";
-import { type Invocation, loadWithSelection } from "../../commands/compose/invocation.js";
-import { ifAbsent } from "../../commands/compose/ownership.js";
-import { loadComposeProject, withComposeErrors } from "../../commands/compose/project.js";
-import { requireStopped, track } from "../../commands/compose/unreachable.js";
-import type { UpOptions } from "../../commands/compose/up/options.js";
-import { type PlannedUp, planUp } from "../../commands/compose/up/plan.js";
-import { type ReadProject, readProject } from "../../commands/compose/up/read-project.js";
-import { review } from "../../commands/compose/up/review.js";
-import { submitUp } from "../../commands/compose/up/submit.js";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
+import { deployedFiles } from "../../projects/deployed-files.js";
+import { follow } from "../../projects/deployment/follow.js";
+import { QueueTicket } from "../../projects/deployment/queue-ticket.js";
+import { deploy } from "../../projects/deployment/submit.js";
+import { type Invocation, loadWithSelection } from "../../projects/invocation.js";
+import { loadComposeProject, withComposeErrors } from "../../projects/load-project.js";
+import { ifAbsent } from "../../projects/ownership.js";
+import { requireStopped, track } from "../../projects/unreachable.js";
+import type { UpOptions } from "../../projects/up/options.js";
+import { type PlannedUp, planUp } from "../../projects/up/plan.js";
+import { type ReadProject, readProject } from "../../projects/up/read-project.js";
+import { review } from "../../projects/up/review.js";
+import { submitUp } from "../../projects/up/submit.js";
 import type { ProjectOptions } from "../journal/records.js";
 
 /** A project's files, and the number of containers of each service that has any. */

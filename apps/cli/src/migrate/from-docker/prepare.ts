@@ -1,5 +1,5 @@
-import { migrateDirectory } from "../../commands/compose/remembered.js";
-import type { PlannedUp } from "../../commands/compose/up/plan.js";
+import { migrateDirectory } from "../../projects/remembered.js";
+import type { PlannedUp } from "../../projects/up/plan.js";
 import { reserveAtBoot } from "../boot-routes.js";
 import { planCreation } from "../cluster/projects.js";
 import type { VolumeTransfer } from "../data/index.js";

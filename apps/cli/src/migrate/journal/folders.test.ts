@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { Command } from "commander";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { folderWith } from "../../../test/folder.js";
-import { loadComposeProject } from "../../commands/compose/project.js";
+import { loadComposeProject } from "../../projects/load-project.js";
 import { forget, remember, writeAdditions } from "./folders.js";
 
 const ODD_VALUE = "a \"b\" 'c' $d \\n\\ # e\r\nf";

@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { rm, stat } from "node:fs/promises";
 import { join } from "node:path";
+import type { Environment } from "../../options/global-options.js";
 import {
   envFilesOf,
   filesOf,
@@ -9,8 +10,7 @@ import {
   type Remembered,
   readFolderRecord,
   realPathOf,
-} from "../../commands/compose/remembered.js";
-import type { Environment } from "../../options/global-options.js";
+} from "../../projects/remembered.js";
 import { replaceFile } from "./files.js";
 import type { MovedProject, ProjectOptions } from "./records.js";
 

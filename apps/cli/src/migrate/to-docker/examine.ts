@@ -2,14 +2,14 @@
 import { existsSync } from "node:fs";
 import { composeCommand, type ServicePlan } from "@flotilla/client";
 import { bindVolumePrefix } from "@flotilla/compose/convert";
-import { isStopped } from "../../commands/compose/containers.js";
-import { isInEffect } from "../../commands/compose/data/groups.js";
-import { isTimer } from "../../commands/compose/deployed.js";
-import { fetchSourceInfo } from "../../commands/compose/source/recorded.js";
-import type { ReadProject } from "../../commands/compose/up/read-project.js";
-import { upRequest } from "../../commands/compose/up/request.js";
 import type { Detailed } from "../../containers/details.js";
 import { CliError } from "../../errors.js";
+import { isStopped } from "../../projects/containers.js";
+import { isInEffect } from "../../projects/data/groups.js";
+import { isTimer } from "../../projects/deployed.js";
+import { fetchSourceInfo } from "../../projects/source/recorded.js";
+import type { ReadProject } from "../../projects/up/read-project.js";
+import { upRequest } from "../../projects/up/request.js";
 import {
   CREATE_ONLY,
   convert,

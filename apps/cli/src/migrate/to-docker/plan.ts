@@ -1,8 +1,8 @@
-import { isStopped } from "../../commands/compose/containers.js";
 import { type Detailed, withDetails } from "../../containers/details.js";
 import { listContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
 import { bytes } from "../../output/times.js";
+import { isStopped } from "../../projects/containers.js";
 import { projectOfUnit } from "../cluster/projects.js";
 import {
   type MeasuredVolume,

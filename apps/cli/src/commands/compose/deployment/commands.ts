@@ -2,8 +2,8 @@ import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import { shortTime } from "../../../output/times.js";
-import { type Invocation, projectNameOf } from "../invocation.js";
-import { follow } from "./follow.js";
+import { follow } from "../../../projects/deployment/follow.js";
+import { type Invocation, projectNameOf } from "../../../projects/invocation.js";
 
 /** `flotilla compose follow`. It exits as the command that submitted the deployment would have. */
 export async function followDeployment(invocation: Invocation): Promise<void> {

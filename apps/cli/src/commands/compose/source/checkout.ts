@@ -4,8 +4,8 @@ import { messageOf } from "@flotilla/internal";
 import { CliError } from "../../../errors.js";
 import { numberOption } from "../../../options/number-option.js";
 import { printable } from "../../../output/printable.js";
-import { type Invocation, projectNameOf } from "../invocation.js";
-import { portablePath } from "./paths.js";
+import { type Invocation, projectNameOf } from "../../../projects/invocation.js";
+import { portablePath } from "../../../projects/source/paths.js";
 import { OUTSIDE_FOLDER, placeInFolder, type WrittenFile, writeSource } from "./write-source.js";
 
 /** `flotilla compose checkout`. It writes the files that a project was deployed from into a folder. */

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { composeCommand } from "@flotilla/client";
 import { formatProject, loadProject } from "@flotilla/compose";
 import { expect, it, onTestFinished } from "vitest";
-import { readSource } from "./read-source.js";
+import { readSource } from "../../../projects/source/read-source.js";
 import { writeSource } from "./write-source.js";
 
 function folderWith(files = {}) {

@@ -5,7 +5,7 @@ import { dirname, join, posix, sep } from "node:path";
 import type { ProjectSource } from "@flotilla/client";
 import { makeDirectories } from "@flotilla/internal/node";
 import { CliError } from "../../../errors.js";
-import { pathInProject } from "./paths.js";
+import { pathInProject } from "../../../projects/source/paths.js";
 
 /** The subfolder for files that were not in the project directory. */
 export const OUTSIDE_FOLDER = ".outside";

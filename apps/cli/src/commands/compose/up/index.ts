@@ -1,23 +1,28 @@
 import { isActiveDeployment, type SubmittedDeployment } from "@flotilla/client";
 import type { Context } from "../../../command-context.js";
+import { pauseWarning, withEstimate } from "../../../projects/checkpoints.js";
+import { readSnapshot } from "../../../projects/cluster-poller.js";
+import { follow } from "../../../projects/deployment/follow.js";
+import { QueueTicket } from "../../../projects/deployment/queue-ticket.js";
+import { isOvertaken } from "../../../projects/deployment/submit.js";
+import { warnOfOmittedEdits } from "../../../projects/edits/warnings.js";
+import { type Invocation, loadWithSelection } from "../../../projects/invocation.js";
+import { warnOfOtherDirectory } from "../../../projects/source/other-directory.js";
+import { warnOfOmittedFiles } from "../../../projects/source/read-source.js";
+import {
+  checkOptions,
+  foregroundOption,
+  type UpOptions,
+  withWaitSetting,
+} from "../../../projects/up/options.js";
+import { type PlannedUp, planUp, projectPlan } from "../../../projects/up/plan.js";
+import { revisedText } from "../../../projects/up/plan-text.js";
+import { deploymentsOf } from "../../../projects/up/pods.js";
+import { readProject, type Selection } from "../../../projects/up/read-project.js";
+import { review } from "../../../projects/up/review.js";
+import { needsPreparation, submitUp } from "../../../projects/up/submit.js";
 import { readAhead } from "../../../read-ahead.js";
-import { pauseWarning, withEstimate } from "../checkpoints.js";
-import { follow } from "../deployment/follow.js";
-import { QueueTicket } from "../deployment/queue-ticket.js";
-import { isOvertaken } from "../deployment/submit.js";
-import { warnOfOmittedEdits } from "../edits/warnings.js";
-import { type Invocation, loadWithSelection } from "../invocation.js";
-import { warnOfOtherDirectory } from "../source/other-directory.js";
-import { warnOfOmittedFiles } from "../source/read-source.js";
-import { readSnapshot } from "./cluster-poller.js";
-import { checkOptions, foregroundOption, type UpOptions, withWaitSetting } from "./options.js";
-import { type PlannedUp, planUp, projectPlan } from "./plan.js";
-import { revisedText } from "./plan-text.js";
-import { deploymentsOf } from "./pods.js";
-import { readProject, type Selection } from "./read-project.js";
 import { reportFailure } from "./report-failure.js";
-import { review } from "./review.js";
-import { needsPreparation, submitUp } from "./submit.js";
 import { printSummary, readEndpoints } from "./summary.js";
 import { WaitHint } from "./wait-hint.js";
 

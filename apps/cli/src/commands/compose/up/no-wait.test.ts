@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { checkOptions, goalOf, withWaitSetting } from "./options.js";
+import { checkOptions, goalOf, withWaitSetting } from "../../../projects/up/options.js";
 import { WaitHint } from "./wait-hint.js";
 
 it.each([

@@ -1,8 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { ClientError } from "@flotilla/client";
-import { prepare } from "../deployment/reservation.js";
-import { type Invocation, projectNameOf } from "../invocation.js";
-import type { UpOptions } from "./options.js";
+import { prepare } from "../../../projects/deployment/reservation.js";
+import { type Invocation, projectNameOf } from "../../../projects/invocation.js";
+import type { UpOptions } from "../../../projects/up/options.js";
 
 /** The user waits for the error of the `up` meanwhile. */
 const REPORT_MS = 5_000;

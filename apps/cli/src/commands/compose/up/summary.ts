@@ -9,11 +9,11 @@ import {
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { Context } from "../../../command-context.js";
 import { printable } from "../../../output/printable.js";
-import { shownName } from "../deployed.js";
-import { publishedPorts } from "../endpoints.js";
+import { ClusterPoller } from "../../../projects/cluster-poller.js";
+import { shownName } from "../../../projects/deployed.js";
+import { publishedPorts } from "../../../projects/endpoints.js";
+import type { ProjectPlan } from "../../../projects/up/plan-text.js";
 import { ingressUrls } from "../unit-details.js";
-import { ClusterPoller } from "./cluster-poller.js";
-import type { ProjectPlan } from "./plan-text.js";
 
 /** The cluster's state, as far as it decides where a project can be reached. */
 export interface Endpoints {

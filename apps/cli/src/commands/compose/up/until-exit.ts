@@ -1,5 +1,6 @@
 import { CliError, Exit } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
+import { ClusterPoller } from "../../../projects/cluster-poller.js";
 import {
   type Container,
   containersOf,
@@ -7,15 +8,14 @@ import {
   hasProcess,
   isStopped,
   readTargets,
-} from "../containers.js";
-import { timerOf } from "../deployed.js";
-import type { Invocation } from "../invocation.js";
+} from "../../../projects/containers.js";
+import { timerOf } from "../../../projects/deployed.js";
+import type { Invocation } from "../../../projects/invocation.js";
+import { warnOfUnconfirmed } from "../../../projects/unreachable.js";
+import type { UpOptions } from "../../../projects/up/options.js";
+import type { Selection } from "../../../projects/up/read-project.js";
 import { logs } from "../logs.js";
 import { requestStop } from "../stop.js";
-import { warnOfUnconfirmed } from "../unreachable.js";
-import { ClusterPoller } from "./cluster-poller.js";
-import type { UpOptions } from "./options.js";
-import type { Selection } from "./read-project.js";
 
 /**
  * Runs `deploy`, waits until a container exits, stops the others and prints their output. Exits with the

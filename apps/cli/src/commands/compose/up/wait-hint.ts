@@ -1,7 +1,7 @@
 import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { Context } from "../../../command-context.js";
-import { goalOf, type UpOptions } from "./options.js";
+import { goalOf, type UpOptions } from "../../../projects/up/options.js";
 
 /** A wait counts as long after this time, in milliseconds. */
 const LONG_MS = 10_000;

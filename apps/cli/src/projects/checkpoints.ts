@@ -1,0 +1,97 @@
+import { isDeepStrictEqual } from "node:util";
+import type { CheckpointData, DeploymentPlan, LeaveOutOffer, OmittedData } from "@flotilla/client";
+import { describePause, downtimeWarning } from "@flotilla/internal/compose";
+import { numberOption } from "../options/number-option.js";
+import { printable } from "../output/printable.js";
+import { type Invocation, projectNameOf } from "./invocation.js";
+
+/** The part of a plan that concerns checkpoints. */
+export type CheckpointChanges = Pick<DeploymentPlan, "checkpoint" | "dropsCheckpoints">;
+
+/** Formats the checkpoint that a deployment takes, and those that it deletes. */
+export function checkpointText({ checkpoint, dropsCheckpoints = [] }: CheckpointChanges): string {
+  if (checkpoint === undefined) return "";
+  const { revision, reason, data, omitted, pauseMs, offers } = checkpoint;
+  const made = revision === undefined ? "Copy of the data" : `Checkpoint of revision ${revision}`;
+  const rows = data.map((one) => [one.method, nameOf(one), `on ${one.machineName}${pauseOf(one)}`]);
+  const drops = dropsCheckpoints.map((one) => [
+    "delete",
+    `checkpoint of revision ${one}`,
+    "if the deployment succeeds",
+  ]);
+  const isPaused = pauseMs !== undefined && data.some(({ writers }) => writers.length > 0);
+  const pause = isPaused ? `Estimated pause: ${Math.ceil(pauseMs / 1_000)} s\n` : "";
+  const heading = reason === undefined ? `${made}:` : `No checkpoint: ${printable(reason)}.`;
+  return `${heading}\n${dataRows([...rows, ...omitted.map(omittedRow), ...drops])}${pause}${offersText(offers)}`;
+}
+
+/** Formats a plan's offers, each with the option that accepts it. */
+export function offersText(offers: readonly LeaveOutOffer[] = []): string {
+  const lines = offers.flatMap(({ name, reason }) => [
+    `${name}: ${reason}`,
+    `  hint: to go without it, add --leave-out ${shellWord(name)}`,
+  ]);
+  return lines.map((line) => `${printable(line)}\n`).join("");
+}
+
+/** A submitted plan has no estimate and no offers. Those of the printed plan apply if the data is the same. */
+export function withEstimate<Plan extends CheckpointChanges>(
+  submitted: Plan,
+  printed: CheckpointChanges,
+): Plan {
+  const { checkpoint } = submitted;
+  const { data, pauseMs, offers } = printed.checkpoint ?? {};
+  if (checkpoint === undefined || !isDeepStrictEqual(checkpoint.data, data)) return submitted;
+  const measured = { ...(pauseMs !== undefined && { pauseMs }), ...(offers && { offers }) };
+  return { ...submitted, checkpoint: { ...checkpoint, ...measured } };
+}
+
+/** Returns the warning about the services that a checkpoint stops, or freezes for long. */
+export function pauseWarning({ checkpoint }: CheckpointChanges): string | undefined {
+  const warning = checkpoint && downtimeWarning(checkpoint);
+  return warning && printable(warning);
+}
+
+/** Returns the row of data that is left out. */
+export function omittedRow({ name, reason }: OmittedData): string[] {
+  return ["skip", name, reason];
+}
+
+/** Names a volume, with the path that it stands for. */
+export function nameOf({ name, path }: CheckpointData): string {
+  return path === undefined ? name : `${name} (${path})`;
+}
+
+/** Aligns rows of a verb, an object and an explanation. */
+export function dataRows(given: readonly (readonly string[])[]): string {
+  const rows = given.map((row) => row.map(printable));
+  const width = Math.max(0, ...rows.map(([, object = ""]) => object.length));
+  const lines = rows.map(([verb = "", object = "", why]) =>
+    `  ${verb.padEnd(8)} ${object.padEnd(width)}  ${why}`.trimEnd(),
+  );
+  return lines.map((line) => `${line}\n`).join("");
+}
+
+/** `flotilla compose rm-checkpoint`. */
+export async function removeCheckpoint(
+  invocation: Invocation,
+  [given = ""]: readonly (string | undefined)[],
+): Promise<void> {
+  const { api, output } = invocation.context;
+  const revision = numberOption("REVISION", given);
+  const project = await projectNameOf(invocation);
+  await api.projects.removeCheckpoint(project, revision);
+  await output.show(
+    { project, revision },
+    () => `Deleted the checkpoint of revision ${revision} of project ${project}.\n`,
+  );
+}
+
+function shellWord(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}
+
+function pauseOf(data: CheckpointData): string {
+  const pause = describePause(data);
+  return pause === undefined ? "" : `; ${pause}`;
+}

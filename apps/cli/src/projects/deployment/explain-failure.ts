@@ -1,0 +1,92 @@
+import { type DeploymentFailure, type DeploymentInfo, withComposeNames } from "@flotilla/client";
+import { isOneOf } from "@flotilla/internal";
+import type { Context } from "../../command-context.js";
+import { CliError, errorText } from "../../errors.js";
+import { printable } from "../../output/printable.js";
+import { lastLines } from "./last-lines.js";
+import { versionLines } from "./version-lines.js";
+
+/** The exit code of timeout(1). */
+const TIMED_OUT = 124;
+
+/**
+ * Explains a deployment that has failed or was cancelled. It prints the state that the project is left
+ * in and all failures but the first. Returns the first as the command's error.
+ */
+export async function explainFailure(
+  context: Context,
+  deployment: DeploymentInfo,
+  editedPaths?: ReadonlyMap<string, readonly string[]>,
+): Promise<CliError> {
+  const { project, action, services } = deployment;
+  // A failure of the checkpoint, copy or restore comes before any change to a service.
+  if (deployment.data !== "failed") printOutcome(context, deployment);
+
+  const failures = services.flatMap(({ service, failure }) =>
+    failure ? withEditedPaths(failure, editedPaths?.get(service)) : [],
+  );
+  for (const failure of failures.slice(1)) {
+    const error = await errorOf(context, failure);
+    context.warn(errorText(error));
+  }
+
+  const firstFailure = failures[0] ?? deployment.failure;
+  if (firstFailure !== undefined) return errorOf(context, firstFailure);
+  return new CliError(`the ${action} of project ${project} was cancelled`, {
+    code: "cancelled",
+    hint: `flotilla compose -p ${project} ps shows the result`,
+  });
+}
+
+/** Adds the edits that no revert undoes to a service's failure, and says how to recover. */
+function withEditedPaths(
+  failure: DeploymentFailure,
+  paths: readonly string[] = [],
+): DeploymentFailure {
+  if (paths.length === 0) return failure;
+
+  const names = paths.map((path) => printable(path));
+  const reason = "it is mounted in place, so the previous version reads it too";
+  const notes = names.map((name) => `${name} stays as you edited it: ${reason}`);
+  const fix = `if the edit is the cause, fix ${names.join(", ")} and run up again`;
+  const { details = [], hint } = failure;
+  return { ...failure, details: [...details, ...notes], hint: hint ? `${fix}; ${hint}` : fix };
+}
+
+/** Prints the skipped services, the versions that run now, and the way back to a checkpoint. */
+function printOutcome({ warn }: Context, deployment: DeploymentInfo): void {
+  const { project, action, services, data, checkpointOf } = deployment;
+  const skipped = services
+    .filter((progress) => progress.state === "skipped" && progress.action !== "none")
+    .map((progress) => progress.service);
+  if (skipped.length > 0) {
+    const verbs = isOneOf(action, ["up", "rollback"]) ? "started or updated" : "finished";
+    warn(printable(`not ${verbs}: ${skipped.join(", ")}`));
+  }
+
+  for (const line of versionLines(deployment)) warn(line);
+
+  if (data === "done" && checkpointOf) {
+    const command = `flotilla compose -p ${project} rollback --data ${checkpointOf}`;
+    warn(`To return to the services and the data from before this ${action}: ${command}`);
+  }
+}
+
+/** Turns a failure into an error that includes the last journal lines of the failed unit. */
+async function errorOf({ api }: Context, failure: DeploymentFailure): Promise<CliError> {
+  const { code, message, hint, details = [], unit, machine, replaced = false } = failure;
+  const lines = unit === undefined ? [] : await lastLines(api, unit, { replaced, machine });
+  const exitCode = code === "timeout" ? TIMED_OUT : 1;
+
+  // The scheduler's reasons name units, such as the one that has a port.
+  const namesUnits = [message, ...details].some((text) => text.includes(".service"));
+  const units = namesUnits ? await api.units().catch(() => []) : [];
+  const inWords = (text: string): string =>
+    withComposeNames(text, (name) => units.find((other) => other.name === name));
+  return new CliError(inWords(message), {
+    code,
+    hint,
+    details: [...details.map(inWords), ...lines],
+    exitCode,
+  });
+}

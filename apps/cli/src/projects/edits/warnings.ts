@@ -1,0 +1,127 @@
+// Names the local edits that `start`, `restart` or an `up` of some services does not apply.
+import { composeCommand } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
+import type { Context } from "../../command-context.js";
+import { printable } from "../../output/printable.js";
+import { deployedServices } from "../deployed.js";
+import type { Invocation } from "../invocation.js";
+import type { ComposeOptions } from "../load-project.js";
+import { pathInProject, portablePath } from "../source/paths.js";
+import type { UpOptions } from "../up/options.js";
+import type { ReadProject } from "../up/read-project.js";
+import { type Comparison, findEdits } from "./find-edits.js";
+import { locateFiles } from "./locate-files.js";
+import { editedPinnedPaths } from "./pinned-copies.js";
+
+/** Warns of the edits that these services do not get from `start` or `restart`. It never throws. */
+export async function warnOfUnappliedEdits(
+  invocation: Invocation,
+  action: "start" | "restart",
+  project: string,
+  services: readonly string[],
+): Promise<void> {
+  const { context } = invocation;
+  await printWarnings(context, async function* () {
+    const located = await locateFiles(invocation, project);
+    if (located === undefined) return;
+    const comparisons = await findEdits(located, services);
+    for (const comparison of comparisons) {
+      if (action === "start") yield* inPlaceWarnings(located, comparison);
+      yield* serviceWarnings(located, comparison);
+      yield* pinnedWarnings(context, comparison.read);
+      yield* fileWarnings(located, comparison);
+    }
+  });
+}
+
+/** Warns of the edits that an `up` leaves out. It never throws. */
+export async function warnOfOmittedEdits(
+  invocation: Invocation,
+  read: ReadProject,
+  options: UpOptions,
+): Promise<void> {
+  const { context, command } = invocation;
+  // `run` only starts its dependencies, and nobody expects it to update other services.
+  if (command.name() === "run") return;
+
+  const { project, snapshot } = read;
+  const deployed = [...deployedServices(snapshot.units, project.name).keys()];
+  // The plan has its own warning for orphans.
+  const handled = new Set([...read.services, ...read.orphans].map(({ service }) => service));
+  const unselected = deployed.filter((service) => !handled.has(service));
+  const omitted = options.recreate === false ? deployed : unselected;
+
+  await printWarnings(context, async function* () {
+    yield* pinnedWarnings(context, read);
+    if (omitted.length === 0) return;
+
+    for (const comparison of await findEdits(invocation, omitted)) {
+      yield* inPlaceWarnings(invocation, comparison);
+      yield* serviceWarnings(invocation, comparison);
+      yield* pinnedWarnings(context, comparison.read);
+    }
+  });
+}
+
+/** Prints each warning once. An error becomes a warning too: a faulty file must not prevent a restart. */
+async function printWarnings(context: Context, find: () => AsyncIterable<string>): Promise<void> {
+  const warnings = new Set<string>();
+  try {
+    for await (const warning of find()) warnings.add(warning);
+  } catch (error) {
+    warnings.add(`cannot check for edits that are not applied: ${messageOf(error)}`);
+  }
+  for (const warning of warnings) context.warn(printable(`warning: ${warning}`));
+}
+
+function* serviceWarnings(
+  invocation: Invocation,
+  { read, services }: Comparison,
+): Iterable<string> {
+  for (const { service, storedCopies, settings } of services) {
+    const edits = [...storedCopies];
+    if (settings.length > 0) edits.push(`its settings (${settings.join(", ")})`);
+    if (edits.length === 0) continue;
+    const up = `${commandFor(invocation, read)} up ${service}`;
+    yield `${service} does not get the local changes to ${edits.join(", ")}; ${up} sends them`;
+  }
+}
+
+/** Names edited Compose and env files, which covers new and removed services and the project's settings. */
+function* fileWarnings(
+  invocation: Invocation,
+  { read, editedFiles }: Comparison,
+): Iterable<string> {
+  const directory = portablePath(read.project.directory);
+  const loaded = [...(read.project.inputs?.().contents.keys() ?? [])].map(portablePath);
+  const edited = loaded.filter((path) => editedFiles.includes(path));
+  if (edited.length === 0) return;
+
+  const names = edited.map((path) => pathInProject(directory, path) ?? path).join(", ");
+  yield `the edits of ${names} are not applied; ${commandFor(invocation, read)} up applies them`;
+}
+
+async function* pinnedWarnings({ api }: Context, read: ReadProject): AsyncIterable<string> {
+  for (const { shown, volume } of await editedPinnedPaths(api, read)) {
+    const reason = `containers use its copy in volume ${volume}`;
+    yield `the edits of ${shown} are not applied: ${reason}; flotilla compose cp copies files there`;
+  }
+}
+
+/** Names the paths in place that were edited after a container that keeps running had started. */
+function* inPlaceWarnings(invocation: Invocation, { read }: Comparison): Iterable<string> {
+  for (const { service } of read.services) {
+    const up = `${commandFor(invocation, read)} up ${service}`;
+    for (const path of read.outdatedMounts.get(service) ?? []) {
+      yield `${service} started before ${path} was edited; ${up} applies the edit`;
+    }
+  }
+}
+
+/** Returns the start of a command that loads the same files as the invocation. */
+function commandFor({ command }: Invocation, { project, source }: ReadProject): string {
+  const options = command.parent?.opts<ComposeOptions>() ?? {};
+  const hasOptions =
+    options.projectName ?? options.file ?? options.envFile ?? options.projectDirectory;
+  return hasOptions ? composeCommand(project.name, source) : "flotilla compose";
+}

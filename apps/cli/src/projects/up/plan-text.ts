@@ -1,0 +1,142 @@
+import type {
+  CopyPlan,
+  DeploymentPlan,
+  PlannedContainer,
+  ProtectionChange,
+  ServicePlan,
+} from "@flotilla/client";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import { composeKeysText } from "@flotilla/internal/compose";
+import { printable } from "../../output/printable.js";
+import { type CheckpointChanges, checkpointText, dataRows } from "../checkpoints.js";
+import { bindRow, type PlannedBind } from "../data/bind-rows.js";
+import { isTimer, shownName } from "../deployed.js";
+import { copyRows } from "./copy.js";
+import type { ImageAction } from "./images.js";
+import { protectionRow } from "./protection-rows.js";
+
+/** Everything that `up` will do. `-o json` prints it, so it has no values of secrets or variables. */
+export interface ProjectPlan extends CheckpointChanges {
+  readonly project: string;
+  readonly images: readonly ImageAction[];
+  /** The secrets, config files and uploads that the cluster lacks. */
+  readonly uploads: readonly string[];
+  readonly binds: readonly PlannedBind[];
+  readonly services: readonly ServicePlan[];
+  /** The effect of `services` and `orphans` on each container, with the images that the cluster has. */
+  readonly containers: readonly PlannedContainer[];
+  readonly orphans: readonly { readonly service: string; readonly remove: boolean }[];
+  readonly copy?: CopyPlan;
+  readonly protection?: readonly ProtectionChange[];
+}
+
+/** Formats a plan as aligned lines: verb, object, explanation. */
+export function planText(
+  plan: ProjectPlan,
+  services: readonly ConvertedService[],
+  hostPaths: readonly string[][] = [],
+): string {
+  const fetched = plan.images.flatMap((image) => image.services);
+  const mounted = new Set(plan.binds.map(({ shown }) => shown));
+  const above = [
+    ...plan.images.map(({ action, reference, services, fallback }) => [
+      action,
+      reference,
+      `for ${services.join(", ")}${fallback === "build" ? "; built if that fails" : ""}`,
+    ]),
+    ...plan.uploads.filter((origin) => !mounted.has(origin)).map((origin) => ["store", origin, ""]),
+    ...plan.binds.map((bind) => bindRow(bind, plan.uploads.includes(bind.shown))),
+    ...hostPaths,
+    ...plan.orphans
+      .filter(({ remove }) => remove)
+      .map(({ service }) => ["remove", service, "orphan"]),
+  ];
+  const changes = changesText(plan, { above, converted: services, fetched });
+  return `Plan for project ${plan.project}:\n${changes}${checkpointText(plan)}`;
+}
+
+/** The facts that a command adds to the cluster's plan. */
+interface OwnFacts {
+  /** Its own rows, which come first. */
+  readonly above?: readonly string[][];
+  readonly converted?: readonly ConvertedService[];
+  /** The services whose images are yet to be built or pulled. */
+  readonly fetched?: readonly string[];
+}
+
+/** Formats the cluster's plan for an `up` or a rollback. */
+export function changesText(
+  { services, copy, protection = [] }: Pick<DeploymentPlan, "services" | "copy" | "protection">,
+  { above = [], converted = [], fetched = [] }: OwnFacts = {},
+): string {
+  const convertedOf = (name: string) => converted.find(({ service }) => service === name);
+  return dataRows([
+    ...above,
+    ...(copy ? copyRows(copy) : []),
+    ...protection.map(protectionRow),
+    ...services.map((one) =>
+      serviceRow(one, convertedOf(one.service), fetched.includes(one.service)),
+    ),
+  ]);
+}
+
+/** Formats the rows that differ from the printed plan, as they do after an image was built. */
+export function revisedText(
+  printed: ProjectPlan,
+  plan: ProjectPlan,
+  services: readonly ConvertedService[],
+): string {
+  const textOf = (...plans: ServicePlan[]): string =>
+    changesText({ services: plans }, { converted: services });
+  const known = new Set(printed.services.map((one) => textOf(one)));
+  const revised = plan.services.filter((one) => !known.has(textOf(one)));
+  const checkpoint = checkpointText(plan) === checkpointText(printed) ? "" : checkpointText(plan);
+  const text = textOf(...revised) + checkpoint;
+  return text && `The plan now has:\n${text}`;
+}
+
+/** Formats the containers that a dry run would change, one line for each action. */
+export function containersText({ containers }: Pick<DeploymentPlan, "containers">): string {
+  const lines = ["create", "replace", "restart", "start", "stop", "remove"].flatMap((verb) => {
+    const names = containers.filter(({ action }) => action === verb).map(shownName);
+    return names.length === 0 ? [] : `  ${verb.padEnd(8)} ${printable(names.join(", "))}\n`;
+  });
+  return lines.length === 0 ? "" : `Containers:\n${lines.join("")}`;
+}
+
+/** Returns a service's row. A rollback has no `converted` service. */
+function serviceRow(
+  plan: ServicePlan,
+  converted: ConvertedService | undefined,
+  mayChange: boolean,
+): string[] {
+  const { service, action, changed, instances, add, start, remove, timer, isJob } = plan;
+  const count = instances.length;
+  const replicas = `${count} ${count === 1 ? "replica" : "replicas"}`;
+  if (action === "remove") return [action, service, ""];
+  if (action === "schedule") return [action, service, "its timer is set"];
+  if (action === "create") {
+    if (timer ?? converted?.timer) return [action, service, "job, runs on its schedule"];
+    if (instances.some((name) => !name.includes("@"))) return [action, service, "on every machine"];
+    return [action, service, isJob ? "job, runs once" : replicas];
+  }
+  const surplus = remove.filter((name) => !name.includes("@.") && !isTimer(name)).length;
+  const started = isJob ? "the job runs again" : `${start.length} not running`;
+  const notes = [
+    ...(changed.length > 0 ? [changeText(changed)] : []),
+    ...(plan.inPlace && action === "update" ? ["in place, without a restart"] : []),
+    ...(plan.recreateReason ? [`recreated, because ${plan.recreateReason}`] : []),
+    ...(add.length + surplus > 0 ? [`from ${count - add.length + surplus} to ${replicas}`] : []),
+    ...(remove.some(isTimer) ? ["no longer scheduled"] : []),
+    ...(action === "restart" ? ["after a dependency"] : []),
+    ...(start.length > 0 ? [started] : []),
+    ...(mayChange && changed.length === 0 ? ["updated if its image changes"] : []),
+  ];
+  return [action === "none" ? "keep" : action, service, notes.join("; ") || "unchanged"];
+}
+
+function changeText(changed: readonly string[]): string {
+  return changed.includes("its pod")
+    ? "a service joins or leaves its pod, so all of their containers are recreated"
+    : `changed: ${composeKeysText(changed)}`;
+}

@@ -1,0 +1,176 @@
+import type {
+  DeploymentInfo,
+  ImageInfo,
+  MachineInfo,
+  PathMount,
+  ProjectSource,
+  UnitInfo,
+} from "@flotilla/client";
+import type { Project } from "@flotilla/compose";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import { CliError } from "../../errors.js";
+import { numberOption } from "../../options/number-option.js";
+import { readAhead } from "../../read-ahead.js";
+import { refuseOutdated } from "../../require-updated.js";
+import type { Snapshot } from "../cluster-poller.js";
+import type { PlannedBind } from "../data/bind-rows.js";
+import { ProjectData } from "../data/index.js";
+import { type JobFiles, readJobFiles } from "../data/job-inputs.js";
+import { type DeployedService, deployedServices, isInOthersPod } from "../deployed.js";
+import type { Invocation } from "../invocation.js";
+import { loadComposeProject } from "../load-project.js";
+import { readSource } from "../source/read-source.js";
+import { StoredFiles } from "../stored-files.js";
+import { copyRequest, imagesOf } from "./copy.js";
+import type { UpOptions } from "./options.js";
+import { deployedPods, withPodMembers } from "./pods.js";
+
+/** The Compose files, and the services that the command names. */
+export interface Selection {
+  readonly project: Project;
+  readonly names: readonly string[];
+  /** The named services and their dependencies. */
+  readonly selected: ReadonlySet<string>;
+}
+
+/** A project, converted for the cluster as it is now. */
+export interface ReadProject {
+  readonly project: Project;
+  readonly source: ProjectSource;
+  readonly data: ProjectData;
+  readonly services: readonly ConvertedService[];
+  readonly binds: readonly PlannedBind[];
+  /** The treatments of the services' local paths, if the cluster can store them. */
+  readonly paths: readonly PathMount[] | undefined;
+  /** By service, the paths in place that have changed under its running containers. */
+  readonly outdatedMounts: ReadonlyMap<string, readonly string[]>;
+  readonly orphans: readonly DeployedService[];
+  /** Services that are not selected, and are deployed only because they share a pod, or have done so. */
+  readonly inactive: readonly string[];
+  /** The command names only some of the services. */
+  readonly isPartial: boolean;
+  /** Tells whether a service gets new containers even if its unit is unchanged. */
+  readonly recreates: (service: string) => boolean;
+  /** By job, the files that it mounts in place. */
+  readonly jobFiles: ReadonlyMap<string, JobFiles>;
+  readonly stored: StoredFiles;
+  readonly machines: readonly MachineInfo[];
+  readonly images: readonly ImageInfo[];
+  readonly snapshot: Snapshot;
+  /** The project's last deployments, oldest first. */
+  readonly deployments: readonly DeploymentInfo[];
+}
+
+/** Reads the cluster and converts the selected services. It changes nothing. */
+export async function readProject(
+  invocation: Invocation,
+  { names, selected, ...loaded }: Selection,
+  options: UpOptions,
+): Promise<ReadProject> {
+  const { api } = invocation.context;
+  const { name } = loaded.project;
+  // The stored files take two round trips, and only the conversion needs them.
+  const stored = readAhead(StoredFiles.open(api, name));
+  const listings = readAhead(
+    Promise.all([
+      api.deployments.list(name),
+      imagesOf(api, name, options.from),
+      api.units(),
+      api.states(),
+    ]),
+  );
+
+  // An outdated machine would explain a failure of the other reads, so its error comes first.
+  const machines = await api.machines();
+  refuseOutdated(machines, `deploy project ${name}`);
+  const [deployments, images, units, states] = await listings;
+
+  // A deployed pod keeps its members of inactive profiles. Without them, it would be replaced.
+  const pods = deployedPods(units, name);
+  const inactiveMembers = inactivePodMembers(loaded.project, pods);
+  const extended = await withServices(invocation, loaded.project, inactiveMembers);
+  const project = scaled(extended, options.scale ?? []);
+
+  // Convert the whole project, because each service's unit depends on the others.
+  const isNamed = (service: string): boolean =>
+    names.length === 0 ? !inactiveMembers.includes(service) : names.includes(service);
+  const isForced = (service: string): boolean => options.forceRecreate === true && isNamed(service);
+  const { copy } = copyRequest(options);
+  const endsOverrides = options.recreate !== false;
+  const state = { units, states, stored, machines, recreates: isForced, copy, endsOverrides };
+  const data = await ProjectData.open(invocation, project, state);
+
+  // Select the services to deploy. A pod is deployed as a whole.
+  const isSelected = options.deps ? (service: string): boolean => selected.has(service) : isNamed;
+  const services = withPodMembers(data.conversion.services, isSelected, pods);
+  const inactive = services.map(({ service }) => service).filter((service) => !isSelected(service));
+
+  // Find the local paths whose edits recreate a container, or run a job again.
+  const binds = await data.binds(services);
+  const outdatedMounts = data.outdatedMounts(binds);
+  const inputs = options.start === false ? [] : data.inPlaceHere(binds);
+  const jobFiles = await readJobFiles({ project, services, binds: inputs, units });
+
+  return {
+    project,
+    source: await readSource(project, data.wholeProject),
+    data,
+    services,
+    binds,
+    orphans: findOrphans(project, units),
+    inactive,
+    stored: await stored,
+    machines,
+    images,
+    deployments,
+    isPartial: names.length > 0,
+    recreates: (service) => isForced(service) || outdatedMounts.has(service),
+    paths: data.treatments(services),
+    outdatedMounts,
+    jobFiles,
+    snapshot: { units, states },
+  };
+}
+
+/** Returns the deployed services that the Compose files no longer define. */
+function findOrphans(project: Project, units: readonly UnitInfo[]): DeployedService[] {
+  const defined = [...Object.keys(project.services), ...project.disabledServices];
+  const deployed = [...deployedServices(units, project.name).values()];
+  const undefinedServices = deployed.filter(({ service }) => !defined.includes(service));
+  // The update of a pod removes the containers that its file no longer has.
+  return undefinedServices.filter((service) => !isInOthersPod(service));
+}
+
+/** Returns the services of inactive profiles that share a deployed pod with an active service. */
+function inactivePodMembers(
+  { services, disabledServices }: Project,
+  pods: readonly (readonly string[])[],
+): string[] {
+  const active = pods.filter((pod) => pod.some((member) => Object.hasOwn(services, member)));
+  return [...new Set(active.flat())].filter((member) => disabledServices.includes(member));
+}
+
+/** Adds services of inactive profiles, unless they cannot be loaded, as for lack of an `env_file`. */
+async function withServices(
+  { command, environment }: Invocation,
+  project: Project,
+  added: readonly string[],
+): Promise<Project> {
+  if (added.length === 0) return project;
+  const services = [...Object.keys(project.services), ...added];
+  return loadComposeProject(command, environment, { services, quiet: true }).catch(() => project);
+}
+
+/** Applies `--scale`. */
+function scaled(project: Project, assignments: readonly string[]): Project {
+  const services = { ...project.services };
+  for (const assignment of assignments) {
+    const [name = "", count = ""] = assignment.split("=");
+    const service = Object.hasOwn(services, name) ? services[name] : undefined;
+    if (service === undefined || service.deploy?.mode === "global") {
+      throw new CliError(`--scale: ${name} is not a replicated service`, { exitCode: 2 });
+    }
+    services[name] = { ...service, scale: numberOption("--scale", count) };
+  }
+  return { ...project, services };
+}
