@@ -3,11 +3,11 @@ import { formatTimeSpan } from "@flotilla/units";
 import { type Command, Option } from "commander";
 import type { Context, ContextOf } from "../command-context.js";
 import { CliError } from "../errors.js";
+import { readValue } from "../input/secret-value.js";
 import { spanOption } from "../options/span-option.js";
 import { withFormat } from "../output/format-option.js";
 import { type Columns, rowsText } from "../output/rows.js";
 import { ago } from "../output/times.js";
-import { readValue } from "./secrets/read-value.js";
 
 interface AddOptions {
   readonly name?: string;

@@ -2,12 +2,12 @@ import type { ClusterEvent } from "@flotilla/client";
 import type { Command } from "commander";
 import { Selection } from "../cluster-units/selection.js";
 import type { Context } from "../command-context.js";
+import { decisionText } from "../descriptions/autoscaling.js";
+import { volumeEventText } from "../descriptions/standby.js";
 import { CliError } from "../errors.js";
 import { formatOption } from "../output/format-option.js";
 import { type MachineNamer, machineId, nameText } from "../output/machine-names.js";
 import { shortTime } from "../output/times.js";
-import { decisionText } from "./autoscale/text.js";
-import { volumeEventText } from "./volumes/standby-text.js";
 
 /** The number of store revisions searched for recent events. */
 const BACK = 20_000;

@@ -1,9 +1,12 @@
 import { getSystemErrorName } from "node:util";
 import { type Explanation, splitPins, type UnitStatusReport } from "@flotilla/client";
 import type { Command } from "commander";
+import { autoscalersOf } from "../cluster/autoscalers.js";
 import { withContainerArguments } from "../cluster-units/pod-arguments.js";
 import { Selection } from "../cluster-units/selection.js";
 import type { Context, ContextOf } from "../command-context.js";
+import { explanationLines } from "../descriptions/autoscaling.js";
+import { standbyLines } from "../descriptions/standby.js";
 import { Exit } from "../errors.js";
 import { printable } from "../images/printable.js";
 import { type JournalCommandOptions, journal } from "../journal/journal.js";
@@ -19,9 +22,6 @@ import {
 } from "../output/machine-names.js";
 import { ago, bytes, longTime } from "../output/times.js";
 import { unitArgument } from "../unit-files/unit-argument.js";
-import { autoscalersOf } from "./autoscale/lookup.js";
-import { explanationLines } from "./autoscale/text.js";
-import { standbyLines } from "./volumes/standby-text.js";
 
 /** Adds `cat`, `status`, `journal`, `explain` and `cluster`. */
 export function addInspection(program: Command, context: ContextOf): void {

@@ -1,9 +1,9 @@
 import type { KeyValuePair } from "@flotilla/kv";
 import type { Command } from "commander";
+import { fromAnyMember, openStore } from "../cluster/open-store.js";
 import type { Context, ContextOf } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { withFormat } from "../output/format-option.js";
-import { fromAnyMember, openStore } from "./open-store.js";
 
 /** Assumed for a daemon that does not report its prefixes. */
 const DEFAULT_KEY_PREFIXES = ["/flotilla/", "/flotilla.private/"];

@@ -1,10 +1,10 @@
 import type { StoreMemberInfo } from "@flotilla/kv";
 import type { Command } from "commander";
+import { openStore } from "../cluster/open-store.js";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { formatOption } from "../output/format-option.js";
 import { table } from "../output/table.js";
-import { openStore } from "./open-store.js";
 
 /**
  * Adds `flotilla member`, which manages the store's members, for example to add one or replace a

@@ -7,13 +7,13 @@ import {
   splitPins,
 } from "@flotilla/client";
 import { Argument, type Command } from "commander";
+import { getMachine } from "../cluster/find-machine.js";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { singleDrafts, warnOfIdleLinks } from "../folder-plan/idle-links.js";
 import { numberOption } from "../options/number-option.js";
 import { formatOption } from "../output/format-option.js";
 import { type MachineNamer, machineNames } from "../output/machine-names.js";
-import { getMachine } from "../ssh/find-machine.js";
 import { putRequest } from "../unit-actions/desire.js";
 import { folderArgument } from "../unit-actions/folder/argument.js";
 import { instancesToScale } from "../unit-actions/scale.js";

@@ -2,10 +2,10 @@ import { spawn } from "node:child_process";
 import type { MachineInfo } from "@flotilla/client";
 import { type SshOptions, sshArguments, sshHost, throughGate } from "@flotilla/client/ssh";
 import { Command } from "commander";
+import { findMachine, machineOfUnit } from "../cluster/find-machine.js";
 import type { Context, ContextOf } from "../command-context.js";
 import { CliError, Exit } from "../errors.js";
 import { type Environment, type GlobalOptions, sshOptions } from "../options/global-options.js";
-import { findMachine, machineOfUnit } from "../ssh/find-machine.js";
 import { type Login, readLogins } from "../ssh/logins.js";
 
 interface SshCommandOptions {

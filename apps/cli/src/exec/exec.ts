@@ -1,11 +1,11 @@
 import { constants } from "node:os";
 import type { PostExec } from "@flotilla/client";
 import { Command } from "commander";
+import { getMachine } from "../cluster/find-machine.js";
 import type { Context } from "../command-context.js";
 import { containerInPlaceOf } from "../containers/names.js";
 import { CliError, Exit } from "../errors.js";
 import { writeStandard } from "../local-process/standard-streams.js";
-import { getMachine } from "../ssh/find-machine.js";
 import { unitArgument } from "../unit-files/unit-argument.js";
 import { OwnInput, terminalOption } from "./own-input.js";
 

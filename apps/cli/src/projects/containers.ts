@@ -7,9 +7,9 @@ import {
   type UnitStateInfo,
 } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
+import { getMachine } from "../cluster/find-machine.js";
 import { CliError } from "../errors.js";
 import { numberOption } from "../options/number-option.js";
-import { getMachine } from "../ssh/find-machine.js";
 import { readSnapshot, type Snapshot } from "./cluster-poller.js";
 import { type DeployedService, deployedServices, replicaOf, selectDeployed } from "./deployed.js";
 import { type Invocation, projectNameOf } from "./invocation.js";

@@ -1,13 +1,13 @@
 import type { Autoscaler, PutAutoscale } from "@flotilla/client";
 import { AUTOSCALE_LIMITS, formatTimeSpan } from "@flotilla/units";
+import { ifUnsupported } from "../../cluster/autoscalers.js";
 import type { Context } from "../../command-context.js";
+import { decisionText, policyLines } from "../../descriptions/autoscaling.js";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../options/number-option.js";
 import { spanOption } from "../../options/span-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { unitArgument } from "../../unit-files/unit-argument.js";
-import { ifUnsupported } from "./lookup.js";
-import { decisionText, policyLines } from "./text.js";
 
 /** Options of `flotilla autoscale set`. Those that are left out keep their values. */
 export interface PolicyOptions {

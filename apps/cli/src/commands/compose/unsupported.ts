@@ -1,6 +1,6 @@
 import { type Command, Option } from "commander";
 import { CliError } from "../../errors.js";
-import { refuseDockerOptions } from "../images/docker-options.js";
+import { refuseDockerOptions } from "../../options/docker-options.js";
 
 /** The verbs of Docker Compose that Flotilla lacks, and their replacements. */
 const VERBS: Readonly<Record<string, string>> = {

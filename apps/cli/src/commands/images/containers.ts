@@ -1,8 +1,8 @@
+import { getMachine } from "../../cluster/find-machine.js";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../images/printable.js";
 import { showImages } from "../../images/shared.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
-import { getMachine } from "../../ssh/find-machine.js";
 import { unitArgument } from "../../unit-files/unit-argument.js";
 
 /** Options of `diff` and `commit`. */

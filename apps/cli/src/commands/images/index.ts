@@ -1,6 +1,7 @@
 import { type Command, Option } from "commander";
 import type { Context, ContextOf } from "../../command-context.js";
 import { collect, escapingErrors } from "../../images/shared.js";
+import { RUN_REPLACEMENTS, refuseDockerOptions } from "../../options/docker-options.js";
 import type { Environment } from "../../options/global-options.js";
 import { withFormat } from "../../output/format-option.js";
 import { loadImages, saveImages } from "./archives.js";
@@ -8,7 +9,6 @@ import { autoUpdate } from "./auto-update.js";
 import { build, buildSettings } from "./build.js";
 import { networkOption, withBuildOptions } from "./build-options.js";
 import { commit, diff } from "./containers.js";
-import { RUN_REPLACEMENTS, refuseDockerOptions } from "./docker-options.js";
 import { inspectImages, listImages, showHistory } from "./list.js";
 import { login, logout } from "./login.js";
 import { pruneImages, removeImages, transfer } from "./manage.js";

@@ -4,7 +4,7 @@ import { DOCKER_HUB, parseServer } from "@flotilla/image/reference";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import { prompt } from "./prompt.js";
+import { prompt } from "../../input/prompt.js";
 
 /** Options of `image login`. */
 export interface LoginOptions {

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import type { ContextOf } from "../../command-context.js";
 import type { Environment } from "../../options/global-options.js";
-import { addAvailability } from "../machines.js";
+import { addAvailability } from "./availability.js";
 import { addJoinTokens } from "./join-tokens.js";
 import { addSshSetup } from "./over-ssh/index.js";
 import { addRoles } from "./roles.js";

@@ -3,10 +3,10 @@ import type { Command } from "commander";
 import { poll } from "../../cluster-units/wait.js";
 import { type GivenWaitOptions, waitOptions } from "../../cluster-units/wait-options.js";
 import type { Context, ContextOf } from "../../command-context.js";
+import { stepText } from "../../descriptions/rotation.js";
 import { CliError } from "../../errors.js";
 import { withFormat } from "../../output/format-option.js";
 import { isRenewable, renewFiles } from "../../saved-contexts/renewal.js";
-import { stepText } from "../rotation-text.js";
 
 const STEPS = {
   none: "starting",

@@ -1,11 +1,11 @@
 import type { ProjectDetail, ProjectGrants, ProjectInfo, ProjectLimits } from "@flotilla/client";
 import { parseSize } from "@flotilla/units";
+import { refuseOlderDaemon } from "../../cluster/older-daemon.js";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { bytes, longTime } from "../../output/times.js";
-import { refuseOlderDaemon } from "./older-daemon.js";
 
 const KINDS = ["host", "port", "volume", "secret", "config", "network", "image"] as const;
 

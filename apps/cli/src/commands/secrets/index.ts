@@ -2,12 +2,12 @@ import type { PutSecretResult, SecretInfo, SecretKind } from "@flotilla/client";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
+import { readValue } from "../../input/secret-value.js";
 import type { Environment } from "../../options/global-options.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
-import { warnOfClosedRoutes } from "../ingress/closed-routes.js";
+import { warnOfClosedRoutes } from "./closed-routes.js";
 import { addKeyCommands } from "./key.js";
-import { readValue } from "./read-value.js";
 
 /** Adds `flotilla secret` and `flotilla config`. */
 export function addSecrets(program: Command, context: ContextOf, _environment: Environment): void {

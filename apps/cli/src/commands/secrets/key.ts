@@ -3,8 +3,8 @@ import { messageOf } from "@flotilla/internal";
 import type { Command } from "commander";
 import type { ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
+import { readValue } from "../../input/secret-value.js";
 import { formatOption } from "../../output/format-option.js";
-import { readValue } from "./read-value.js";
 import { addKeyRotation } from "./rotate-key.js";
 
 /** Adds `flotilla secret key`. */

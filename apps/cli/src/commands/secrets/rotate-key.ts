@@ -3,8 +3,8 @@ import type { Command } from "commander";
 import { poll } from "../../cluster-units/wait.js";
 import { type GivenWaitOptions, waitOptions } from "../../cluster-units/wait-options.js";
 import type { ContextOf } from "../../command-context.js";
+import { stepText } from "../../descriptions/rotation.js";
 import { withFormat } from "../../output/format-option.js";
-import { stepText } from "../rotation-text.js";
 
 const STEPS = {
   distribute: "copying the new key to the managers",

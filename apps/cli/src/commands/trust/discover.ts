@@ -7,8 +7,8 @@ import {
 } from "@flotilla/image/registry";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
+import { prompt } from "../../input/prompt.js";
 import type { Environment } from "../../options/global-options.js";
-import { prompt } from "../images/prompt.js";
 import { trustKeys } from "./policy.js";
 
 /** Options of `trust add --discover`. */

@@ -12,9 +12,9 @@ import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { credentialsFor, familiar } from "../../images/shared.js";
+import { prompt } from "../../input/prompt.js";
 import type { Environment } from "../../options/global-options.js";
 import type { Output } from "../../output/output.js";
-import { prompt } from "../images/prompt.js";
 import { readKeyFile } from "./key-file.js";
 
 /** `flotilla image sign`. */

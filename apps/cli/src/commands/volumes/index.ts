@@ -9,12 +9,12 @@ import type {
 import { type Command, Option } from "commander";
 import { untilArrived } from "../../cluster-units/replaced.js";
 import type { Context, ContextOf } from "../../command-context.js";
+import { lossText, standbyText } from "../../descriptions/standby.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { bytes } from "../../output/times.js";
 import { unitArgument } from "../../unit-files/unit-argument.js";
 import { addSnapshots } from "./snapshots.js";
-import { lossText, standbyText } from "./standby-text.js";
 import { unlinkedText } from "./unlinked.js";
 
 /** Adds `flotilla volume` and `flotilla volume move --unit`. */

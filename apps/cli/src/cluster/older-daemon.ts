@@ -1,5 +1,5 @@
 import { ClientError } from "@flotilla/client";
-import { CliError } from "../../errors.js";
+import { CliError } from "../errors.js";
 
 /** Rethrows an error of a route of projects. If the daemon lacks the route, the error says so. */
 export function refuseOlderDaemon(error: unknown): never {

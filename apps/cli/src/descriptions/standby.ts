@@ -1,5 +1,5 @@
 import type { Failover, StandbyInfo, UnitStandby, VolumeEvent } from "@flotilla/client";
-import { longTime } from "../../output/times.js";
+import { longTime } from "../output/times.js";
 
 /** Describes a standby in a few words, such as `m2, 1.2 s behind`. */
 export function standbyText({ state, machineName, lagMs, lossMs = 0 }: StandbyInfo): string {

@@ -1,6 +1,6 @@
 import type { AutoscaleDecision, Autoscaler } from "@flotilla/client";
 import { formatTimeSpan } from "@flotilla/units";
-import { bytes, shortTime } from "../../output/times.js";
+import { bytes, shortTime } from "../output/times.js";
 
 /** Returns a decision as a phrase: `from 2 to 4 instances: CPU is at 130%, target 60%`. */
 export function decisionText({ from, to, reason }: Omit<AutoscaleDecision, "at">): string {

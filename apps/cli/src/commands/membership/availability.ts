@@ -6,15 +6,15 @@ import {
   type UnitInfo,
 } from "@flotilla/client";
 import type { Command } from "commander";
-import { untilArrived } from "../cluster-units/replaced.js";
-import { poll, type WaitOptions } from "../cluster-units/wait.js";
-import { blocking, type GivenWaitOptions, waitOptions } from "../cluster-units/wait-options.js";
-import type { Context, ContextOf } from "../command-context.js";
-import { CliError } from "../errors.js";
-import { numberOption } from "../options/number-option.js";
-import { withFormat } from "../output/format-option.js";
-import { machineLegend, machineNames, nameText } from "../output/machine-names.js";
-import { getMachine } from "../ssh/find-machine.js";
+import { getMachine } from "../../cluster/find-machine.js";
+import { untilArrived } from "../../cluster-units/replaced.js";
+import { poll, type WaitOptions } from "../../cluster-units/wait.js";
+import { blocking, type GivenWaitOptions, waitOptions } from "../../cluster-units/wait-options.js";
+import type { Context, ContextOf } from "../../command-context.js";
+import { CliError } from "../../errors.js";
+import { numberOption } from "../../options/number-option.js";
+import { withFormat } from "../../output/format-option.js";
+import { machineLegend, machineNames, nameText } from "../../output/machine-names.js";
 
 /** Adds `cordon`, `uncordon` and `drain`. */
 export function addAvailability(parent: Command, context: ContextOf): void {

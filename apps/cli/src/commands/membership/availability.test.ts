@@ -1,10 +1,10 @@
 import type { PutAvailability, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import { Command } from "commander";
 import { expect, it } from "vitest";
-import { contextOf } from "../../test/context.js";
-import { skipSleeps } from "../../test/skip-sleeps.js";
-import type { Format } from "../output/format-option.js";
-import { addAvailability, addRebalance } from "./machines.js";
+import { contextOf } from "../../../test/context.js";
+import { skipSleeps } from "../../../test/skip-sleeps.js";
+import type { Format } from "../../output/format-option.js";
+import { addAvailability, addRebalance } from "./availability.js";
 
 // These tests count polls, not elapsed time.
 skipSleeps();

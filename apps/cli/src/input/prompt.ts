@@ -1,5 +1,5 @@
 import { Writable } from "node:stream";
-import { CliError } from "../../errors.js";
+import { CliError } from "../errors.js";
 
 /** Reads a line from the terminal. `cancelled` is the error's message if the user gives up. */
 export async function prompt(

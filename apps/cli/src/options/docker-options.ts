@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import { CliError } from "../../errors.js";
+import { CliError } from "../errors.js";
 
 const IN_FILE = (key: string): string => `write a .container file with ${key}`;
 

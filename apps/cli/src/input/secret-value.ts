@@ -1,7 +1,7 @@
 import { createReadStream } from "node:fs";
 import { SECRET_BYTES_MAX } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
-import { CliError } from "../../errors.js";
+import { CliError } from "../errors.js";
 
 /** Reads a file, or standard input for `-`, byte for byte. Stops as soon as it exceeds the limit. */
 export async function readValue(file: string, warn: (line: string) => void): Promise<Buffer> {

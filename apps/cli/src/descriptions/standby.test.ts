@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { standbyText } from "./standby-text.js";
+import { standbyText } from "./standby.js";
 
 it.each([
   [{ state: "current", lossMs: 9_000 }, "m2, 0.5 s behind"],

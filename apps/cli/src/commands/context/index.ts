@@ -1,15 +1,15 @@
 import { resolve } from "node:path";
 import { CONTEXT_OPTIONS, type NamedContext, readContexts } from "@flotilla/client/context";
 import type { Command } from "commander";
-import type { ContextOf } from "../command-context.js";
-import { CliError } from "../errors.js";
-import type { Environment } from "../options/global-options.js";
-import { formatOption } from "../output/format-option.js";
-import type { Output } from "../output/output.js";
-import { type Columns, rowsText } from "../output/rows.js";
-import { deleteStoredFiles } from "../saved-contexts/context-bundle.js";
-import { writeContexts } from "../saved-contexts/contexts-file.js";
-import { addCertificates } from "./membership/certificates.js";
+import type { ContextOf } from "../../command-context.js";
+import { CliError } from "../../errors.js";
+import type { Environment } from "../../options/global-options.js";
+import { formatOption } from "../../output/format-option.js";
+import type { Output } from "../../output/output.js";
+import { type Columns, rowsText } from "../../output/rows.js";
+import { deleteStoredFiles } from "../../saved-contexts/context-bundle.js";
+import { writeContexts } from "../../saved-contexts/contexts-file.js";
+import { addCertificates } from "./certificates.js";
 
 /** A context without its secrets. */
 interface ContextInfo {
