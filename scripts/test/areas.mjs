@@ -113,7 +113,7 @@ export const AREAS = {
       features("pods"),
       packages("container supervisor runtime-api"),
       cli("exec journal"),
-      commands("supervise"),
+      commands("exec supervise"),
     ],
     tests: [
       harnessTests("units pods fleet failover exec supervise membership/runtime-choice"),
@@ -169,7 +169,9 @@ export const AREAS = {
   "the rest of the CLI": {
     sources: [
       "apps/cli",
-      cli("command-line completion distribution local-process options output saved-contexts"),
+      cli("cluster command-line completion descriptions distribution input local-process"),
+      cli("options output saved-contexts"),
+      commands("context"),
     ],
     tests: [harnessTests("cli bad-input ci-client connect-timeout fleet windows compose/verbs")],
   },

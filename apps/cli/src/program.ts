@@ -17,6 +17,7 @@ import { discoveryCommand } from "./commands/discovery.js";
 import { addDocker } from "./commands/docker/index.js";
 import { addDoctor } from "./commands/doctor.js";
 import { addEvents } from "./commands/events.js";
+import { execCommand } from "./commands/exec.js";
 import { fdForward } from "./commands/fd-forward.js";
 import { addImages } from "./commands/images/index.js";
 import { addIngress } from "./commands/ingress/index.js";
@@ -43,7 +44,6 @@ import { addScale, addUnitVerbs } from "./commands/unit-verbs.js";
 import { unitsCommand } from "./commands/units/index.js";
 import { addUpdate } from "./commands/update/index.js";
 import { addVolumes } from "./commands/volumes/index.js";
-import { execCommand } from "./exec/exec.js";
 import type { Environment } from "./options/global-options.js";
 import { withFormat } from "./output/format-option.js";
 

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { MachineReport, Reports, UnitUsage } from "@flotilla/client";
+import type { MachineReport } from "@flotilla/client";
 import type { Command } from "commander";
+import { type Sample, type UsageRow, usage } from "../cluster-units/usage.js";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { formatOption } from "../output/format-option.js";
@@ -8,16 +9,7 @@ import { forStream } from "../output/printable.js";
 import { type Columns, rowsText } from "../output/rows.js";
 import { bytes } from "../output/times.js";
 
-/** The current resource usage of a unit on one machine. */
-interface Row extends UnitUsage {
-  readonly machine: string;
-  /**
-   * Percent of one CPU since the previous sample. Absent if the machine does not report CPU time.
-   */
-  readonly cpuPercent?: number;
-}
-
-const COLUMNS: Columns<Row> = {
+const COLUMNS: Columns<UsageRow> = {
   unit: ({ unit }) => unit,
   machine: ({ machine }) => machine,
   cpu: ({ cpuPercent }) => (cpuPercent === undefined ? "" : `${cpuPercent.toFixed(1)}%`),
@@ -65,33 +57,8 @@ export function addTop(program: Command, context: (command: Command) => Context)
     );
 }
 
-type Sample = Reports & { readonly at: number };
-
 async function look(api: Context["api"]): Promise<Sample> {
   return { ...(await api.reports()), at: performance.now() };
-}
-
-/** Computes the units' usage between two samples, busiest first. */
-export function usage(before: Sample, now: Sample): Row[] {
-  const earlier = new Map<string, number>();
-  for (const { machine, units } of before.reports) {
-    for (const { unit, cpuUsec } of units) earlier.set(`${machine} ${unit}`, cpuUsec ?? 0);
-  }
-  const passedUsec = (now.at - before.at) * 1_000;
-  const rows = now.reports.flatMap(({ machine, name, units }) =>
-    units.map((unit): Row => {
-      const { cpuUsec } = unit;
-      if (cpuUsec === undefined) return { ...unit, machine: name };
-      const known = earlier.get(`${machine} ${unit.unit}`) ?? 0;
-      // The counter of a restarted unit begins at zero.
-      const spent = cpuUsec >= known ? cpuUsec - known : cpuUsec;
-      return { ...unit, machine: name, cpuPercent: (spent / passedUsec) * 100 };
-    }),
-  );
-  return rows.sort(
-    (a, b) =>
-      (b.cpuPercent ?? 0) - (a.cpuPercent ?? 0) || (b.memoryBytes ?? 0) - (a.memoryBytes ?? 0),
-  );
 }
 
 function machineText({ name, cpus, load, memory, units }: MachineReport): string {

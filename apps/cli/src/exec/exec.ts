@@ -1,12 +1,9 @@
 import { constants } from "node:os";
 import type { PostExec } from "@flotilla/client";
-import { Command } from "commander";
 import { getMachine } from "../cluster/find-machine.js";
 import type { Context } from "../command-context.js";
-import { containerInPlaceOf } from "../containers/names.js";
 import { CliError, Exit } from "../errors.js";
 import { writeStandard } from "../local-process/standard-streams.js";
-import { unitArgument } from "../unit-files/unit-argument.js";
 import { OwnInput, terminalOption } from "./own-input.js";
 
 /** A runtime's error message is within this much of the output. */
@@ -21,27 +18,6 @@ export interface ExecOptions {
   readonly tty?: boolean;
   /** Only for a container. */
   readonly process?: Pick<PostExec, "user" | "environment" | "workingDirectory">;
-}
-
-/**
- * Creates `flotilla exec`, which runs a command in a service's context and passes on its output and
- * exit code.
- */
-export function execCommand(context: (command: Command) => Context): Command {
-  return new Command("exec")
-    .description("run a command in a service's context: its user, environment and container")
-    .argument("<unit>")
-    .argument("<command...>", "program and arguments")
-    .option("-i, --interactive", "forward standard input and signals to the command")
-    .option("-t, --tty", "allocate a terminal; use -it for a shell")
-    .option("-m, --machine <id>", "the machine, for a unit that runs on several")
-    .action(async (unit: string, argv: string[], options: ExecOptions, command: Command) => {
-      const own = context(command);
-      const container = await containerInPlaceOf(own.api, unit);
-      const name = container?.unit.name ?? unitArgument(unit).name.name;
-      const machine = container?.unit.global ? container.state?.machine : undefined;
-      await exec(own, name, argv, { ...(machine && { machine }), ...options });
-    });
 }
 
 /** Runs a command in a unit, and exits with its code. */

@@ -6,7 +6,6 @@ import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../test/context.js";
 import { withOutcomes } from "../cluster-units/outcome.js";
 import { Selection } from "../cluster-units/selection.js";
-import { supervise } from "../commands/supervise/run.js";
 import { unitArgument } from "../unit-files/unit-argument.js";
 import { readUnitFile } from "../unit-files/unit-source.js";
 import { putRequest } from "./desire.js";
@@ -78,14 +77,4 @@ it("start waits for a preparation, and reports its failure", async () => {
   await expect(withOutcomes(context, (own) => reportStarts(own, [unit]))).rejects.toMatchObject({
     details: ["Failed to prepare: no such tag"],
   });
-});
-
-it("supervise refuses a container", async () => {
-  const directory = folder({
-    "web.container": TEXT,
-    "a.service": "[Service]\nExecStart=/bin/true",
-  });
-  await expect(supervise(directory, ["web"], {} as never, () => {})).rejects.toThrow(
-    "web.container: flotilla supervise does not run container images",
-  );
 });

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { CONTAINER_FILTERS, statusText } from "@flotilla/client/docker";
+import { usage } from "../../cluster-units/usage.js";
 import { type Detailed, withDetails } from "../../containers/details.js";
 import { getContainer, listContainers } from "../../containers/names.js";
 import { machineNames } from "../../output/machine-names.js";
@@ -7,7 +8,6 @@ import { ago } from "../../output/times.js";
 import { hasProcess, isStopped } from "../../projects/containers.js";
 import { publishedPorts } from "../../projects/endpoints.js";
 import { labelsText, wantedStates } from "../compose/ps.js";
-import { usage } from "../top.js";
 import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
 import { dockerSize, type Verb } from "./shared.js";
 

@@ -329,3 +329,13 @@ describe.skipIf(noPerl)("flotilla-init", () => {
     expect(stdout.toString().trim()).toBe("2");
   });
 });
+
+it("refuses a container", async () => {
+  const directory = await folderOf({
+    "web.container": "[Container]\nImage=localhost/web\n",
+    "a.service": "[Service]\nExecStart=/bin/true",
+  });
+  await expect(supervise(directory, ["web"], {} as never, () => {})).rejects.toThrow(
+    "web.container: flotilla supervise does not run container images",
+  );
+});

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { usage } from "./top.js";
+import { usage } from "./usage.js";
 
 const report = (name, { units }) => ({ machine: name, name, units });
 
