@@ -53,7 +53,7 @@ export const AREAS = {
     ],
   },
   Compose: {
-    sources: [packages("compose"), commands("compose"), features("devices")],
+    sources: [packages("compose"), commands("compose"), cli("projects"), features("devices")],
     tests: [
       harnessTests("compose comparison/seeds checkpoints/upgrades projects applications demo"),
       harnessTests("simulation windows compatibility/compose-upgrade ingress/compose"),
@@ -103,6 +103,7 @@ export const AREAS = {
       features("images spreading"),
       packages("image"),
       cli("one-off"),
+      cli("images"),
       commands("images trust"),
     ],
     tests: [harnessTests("images disk durability/power-loss")],

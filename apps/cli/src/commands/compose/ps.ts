@@ -8,7 +8,6 @@ import {
 } from "@flotilla/client";
 import { dockerId, dockerName } from "@flotilla/client/docker";
 import { withoutUnitPrefix } from "@flotilla/internal/compose";
-import { CliError } from "../../errors.js";
 import { machineNames } from "../../output/machine-names.js";
 import { table } from "../../output/table.js";
 import { formatRows, type TemplateRow } from "../../output/template-rows.js";
@@ -24,15 +23,15 @@ import {
   readTargets,
 } from "../../projects/containers.js";
 import { shortNameOf } from "../../projects/deployed.js";
+import type { StateFilter } from "../../projects/docker-listing.js";
+import { labelsText, wantedStates } from "../../projects/docker-listing.js";
 import { mayHaveIngress, portsText, readPorts } from "../../projects/endpoints.js";
 import { type Invocation, isAsDocker } from "../../projects/invocation.js";
 
 /** Options of `flotilla compose ps`. */
-export interface PsOptions {
+export interface PsOptions extends StateFilter {
   readonly all?: boolean;
   readonly format?: string;
-  readonly status?: readonly string[];
-  readonly filter?: string;
   readonly services?: boolean;
   readonly quiet?: boolean;
 }
@@ -52,7 +51,6 @@ interface Described extends Judged {
   readonly endpoints: readonly string[];
 }
 
-const STATES = ["created", "running", "restarting", "exited", "paused", "removing", "dead"];
 const FIELDS = [
   "Command",
   "CreatedAt",
@@ -164,15 +162,6 @@ function statusText(container: Described, code: number | undefined): string {
   return detail === undefined ? status : `${status} (${detail})`;
 }
 
-/** Returns the states that the options select. Throws for an unknown one. */
-export function wantedStates({ status = [], filter }: PsOptions): string[] {
-  const states = [...status, ...(filter === undefined ? [] : [filter.replace(/^status=/, "")])];
-  const unknown = states.find((state) => !STATES.includes(state));
-  if (unknown === undefined) return states;
-  const hint = "the states are created, running, restarting and exited";
-  throw new CliError(`cannot filter by "${unknown}"`, { hint, exitCode: 2 });
-}
-
 /** Without `isDetailed`, `command` and `labels` may be empty. */
 async function describe(
   { context: { api } }: Invocation,
@@ -261,13 +250,6 @@ function dockerStatus(container: Container, exitCode: number | undefined): strin
     exited: `Exited (${exitCode ?? 1}) ${since} ago`,
   };
   return statuses[stateOf(container, exitCode)] ?? `Created${unplaced ? ` (${unplaced})` : ""}`;
-}
-
-/** Formats labels as Docker's listings do. */
-export function labelsText(labels: Described["labels"]): string {
-  return Object.entries(labels)
-    .map(([name, value]) => `${name}=${value}`)
-    .join(",");
 }
 
 function asDocker(

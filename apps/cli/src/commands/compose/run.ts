@@ -14,11 +14,11 @@ import {
   writesToCopies,
 } from "../../one-off/run-mounts.js";
 import { printable } from "../../output/printable.js";
+import { lifecycleOf } from "../../projects/cluster-lifecycle.js";
 import { containersOf, readTargets } from "../../projects/containers.js";
 import { type Invocation, loadWithSelection } from "../../projects/invocation.js";
 import { ownMachine } from "../../projects/own-machine.js";
 import type { ImageOptions } from "../../projects/up/images.js";
-import { lifecycleOf } from "../docker/cluster-lifecycle.js";
 import { type Overrides, withOneOff } from "./one-off-service.js";
 import { type ProvidedService, provideService } from "./provide.js";
 import { up } from "./up/index.js";

@@ -5,11 +5,12 @@ import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { ago } from "../../output/times.js";
 import { confirm } from "../../projects/confirm.js";
+import { muted } from "../../projects/muted.js";
 import { type BuildOptions, build as buildImage } from "../images/build.js";
 import { type LoginOptions, login as logIn } from "../images/login.js";
 import { transfer } from "../images/manage.js";
 import { type Listing, type ListOptions, printList } from "./listing.js";
-import { dockerSize, forEach, muted, type Verb } from "./shared.js";
+import { dockerSize, forEach, type Verb } from "./shared.js";
 
 type Row = Pick<ImageDetail, "digest" | "createdAt" | "size" | "tags" | "units"> & {
   name: string[];

@@ -8,11 +8,13 @@ import {
 } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
 import { removeAnonymousVolumes } from "../../one-off/one-off.js";
+import { lifecycleOf } from "../../projects/cluster-lifecycle.js";
 import { hasProcess, isStopped } from "../../projects/containers.js";
 import { selectDeployed, timerOf } from "../../projects/deployed.js";
 import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { removePlanned } from "../../projects/deployment/remove-planned.js";
 import { destroyAndWait } from "../../projects/destroy.js";
+import { muted } from "../../projects/muted.js";
 import { stopTimeoutOf } from "../../projects/timeout-option.js";
 import {
   reachOf,
@@ -23,9 +25,8 @@ import {
   withoutReport,
 } from "../../projects/unreachable.js";
 import { requireUpdated } from "../../require-updated.js";
-import { lifecycleOf } from "./cluster-lifecycle.js";
 import { warnOfLocalEdits } from "./local-edits.js";
-import { forEach, muted, type Verb } from "./shared.js";
+import { forEach, type Verb } from "./shared.js";
 
 type Containers = readonly DockerContainer[];
 

@@ -6,8 +6,8 @@ import { getContainer, listContainers } from "../../containers/names.js";
 import { machineNames } from "../../output/machine-names.js";
 import { ago } from "../../output/times.js";
 import { hasProcess, isStopped } from "../../projects/containers.js";
+import { labelsText, wantedStates } from "../../projects/docker-listing.js";
 import { publishedPorts } from "../../projects/endpoints.js";
-import { labelsText, wantedStates } from "../compose/ps.js";
 import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
 import { dockerSize, type Verb } from "./shared.js";
 

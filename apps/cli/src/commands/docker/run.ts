@@ -7,20 +7,21 @@ import { CliError } from "../../errors.js";
 import { credentialsFor, toCliError } from "../../images/shared.js";
 import { runOneOff } from "../../one-off/one-off.js";
 import { printable } from "../../output/printable.js";
+import { lifecycleOf } from "../../projects/cluster-lifecycle.js";
 import { ClusterPoller, readSnapshot } from "../../projects/cluster-poller.js";
 import type { Invocation } from "../../projects/invocation.js";
 import { withComposeErrors } from "../../projects/load-project.js";
+import { muted } from "../../projects/muted.js";
 import { requireUpdated } from "../../require-updated.js";
 import { transfer } from "../images/manage.js";
 import { withRunExitCode } from "../images/run.js";
-import { lifecycleOf } from "./cluster-lifecycle.js";
 import { variablesOf } from "./exec.js";
 import { findImage } from "./images.js";
 import { removeOneOffs } from "./lifecycle.js";
 import { listNetworks } from "./networks.js";
 import { mountsOf, planRunMounts } from "./run-mounts.js";
 import { type RunOptions, runUnit } from "./run-unit.js";
-import { muted, ownProject, type Verb } from "./shared.js";
+import { ownProject, type Verb } from "./shared.js";
 import { volumesFrom } from "./volumes-from.js";
 
 /** How long a machine may take to load a new container. */

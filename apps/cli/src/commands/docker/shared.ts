@@ -30,11 +30,6 @@ export async function forEach(
   if (hasFailed) throw new Exit(1);
 }
 
-/** Returns a context that prints nothing to standard output. */
-export function muted(context: Context): Context {
-  return { ...context, output: context.output.writingBy(async () => undefined) };
-}
-
 /** Returns the project that the caller is limited to, if it is limited. */
 export async function ownProject({ api }: Context): Promise<string | undefined> {
   const [only, ...others] = await api.projects.list();

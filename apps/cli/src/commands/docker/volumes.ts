@@ -3,7 +3,7 @@ import type { Client } from "@flotilla/client";
 import { type DockerVolume, dockerVolumes, inspectVolume } from "@flotilla/client/docker";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { labelsText } from "../compose/ps.js";
+import { labelsText } from "../../projects/docker-listing.js";
 import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
 import { readOwners } from "./owners.js";
 import { forEach, refuseName, type Verb } from "./shared.js";

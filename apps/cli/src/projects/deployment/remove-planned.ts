@@ -1,6 +1,6 @@
 import type { DeploymentPlan, RemoveRequest } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
-import { muted } from "../../commands/docker/shared.js";
+import { muted } from "../muted.js";
 import { follow } from "./follow.js";
 import { submitInTurn } from "./submit.js";
 

@@ -1,9 +1,9 @@
 import type { KilledContainer } from "@flotilla/client";
 import type { Context } from "../../../command-context.js";
 import { printable } from "../../../output/printable.js";
+import { lifecycleOf } from "../../../projects/cluster-lifecycle.js";
 import { shownName } from "../../../projects/deployed.js";
 import { type FindUnconfirmed, stopLine } from "../../../projects/unreachable.js";
-import { lifecycleOf } from "../../docker/cluster-lifecycle.js";
 
 /** Waits until the containers that a signal stops are down, and prints a line for each. */
 export async function reportKill(

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { contextOf } from "../../../test/context.js";
+import { contextOf } from "../../test/context.js";
 import { lifecycleOf } from "./cluster-lifecycle.js";
 
 /** Starts a container that keeps restarting. Its machine gives these exit codes, and then none. */

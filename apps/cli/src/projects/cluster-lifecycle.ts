@@ -4,15 +4,15 @@ import {
   type DockerContainer,
   type LaunchRequest,
 } from "@flotilla/client/docker";
-import type { Context } from "../../command-context.js";
-import { CliError } from "../../errors.js";
-import { ClusterPoller } from "../../projects/cluster-poller.js";
-import { exitCodeOf } from "../../projects/containers.js";
-import { lastLines } from "../../projects/deployment/last-lines.js";
-import { fetchPlan } from "../../projects/deployment/plan.js";
-import { deploy } from "../../projects/deployment/submit.js";
-import { requireReached, track, withoutReport } from "../../projects/unreachable.js";
-import { muted } from "./shared.js";
+import type { Context } from "../command-context.js";
+import { CliError } from "../errors.js";
+import { ClusterPoller } from "./cluster-poller.js";
+import { exitCodeOf } from "./containers.js";
+import { lastLines } from "./deployment/last-lines.js";
+import { fetchPlan } from "./deployment/plan.js";
+import { deploy } from "./deployment/submit.js";
+import { muted } from "./muted.js";
+import { requireReached, track, withoutReport } from "./unreachable.js";
 
 /** Returns the operations that start and stop containers. They follow the cluster through its API. */
 export function lifecycleOf(context: Context): ContainerLifecycle {

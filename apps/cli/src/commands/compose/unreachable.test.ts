@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import { contextOf } from "../../test/context.js";
-import { down } from "../commands/compose/down.js";
-import { kill } from "../commands/compose/kill.js";
-import { restart } from "../commands/compose/restart.js";
-import { rm } from "../commands/compose/rm.js";
-import { stop } from "../commands/compose/stop.js";
+import { contextOf } from "../../../test/context.js";
+import { down } from "./down.js";
+import { kill } from "./kill.js";
+import { restart } from "./restart.js";
+import { rm } from "./rm.js";
+import { stop } from "./stop.js";
 
 const UNIT = "shop-db@1.service";
 const NOW = 1e9;
