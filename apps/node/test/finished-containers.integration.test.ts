@@ -5,9 +5,9 @@ import { addressDemand } from "../src/features/network/subnets/demand.js";
 import { planAddresses } from "../src/features/network/subnets/plan-addresses.js";
 import { obstacle } from "../src/features/standby/controller/observe.js";
 import { listVolumes } from "../src/features/volumes/catalog.js";
-import { isStarting } from "../src/state/arrivals.js";
-import { launchOf } from "../src/state/launch.js";
-import { parseUnit } from "../src/state/unit-models.js";
+import { isStarting } from "../src/state/placement/arrivals.js";
+import { launchOf } from "../src/state/runs/launch.js";
+import { parseUnit } from "../src/state/units/unit-models.js";
 import { startLostDataWorld } from "./support/lost-data-world.js";
 
 const TOOL = "tool.service";

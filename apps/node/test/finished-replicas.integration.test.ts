@@ -1,7 +1,7 @@
 // A service with `max_replicas_per_node: 1` on one machine, whose first replica has finished.
 
 import { describe, expect, it } from "vitest";
-import { launchOf } from "../src/state/launch.js";
+import { launchOf } from "../src/state/runs/launch.js";
 import { startLostDataWorld } from "./support/lost-data-world.js";
 
 const [FIRST, SECOND] = ["shop-web@1.service", "shop-web@2.service"];

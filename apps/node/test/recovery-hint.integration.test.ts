@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { dataHint } from "../src/features/volumes/recovery-hint.js";
-import { modelOf, tieOf } from "../src/state/ties.js";
+import { modelOf, tieOf } from "../src/state/placement/ties.js";
 import { NOW } from "./support/backup-state.js";
 import { commandsOf, startLostDataWorld } from "./support/lost-data-world.js";
 import { randomOf } from "./support/random.js";

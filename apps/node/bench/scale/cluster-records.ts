@@ -3,7 +3,7 @@ import type { KeyValue, RequestOp } from "@flotilla/kv";
 import { waitFor } from "@flotilla/test-support";
 import { registryKeys, splitKey } from "../../src/state/keys.js";
 import { decodeRecord, encodeRecord } from "../../src/state/records.js";
-import { putOp, unitHash } from "../../src/state/registry.js";
+import { putOp, unitHash } from "../../src/state/writes/registry.js";
 
 const keys = registryKeys("/flotilla/");
 

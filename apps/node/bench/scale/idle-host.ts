@@ -1,5 +1,5 @@
 import type { JobResult, LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
-import type { startUnitHost, UnitHost } from "../../src/agent/unit-host.js";
+import type { startUnitHost, UnitHost } from "../../src/agent/host/unit-host.js";
 
 type MayStart = Parameters<typeof startUnitHost>[0]["mayStart"];
 

@@ -6,13 +6,13 @@ import { pino } from "pino";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { openDataDirectory } from "../config/data-directory.js";
 import { loadConfig } from "../config/load-config.js";
-import { ClusterPlanner } from "../state/cluster-planner.js";
-import { ClusterView } from "../state/cluster-view.js";
 import { registryKeys } from "../state/keys.js";
+import { ClusterPlanner } from "../state/placement/cluster-planner.js";
 import { encodeRecord } from "../state/records.js";
-import { unitHash } from "../state/registry.js";
-import { UnitModels } from "../state/unit-models.js";
-import { MachinePresence } from "./machine-presence.js";
+import { UnitModels } from "../state/units/unit-models.js";
+import { ClusterView } from "../state/view/cluster-view.js";
+import { unitHash } from "../state/writes/registry.js";
+import { MachinePresence } from "./presence/machine-presence.js";
 import { startMachineUnits } from "./start-machine-units.js";
 
 const keys = registryKeys("/flotilla/");

@@ -1,17 +1,17 @@
 import { join } from "node:path";
 import type { PreparationHook } from "@flotilla/supervisor";
-import { ClusterView } from "../state/cluster-view.js";
-import { isElsewhere } from "../state/dependencies.js";
-import { CreationLog } from "./creation-log.js";
+import { isElsewhere } from "../state/ordering/dependencies.js";
+import { ClusterView } from "../state/view/cluster-view.js";
 import { FirstStarts } from "./health/first-starts.js";
-import { HeldStarts } from "./held-starts.js";
-import { HostUnits } from "./host-units.js";
-import { readLastState } from "./last-state.js";
+import { startUnitHost } from "./host/unit-host.js";
 import { MachineUnits, type MachineUnitsOptions } from "./machine-units.js";
-import { PreparationFailures } from "./preparation-failures.js";
+import { readLastState } from "./offline/last-state.js";
 import { recoverEarlierRuns } from "./runs/earlier-runs.js";
 import { RunLog } from "./runs/run-log.js";
-import { startUnitHost } from "./unit-host.js";
+import { HeldStarts } from "./starts/held-starts.js";
+import { HostUnits } from "./starts/host-units.js";
+import { PreparationFailures } from "./starts/preparation-failures.js";
+import { CreationLog } from "./status/creation-log.js";
 
 /** The options of {@link startMachineUnits}. */
 export interface StartMachineUnitsOptions extends MachineUnitsOptions {

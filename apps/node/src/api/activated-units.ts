@@ -1,8 +1,8 @@
 import { type DesiredState, readText } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { Supervisor } from "@flotilla/supervisor";
-import type { ClusterView } from "../state/cluster-view.js";
-import { isFromCompose } from "../state/unit-models.js";
+import { isFromCompose } from "../state/units/unit-models.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 import type { Peers } from "./peers.js";
 import type { UnitReader } from "./unit-info.js";
 

@@ -1,10 +1,10 @@
-import type { ClusterView } from "../state/cluster-view.js";
-import { heldBackBy } from "../state/dependencies.js";
-import { runOf } from "../state/run.js";
-import { namesOf, unmetConditions } from "../state/start-conditions.js";
-import { stoppedDependency } from "../state/stopped-dependency.js";
-import { modelOf } from "../state/ties.js";
-import type { ParsedUnit, UnitModels } from "../state/unit-models.js";
+import { heldBackBy } from "../state/ordering/dependencies.js";
+import { namesOf, unmetConditions } from "../state/ordering/start-conditions.js";
+import { stoppedDependency } from "../state/ordering/stopped-dependency.js";
+import { modelOf } from "../state/placement/ties.js";
+import { runOf } from "../state/runs/run.js";
+import type { ParsedUnit, UnitModels } from "../state/units/unit-models.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 
 /** Returns the units that a unit waits for before it starts. */
 export function awaitedUnits(name: string, view: ClusterView, models: UnitModels): string[] {

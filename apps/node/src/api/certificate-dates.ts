@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import type { MachineReport } from "@flotilla/client";
 import type { Config } from "../config/options.js";
 import { BACKDATE_MS } from "../pki/renewal-time.js";
-import { claimOf } from "../state/identity.js";
+import { claimOf } from "../state/membership/identity.js";
 
 const OPTIONS = ["api-cert-file", "peer-cert-file", "cert-file", "store-cert-file"] as const;
 

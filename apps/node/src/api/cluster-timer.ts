@@ -1,8 +1,8 @@
 import type { UnitStatusReport } from "@flotilla/client";
 import { NodeError } from "../errors.js";
-import type { ClusterView } from "../state/cluster-view.js";
-import { isClusterTimer } from "../state/launch.js";
-import type { UnitModels } from "../state/unit-models.js";
+import { isClusterTimer } from "../state/runs/launch.js";
+import type { UnitModels } from "../state/units/unit-models.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 import { explainState } from "./explain-state.js";
 import type { UnitReader } from "./unit-info.js";
 

@@ -1,9 +1,9 @@
 import type { KeyValue } from "@flotilla/kv";
 import { NodeError } from "../errors.js";
-import type { ClusterView } from "../state/cluster-view.js";
 import type { RegistryKeys } from "../state/keys.js";
-import { deleteOp, isThere, unchanged } from "../state/registry.js";
-import { downMachines, nameOfMachine } from "../state/roster.js";
+import { downMachines, nameOfMachine } from "../state/membership/roster.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
+import { deleteOp, isThere, unchanged } from "../state/writes/registry.js";
 import { sendJson } from "./http-errors.js";
 import type { Router } from "./router.js";
 

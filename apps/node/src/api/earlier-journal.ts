@@ -1,6 +1,6 @@
 import type { JournalLine } from "@flotilla/client";
-import type { ClusterView } from "../state/cluster-view.js";
-import { departuresOf } from "../state/departures.js";
+import { departuresOf } from "../state/placement/departures.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 
 /** A merged journal is cut to its last lines in memory. Above this count, each machine's share is returned. */
 const BUFFERED_LINES_MAX = 10_000;

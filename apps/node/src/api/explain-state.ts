@@ -2,15 +2,15 @@ import { NEEDS, namedBy } from "@flotilla/units";
 import { retryAt } from "../engine/retries/next-retry.js";
 import { nextOf } from "../engine/timers/next-elapse.js";
 import { pastOf } from "../engine/timers/timer-past.js";
-import type { ClusterView } from "../state/cluster-view.js";
-import { heldBackBy } from "../state/dependencies.js";
-import { fileOn } from "../state/file-on.js";
-import { isClusterTimer, launchOf } from "../state/launch.js";
-import { isCompletedJob, runOf } from "../state/run.js";
-import { describeConditions, unmetConditions } from "../state/start-conditions.js";
-import { stoppedDependency } from "../state/stopped-dependency.js";
-import type { UnitModels } from "../state/unit-models.js";
-import { describeUnreadable, unreadableOfUnit } from "../state/unreadable.js";
+import { heldBackBy } from "../state/ordering/dependencies.js";
+import { describeConditions, unmetConditions } from "../state/ordering/start-conditions.js";
+import { stoppedDependency } from "../state/ordering/stopped-dependency.js";
+import { fileOn } from "../state/rollouts/file-on.js";
+import { isClusterTimer, launchOf } from "../state/runs/launch.js";
+import { isCompletedJob, runOf } from "../state/runs/run.js";
+import type { UnitModels } from "../state/units/unit-models.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
+import { describeUnreadable, unreadableOfUnit } from "../state/view/unreadable.js";
 
 /**
  * Explains a unit's state if placement is not the reason: for example, it completed, failed or is

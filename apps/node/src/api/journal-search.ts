@@ -1,8 +1,8 @@
 import { type JournalLine, readLineBatches } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { Supervisor } from "@flotilla/supervisor";
-import { unknownUnit } from "../state/registry.js";
-import { nameOfMachine } from "../state/roster.js";
+import { nameOfMachine } from "../state/membership/roster.js";
+import { unknownUnit } from "../state/writes/registry.js";
 import { earlierMachines } from "./earlier-journal.js";
 import { lastMatches, type Search, searchOf } from "./journal-matches.js";
 import {

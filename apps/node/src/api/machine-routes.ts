@@ -9,13 +9,13 @@ import {
 } from "@flotilla/client";
 import { anySignal } from "@flotilla/internal";
 import type { JobResult, Supervisor } from "@flotilla/supervisor";
-import type { Lifetime } from "../agent/creation-log.js";
+import type { Lifetime } from "../agent/status/creation-log.js";
 import { NodeError } from "../errors.js";
 import { limited } from "../limited.js";
-import { fileOn } from "../state/file-on.js";
-import { notLaunched } from "../state/registry.js";
-import { describeConditions, holdingConditions } from "../state/start-conditions.js";
-import type { UnitModels } from "../state/unit-models.js";
+import { describeConditions, holdingConditions } from "../state/ordering/start-conditions.js";
+import { fileOn } from "../state/rollouts/file-on.js";
+import type { UnitModels } from "../state/units/unit-models.js";
+import { notLaunched } from "../state/writes/registry.js";
 import { isActivated } from "./activated-units.js";
 import { clusterTimerStatus, refuseClusterTimer } from "./cluster-timer.js";
 import { earlierMachines, lastLines } from "./earlier-journal.js";

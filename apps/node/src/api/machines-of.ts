@@ -1,6 +1,6 @@
 import { NodeError } from "../errors.js";
-import type { ClusterView } from "../state/cluster-view.js";
-import { unknownUnit } from "../state/registry.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
+import { unknownUnit } from "../state/writes/registry.js";
 import type { Call } from "./router.js";
 import type { UnitReader } from "./unit-info.js";
 import { unitName } from "./unit-routes.js";

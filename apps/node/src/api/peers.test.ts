@@ -3,7 +3,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { expect, it } from "vitest";
 import { serve } from "../../test/support/serve.js";
 import { NodeError, type NodeErrorCode } from "../errors.js";
-import type { ClusterView } from "../state/cluster-view.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 import type { Authenticator } from "./auth/authenticator.js";
 import { describeError } from "./http-errors.js";
 import { Peers } from "./peers.js";

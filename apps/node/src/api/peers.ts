@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { ClientError, Connection, type ConnectionOptions } from "@flotilla/client";
 import type { ApiTls } from "../config/api-access.js";
 import { NodeError, type NodeErrorCode } from "../errors.js";
-import type { ClusterView } from "../state/cluster-view.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 import type { Authenticator } from "./auth/authenticator.js";
 import { expectMachine, type Manager } from "./auth/managers.js";
 import { PeerKey } from "./auth/peer-key.js";

@@ -1,12 +1,12 @@
 import type { PlanResult, SideEffect } from "@flotilla/client";
-import type { ClusterView } from "../state/cluster-view.js";
-import { withDependents } from "../state/dependencies.js";
-import { launchOf } from "../state/launch.js";
-import { type DataItem, MachineData } from "../state/machine-data.js";
-import { nameOfMachine } from "../state/roster.js";
-import { runOf, staysFinished } from "../state/run.js";
-import { modelOf, whyItStays } from "../state/ties.js";
-import type { UnitModels } from "../state/unit-models.js";
+import { type DataItem, MachineData } from "../state/data/machine-data.js";
+import { nameOfMachine } from "../state/membership/roster.js";
+import { withDependents } from "../state/ordering/dependencies.js";
+import { modelOf, whyItStays } from "../state/placement/ties.js";
+import { launchOf } from "../state/runs/launch.js";
+import { runOf, staysFinished } from "../state/runs/run.js";
+import type { UnitModels } from "../state/units/unit-models.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 
 interface Cluster {
   readonly view: ClusterView;

@@ -16,7 +16,7 @@ import { exposedListeners } from "../config/api-access.js";
 import type { MisspeltVariable } from "../config/misspelt-variables.js";
 import type { Config } from "../config/options.js";
 import { withLimit } from "../limited.js";
-import type { ClusterView } from "../state/cluster-view.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 import { certificateDates } from "./certificate-dates.js";
 import { clockSkew } from "./clock-skew.js";
 import { type Checks, runChecks } from "./doctor/checks.js";

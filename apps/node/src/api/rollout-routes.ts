@@ -2,22 +2,22 @@ import type { RolloutInfo, RolloutRevision } from "@flotilla/client";
 import * as v from "valibot";
 import { NodeError } from "../errors.js";
 import { JobError } from "../job-error.js";
-import type { ClusterView } from "../state/cluster-view.js";
-import { givenIn } from "../state/file-on.js";
-import { newRollout } from "../state/new-rollout.js";
-import { checkPodChange } from "../state/pods.js";
 import type { RolloutRecord } from "../state/records.js";
-import type { Registry } from "../state/registry.js";
-import { newRollback } from "../state/rollback.js";
-import { filesAfter, filesBefore } from "../state/rollout-files.js";
-import { revisionsOf } from "../state/rollout-history.js";
-import { surgeOf } from "../state/surge.js";
+import { givenIn } from "../state/rollouts/file-on.js";
+import { newRollout } from "../state/rollouts/new-rollout.js";
+import { newRollback } from "../state/rollouts/rollback.js";
+import { filesAfter, filesBefore } from "../state/rollouts/rollout-files.js";
+import { revisionsOf } from "../state/rollouts/rollout-history.js";
+import { surgeOf } from "../state/rollouts/surge.js";
+import { checkPodChange } from "../state/units/pods.js";
 import {
   fenceFor,
   type NamedFile,
   resolveUnit,
   type UnitResolver,
-} from "../state/unit-resolver.js";
+} from "../state/units/unit-resolver.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
+import type { Registry } from "../state/writes/registry.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { flagOption } from "./query.js";

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { createRequire } from "node:module";
 import type { API_PREFIX, Route } from "@flotilla/client";
 import { NodeError } from "../errors.js";
-import { USER_ROLES } from "../state/identity.js";
+import { USER_ROLES } from "../state/membership/identity.js";
 import type { Access } from "./auth/authenticator.js";
 import type { Caller } from "./auth/caller.js";
 import { describeError } from "./http-errors.js";

@@ -1,8 +1,8 @@
 import type { ServerResponse } from "node:http";
 import { API_PREFIX, CA_HEADER, type Health, STALE_HEADER } from "@flotilla/client";
 import { NodeError } from "../errors.js";
-import type { ClusterView } from "../state/cluster-view.js";
 import { CURRENT_AUTHORITY } from "../state/kinds/membership.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 import type { Guard } from "./router.js";
 
 /** These concern only one machine, although they are not GET requests. */

@@ -2,10 +2,10 @@ import { createClient } from "@flotilla/client";
 import { startStore } from "@flotilla/kv";
 import { expect, it, onTestFinished } from "vitest";
 import { serve } from "../../test/support/serve.js";
-import { ClusterView } from "../state/cluster-view.js";
 import { registryKeys } from "../state/keys.js";
 import { encodeRecord } from "../state/records.js";
-import { Registry } from "../state/registry.js";
+import { ClusterView } from "../state/view/cluster-view.js";
+import { Registry } from "../state/writes/registry.js";
 import { Router } from "./router.js";
 import { tokenRoutes } from "./token-routes.js";
 

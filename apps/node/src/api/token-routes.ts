@@ -1,9 +1,9 @@
 import type { TokenInfo } from "@flotilla/client";
 import * as v from "valibot";
 import { NodeError } from "../errors.js";
-import type { ClusterView } from "../state/cluster-view.js";
 import type { TokenRecord } from "../state/records.js";
-import type { Registry } from "../state/registry.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
+import type { Registry } from "../state/writes/registry.js";
 import { ProjectSchema, projectLimit } from "./auth/project-limit.js";
 import { isValid, makeToken } from "./auth/tokens.js";
 import { checked } from "./checked.js";

@@ -1,14 +1,14 @@
 import type { DesiredState, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { UnplacedReasons } from "../engine/placement/unplaced-reasons.js";
-import { arrivalOf } from "../state/arrivals.js";
-import type { ClusterView } from "../state/cluster-view.js";
-import { hashOfLaunch, launchOf, timedRunOf } from "../state/launch.js";
-import { mayRunOn } from "../state/may-run-on.js";
-import { recentCrashesOf } from "../state/recent-crashes.js";
-import { isBeingReplaced } from "../state/replacements.js";
-import { holdsNothing, isCompletedJob, runOf, type UnitRun } from "../state/run.js";
-import { delaysDrain } from "../state/running-jobs.js";
-import type { UnitModels } from "../state/unit-models.js";
+import { arrivalOf } from "../state/placement/arrivals.js";
+import { mayRunOn } from "../state/placement/may-run-on.js";
+import { isBeingReplaced } from "../state/rollouts/replacements.js";
+import { hashOfLaunch, launchOf, timedRunOf } from "../state/runs/launch.js";
+import { recentCrashesOf } from "../state/runs/recent-crashes.js";
+import { holdsNothing, isCompletedJob, runOf, type UnitRun } from "../state/runs/run.js";
+import { delaysDrain } from "../state/runs/running-jobs.js";
+import type { UnitModels } from "../state/units/unit-models.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 import { blockerOf } from "./awaited-units.js";
 
 /** Builds the API's unit information from the view. */

@@ -8,7 +8,7 @@ import { messageOf } from "@flotilla/internal";
 import type { ApiTls } from "../config/api-access.js";
 import { NodeError } from "../errors.js";
 import { limited } from "../limited.js";
-import type { ClusterView } from "../state/cluster-view.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 import { expectMachine, liveManagers, type Manager, managerHint } from "./auth/managers.js";
 import { isWorkerRead, READ_AS_HEADER } from "./auth/worker-reads.js";
 import { letClientClose } from "./lingering-close.js";

@@ -1,6 +1,6 @@
 import * as v from "valibot";
 import { expect, it } from "vitest";
-import { machineCapacity } from "../agent/machine-capacity.js";
+import { machineCapacity } from "../agent/presence/machine-capacity.js";
 import { OPTIONS } from "./options.js";
 
 const parse = (text: string) => v.safeParse(OPTIONS.capacity.schema, text);

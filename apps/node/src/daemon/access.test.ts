@@ -4,7 +4,7 @@ import { pino } from "pino";
 import { afterEach, expect, it, vi } from "vitest";
 import { loadConfig } from "../config/load-config.js";
 import { registryKeys } from "../state/keys.js";
-import { UnitModels } from "../state/unit-models.js";
+import { UnitModels } from "../state/units/unit-models.js";
 import { machineAccess } from "./access.js";
 import { FEATURE_KINDS } from "./features.js";
 

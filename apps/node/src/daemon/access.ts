@@ -11,7 +11,7 @@ import {
   misspeltVariables,
 } from "../config/misspelt-variables.js";
 import type { Config } from "../config/options.js";
-import { claimOf } from "../state/identity.js";
+import { claimOf } from "../state/membership/identity.js";
 
 /** The access settings derived from the configuration, for requests to and from this machine. */
 export interface MachineAccess {

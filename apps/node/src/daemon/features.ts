@@ -30,7 +30,7 @@ import { standbyFeature } from "../features/standby/index.js";
 import { updatesFeature } from "../features/updates/index.js";
 import { volumesFeature } from "../features/volumes/index.js";
 import type { RecordKind } from "../state/kinds/kind.js";
-import type { PlacementConstraint } from "../state/placement-constraint.js";
+import type { PlacementConstraint } from "../state/placement/placement-constraint.js";
 
 /** All features. Their hooks and resolvers run in this order, and each sees the earlier results. */
 export const FEATURES: readonly FeatureDefinition[] = [

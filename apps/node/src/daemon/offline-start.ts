@@ -1,9 +1,9 @@
 import { sleep } from "@flotilla/internal";
 import type { Logger } from "pino";
-import { readLastState } from "../agent/last-state.js";
-import type { ClusterView } from "../state/cluster-view.js";
+import { readLastState } from "../agent/offline/last-state.js";
 import type { RegistryKeys } from "../state/keys.js";
 import { encodeRecord, type MachineRecord } from "../state/records.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 
 /** The arguments of {@link startsOffline}. */
 export interface OfflineStartOptions {

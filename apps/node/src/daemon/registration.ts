@@ -1,12 +1,12 @@
 import { hostname } from "node:os";
 import { anySignal, sleep } from "@flotilla/internal";
-import { publishMachineName } from "../agent/machine-name.js";
-import type { MachinePresence } from "../agent/machine-presence.js";
+import { publishMachineName } from "../agent/discovery/machine-name.js";
+import type { MachinePresence } from "../agent/presence/machine-presence.js";
 import { newPeerKey, PeerKey } from "../api/auth/peer-key.js";
 import { backgroundTask } from "../background-task.js";
 import type { Closer } from "../closers.js";
 import type { RunningParts } from "../features/feature.js";
-import { claimCluster, firstValue } from "../state/claim-cluster.js";
+import { claimCluster, firstValue } from "../state/membership/claim-cluster.js";
 import type { MachineRecord } from "../state/records.js";
 import { startsOffline } from "./offline-start.js";
 import type { Core, NodeOptions } from "./open-core.js";

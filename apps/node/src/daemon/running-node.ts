@@ -1,13 +1,13 @@
 import type { ClusterInfo, Health } from "@flotilla/client";
-import { machineCapacity } from "../agent/machine-capacity.js";
 import { HANDOVER_SECONDS } from "../agent/machine-units.js";
-import { moveUnitsAway } from "../agent/move-away.js";
+import { machineCapacity } from "../agent/presence/machine-capacity.js";
+import { moveUnitsAway } from "../agent/presence/move-away.js";
 import { type Closer, closeAll } from "../closers.js";
 import { type ApiTls, readApiTls } from "../config/api-access.js";
 import type { Config } from "../config/options.js";
 import { fixedChanges } from "../config/reload.js";
 import type { Feature, FeatureContext, RunningParts } from "../features/feature.js";
-import type { ClusterView } from "../state/cluster-view.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 
 /** Timeout for writing a reloaded configuration to the store, in milliseconds. */
 const RELOAD_MS = 5_000;

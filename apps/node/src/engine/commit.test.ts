@@ -1,9 +1,9 @@
 import { startStore } from "@flotilla/kv";
 import { expect, it, onTestFinished } from "vitest";
-import { ClusterView } from "../state/cluster-view.js";
 import { registryKeys } from "../state/keys.js";
 import { encodeRecord } from "../state/records.js";
-import { putOp, unchanged } from "../state/registry.js";
+import { ClusterView } from "../state/view/cluster-view.js";
+import { putOp, unchanged } from "../state/writes/registry.js";
 import { commit } from "./commit.js";
 
 const keys = registryKeys("/flotilla/");

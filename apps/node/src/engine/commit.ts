@@ -1,7 +1,7 @@
 import type { Compare, KeyValue, RequestOp, TxnResult } from "@flotilla/kv";
-import type { ClusterView } from "../state/cluster-view.js";
 import type { RegistryKeys } from "../state/keys.js";
-import { sameCreation, touchOp, unchanged } from "../state/registry.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
+import { sameCreation, touchOp, unchanged } from "../state/writes/registry.js";
 
 /** The parts of the daemon that {@link commit} uses. */
 export interface CommitContext {

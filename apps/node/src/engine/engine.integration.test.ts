@@ -2,12 +2,12 @@ import { type KeyValue, type StoreMember, startStore } from "@flotilla/kv";
 import type { Strategy } from "@flotilla/scheduler";
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { ClusterPlanner } from "../state/cluster-planner.js";
-import { ClusterView } from "../state/cluster-view.js";
 import { registryKeys } from "../state/keys.js";
+import { ClusterPlanner } from "../state/placement/cluster-planner.js";
 import { encodeRecord } from "../state/records.js";
-import { unitHash } from "../state/registry.js";
-import { UnitModels } from "../state/unit-models.js";
+import { UnitModels } from "../state/units/unit-models.js";
+import { ClusterView } from "../state/view/cluster-view.js";
+import { unitHash } from "../state/writes/registry.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import { ACTION_MS, PlacementWindow } from "./placement/placement-window.js";
 

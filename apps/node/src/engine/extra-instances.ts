@@ -1,10 +1,10 @@
 import type { Compare, RequestOp } from "@flotilla/kv";
-import type { ClusterView } from "../state/cluster-view.js";
 import type { RegistryKeys } from "../state/keys.js";
-import { nextFile } from "../state/next-file.js";
 import { encodeRecord, type UnitRecord } from "../state/records.js";
-import { destroyOps, putOp, unchanged } from "../state/registry.js";
-import { EXTRA_RUN_PREFIX, type ExtraMark, markedInstance } from "../state/surge.js";
+import { EXTRA_RUN_PREFIX, type ExtraMark, markedInstance } from "../state/rollouts/surge.js";
+import { nextFile } from "../state/units/next-file.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
+import { destroyOps, putOp, unchanged } from "../state/writes/registry.js";
 
 interface Cluster {
   readonly keys: RegistryKeys;

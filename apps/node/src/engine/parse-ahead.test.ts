@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { ClusterView } from "../state/cluster-view.js";
 import { registryKeys } from "../state/keys.js";
+import { ClusterView } from "../state/view/cluster-view.js";
 import { parseAhead } from "./parse-ahead.js";
 
 const keys = registryKeys("/flotilla");

@@ -1,6 +1,6 @@
 import { setImmediate } from "node:timers/promises";
-import type { ClusterView } from "../state/cluster-view.js";
-import type { UnitModels } from "../state/unit-models.js";
+import type { UnitModels } from "../state/units/unit-models.js";
+import type { ClusterView } from "../state/view/cluster-view.js";
 
 /** The thread also renews leases, so parsing pauses after this many milliseconds. */
 const TURN_MS = 15;

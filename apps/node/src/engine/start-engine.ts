@@ -1,4 +1,4 @@
-import type { UnitModels } from "../state/unit-models.js";
+import type { UnitModels } from "../state/units/unit-models.js";
 import { DrainController } from "./drains/drain-controller.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import { ExitController } from "./exits/exit-controller.js";

@@ -1,6 +1,6 @@
 import { createPublicKey, X509Certificate } from "node:crypto";
 import { expect, it } from "vitest";
-import { claimOf, identityOf } from "../state/identity.js";
+import { claimOf, identityOf } from "../state/membership/identity.js";
 import { createAuthority, generateKey, issueCertificate } from "./authority.js";
 import { signSuccessor, wantedAuthorities } from "./succession.js";
 

@@ -1,11 +1,11 @@
 import * as v from "valibot";
+import { withFacts, withoutFacts } from "./capabilities/machine-facts.js";
 import { CORE_KINDS } from "./kinds/core.js";
 import { HISTORY_KINDS } from "./kinds/history.js";
 import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
 import { REPLACEMENT_KINDS } from "./kinds/replacements.js";
-import { withFacts, withoutFacts } from "./machine-facts.js";
-import { TRIAL_KINDS } from "./trial.js";
+import { TRIAL_KINDS } from "./membership/trial.js";
 
 export type { Availability, Desired } from "./kinds/core.js";
 

@@ -6,7 +6,7 @@ import { SecretController } from "../../src/features/secrets/controller/secret-c
 import { secretResolver } from "../../src/features/secrets/references.js";
 import { Vault } from "../../src/features/secrets/vault.js";
 import { removeVolume } from "../../src/features/volumes/routes/volume-changes.js";
-import { MachineData } from "../../src/state/machine-data.js";
+import { MachineData } from "../../src/state/data/machine-data.js";
 import { shop } from "../support/checkpoint-world.js";
 import { IMAGE, service, startWorld } from "../support/deployment-world.js";
 import { digestOf } from "../support/image-state.js";

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
-import { CLAIM_WAIT_MS } from "../../src/state/overlap.js";
-import { modelOf, tieOf } from "../../src/state/ties.js";
+import { CLAIM_WAIT_MS } from "../../src/state/data/overlap.js";
+import { modelOf, tieOf } from "../../src/state/placement/ties.js";
 import { shop } from "../support/checkpoint-world.js";
 import { service } from "../support/deployment-world.js";
 import { withBackups } from "./backups.js";

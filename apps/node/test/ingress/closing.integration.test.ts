@@ -18,7 +18,7 @@ import { proxyPaths } from "../../src/features/ingress/proxy/caddy-unit.js";
 import { MachineProxy } from "../../src/features/ingress/proxy/machine-proxy.js";
 import { ingressResolver } from "../../src/features/ingress/resolver.js";
 import { ingressInfo } from "../../src/features/ingress/status.js";
-import { resolveUnit } from "../../src/state/unit-resolver.js";
+import { resolveUnit } from "../../src/state/units/unit-resolver.js";
 import { startImageState } from "../support/image-state.js";
 import { HTPASSWD } from "./caddy.js";
 

@@ -5,7 +5,7 @@ import { describeDeployment } from "../../src/features/deployments/api/progress.
 import { projectData } from "../../src/features/deployments/checkpoints/project-data.js";
 import { pinnedImages } from "../../src/features/images/pins.js";
 import { imageTags } from "../../src/features/images/tags.js";
-import { launchOf } from "../../src/state/launch.js";
+import { launchOf } from "../../src/state/runs/launch.js";
 import { startCheckpointWorld } from "./checkpoint-world.js";
 import { IMAGE, service } from "./deployment-world.js";
 import { digestOf } from "./image-state.js";

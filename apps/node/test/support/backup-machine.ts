@@ -11,7 +11,7 @@ import { Saver } from "../../src/features/backups/machine/saver.js";
 import { Restic } from "../../src/features/backups/restic/restic.js";
 import { restoreFiles } from "../../src/features/backups/restic/transfer.js";
 import { canCopyLive } from "../../src/features/volumes/index.js";
-import { modelOf } from "../../src/state/ties.js";
+import { modelOf } from "../../src/state/placement/ties.js";
 import { startBackupState } from "./backup-state.js";
 
 const TAGS = { cluster: "c", lineage: "l", backup: "b", began: "2030-01-01", items: "1" };

@@ -1,6 +1,6 @@
 import { Ownership } from "../../src/features/projects/ownership.js";
-import { ClusterPlanner } from "../../src/state/cluster-planner.js";
-import { unitHash } from "../../src/state/registry.js";
+import { ClusterPlanner } from "../../src/state/placement/cluster-planner.js";
+import { unitHash } from "../../src/state/writes/registry.js";
 import { startImageState } from "./image-state.js";
 
 const ID = "0123456789abcdef";

@@ -4,7 +4,7 @@ import { onTestFinished } from "vitest";
 import { Coordinator } from "../../src/features/data/controller/coordinator.js";
 import { Sessions } from "../../src/features/data/machine/sessions.js";
 import { describeCheckpoints } from "../../src/features/deployments/checkpoints/index.js";
-import { modelOf } from "../../src/state/ties.js";
+import { modelOf } from "../../src/state/placement/ties.js";
 import { service, startWorld } from "./deployment-world.js";
 
 const FIRST_COPY = "0000000000aaaaaa";

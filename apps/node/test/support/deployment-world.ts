@@ -20,10 +20,10 @@ import { SourceStore } from "../../src/features/projects/sources/source-store.js
 import { RestartController } from "../../src/features/restarts/controller/restart-controller.js";
 import { newClusterKey, seal, unseal } from "../../src/features/secrets/cluster-key.js";
 import { Vault } from "../../src/features/secrets/vault.js";
-import { ClusterPlanner } from "../../src/state/cluster-planner.js";
-import { launchOf } from "../../src/state/launch.js";
-import { withOriginPin } from "../../src/state/origin-pin.js";
-import { holdsNothing, runOf } from "../../src/state/run.js";
+import { ClusterPlanner } from "../../src/state/placement/cluster-planner.js";
+import { launchOf } from "../../src/state/runs/launch.js";
+import { holdsNothing, runOf } from "../../src/state/runs/run.js";
+import { withOriginPin } from "../../src/state/units/origin-pin.js";
 import { digestOf, startImageState } from "./image-state.js";
 
 export const ADMIN = { kind: "user", role: "admin", name: "admin" };

@@ -6,10 +6,10 @@ import { FeedClient } from "../../src/api/feed/feed-client.js";
 import { FeedServer } from "../../src/api/feed/feed-server.js";
 import { Router } from "../../src/api/router.js";
 import { CONSTRAINTS, FEATURE_KINDS, FOLLOWER_RULES } from "../../src/daemon/features.js";
-import { ClusterView } from "../../src/state/cluster-view.js";
 import { registryKeys } from "../../src/state/keys.js";
-import { deleteOp, putOp, unitHash } from "../../src/state/registry.js";
-import { UnitModels } from "../../src/state/unit-models.js";
+import { UnitModels } from "../../src/state/units/unit-models.js";
+import { ClusterView } from "../../src/state/view/cluster-view.js";
+import { deleteOp, putOp, unitHash } from "../../src/state/writes/registry.js";
 import { serve } from "./serve.js";
 
 export const keys = registryKeys("/flotilla/", FEATURE_KINDS);

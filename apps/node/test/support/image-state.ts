@@ -3,9 +3,9 @@ import { onTestFinished } from "vitest";
 import { CONSTRAINTS, FEATURE_KINDS } from "../../src/daemon/features.js";
 import { Catalog } from "../../src/features/images/catalog.js";
 import { CatalogWriter } from "../../src/features/images/catalog-writer.js";
-import { ClusterView } from "../../src/state/cluster-view.js";
 import { registryKeys } from "../../src/state/keys.js";
-import { UnitModels } from "../../src/state/unit-models.js";
+import { UnitModels } from "../../src/state/units/unit-models.js";
+import { ClusterView } from "../../src/state/view/cluster-view.js";
 
 /** A digest that consists of one repeated digit. */
 export const digestOf = (digit: string): string => `sha256:${digit.repeat(64)}`;

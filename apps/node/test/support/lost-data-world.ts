@@ -16,7 +16,7 @@ import {
   removeVolume,
   runMove,
 } from "../../src/features/volumes/routes/volume-changes.js";
-import { unitHash } from "../../src/state/registry.js";
+import { unitHash } from "../../src/state/writes/registry.js";
 import { NOW, SETTINGS, startBackupState } from "./backup-state.js";
 
 const CAPABILITIES = [

@@ -7,13 +7,13 @@ import { CONSTRAINTS, FEATURE_KINDS } from "../../src/daemon/features.js";
 import { PoolReconciler } from "../../src/features/pools/controller/reconciler.js";
 import type { Pool } from "../../src/features/pools/record-helpers.js";
 import { parseJoinToken } from "../../src/pki/join-token.js";
-import { ClusterPlanner } from "../../src/state/cluster-planner.js";
-import { ClusterView } from "../../src/state/cluster-view.js";
 import { registryKeys } from "../../src/state/keys.js";
-import { decodeJoinToken, joinTokenKey } from "../../src/state/member-table.js";
+import { decodeJoinToken, joinTokenKey } from "../../src/state/membership/member-table.js";
+import { ClusterPlanner } from "../../src/state/placement/cluster-planner.js";
 import { encodeRecord, type Records } from "../../src/state/records.js";
-import { deleteOp, putOp, unitHash } from "../../src/state/registry.js";
-import { UnitModels } from "../../src/state/unit-models.js";
+import { UnitModels } from "../../src/state/units/unit-models.js";
+import { ClusterView } from "../../src/state/view/cluster-view.js";
+import { deleteOp, putOp, unitHash } from "../../src/state/writes/registry.js";
 
 export const MINUTE = 60_000;
 export const keys = registryKeys("/flotilla/", FEATURE_KINDS);

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { parseUnitName } from "@flotilla/units";
 import { pino } from "pino";
 import { RolloutController } from "../../src/engine/rollouts/rollout-controller.js";
-import { ClusterPlanner } from "../../src/state/cluster-planner.js";
-import { ClusterView } from "../../src/state/cluster-view.js";
 import { registryKeys } from "../../src/state/keys.js";
-import { newRollout } from "../../src/state/new-rollout.js";
+import { ClusterPlanner } from "../../src/state/placement/cluster-planner.js";
 import { decodeRecord, encodeRecord } from "../../src/state/records.js";
-import { unitHash } from "../../src/state/registry.js";
-import { newRollback } from "../../src/state/rollback.js";
-import { UnitModels } from "../../src/state/unit-models.js";
+import { newRollout } from "../../src/state/rollouts/new-rollout.js";
+import { newRollback } from "../../src/state/rollouts/rollback.js";
+import { UnitModels } from "../../src/state/units/unit-models.js";
+import { ClusterView } from "../../src/state/view/cluster-view.js";
+import { unitHash } from "../../src/state/writes/registry.js";
 
 /** The state of an instance before the first deploy. */
 export type Fault =

@@ -9,9 +9,9 @@ import { type ContainerSection, healthTestCommand, type UnitModel } from "@floti
 import type { Logger } from "pino";
 import * as v from "valibot";
 import { backgroundTask } from "../../background-task.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { isTemporaryPath } from "../../state/local-data.js";
-import { isFromCompose } from "../../state/unit-models.js";
+import { isTemporaryPath } from "../../state/data/local-data.js";
+import { isFromCompose } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { hasSampledData, sampleData } from "./data-sample.js";
 import { type DataPlace, isFirstStart } from "./first-start.js";
 

@@ -1,8 +1,8 @@
 import type { LocalSupervisor } from "@flotilla/supervisor";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { launchOf } from "../../state/launch.js";
-import { conditionsOf } from "../../state/start-conditions.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { conditionsOf } from "../../state/ordering/start-conditions.js";
+import { launchOf } from "../../state/runs/launch.js";
+import { parseUnit } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { RunLog } from "./run-log.js";
 import { type Exit, startsOnce } from "./run-recorder.js";
 

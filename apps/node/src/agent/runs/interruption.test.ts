@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { CONSTRAINTS } from "../../daemon/features.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { parseUnit } from "../../state/units/unit-models.js";
 import { wasInterrupted } from "./interruption.js";
 
 const volume = new Map([

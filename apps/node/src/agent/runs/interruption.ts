@@ -1,8 +1,8 @@
 import { constants } from "node:os";
 import type { UnitStatus } from "@flotilla/supervisor";
 import type { UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { volumesOf } from "../../state/ties.js";
+import { volumesOf } from "../../state/placement/ties.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 const KILLED = 128 + constants.signals.SIGKILL;
 

@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
 import { type Run, RunSchema } from "../../state/kinds/core.js";
-import { readLedger, UnitLedger } from "../unit-ledger.js";
+import { readLedger, UnitLedger } from "../host/unit-ledger.js";
 
 /** The latest run of each of this machine's containers. The cluster has its own copy of them. */
 export class RunLog extends UnitLedger<Run> {

@@ -1,18 +1,18 @@
 import { constants } from "node:os";
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { Run } from "../../state/kinds/core.js";
+import { conditionsOf } from "../../state/ordering/start-conditions.js";
 import {
   launchOf as currentLaunch,
   hashOfLaunch,
   isSameRun,
   timedRunOf,
-} from "../../state/launch.js";
-import { hasBegun, recordedRunOf } from "../../state/run.js";
-import { conditionsOf } from "../../state/start-conditions.js";
-import type { ParsedUnit } from "../../state/unit-models.js";
-import { gaveUp } from "../gave-up.js";
-import { unitStatus } from "../unit-status.js";
+} from "../../state/runs/launch.js";
+import { hasBegun, recordedRunOf } from "../../state/runs/run.js";
+import type { ParsedUnit } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { unitStatus } from "../host/unit-status.js";
+import { gaveUp } from "../status/gave-up.js";
 import { wasInterrupted } from "./interruption.js";
 import type { RunLog } from "./run-log.js";
 

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { describe, expect, it } from "vitest";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { Authenticator } from "./authenticator.js";
 import { newPeerKey, PeerKey } from "./peer-key.js";
 import { findToken, makeToken } from "./tokens.js";

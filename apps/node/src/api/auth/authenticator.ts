@@ -3,7 +3,6 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { Role } from "@flotilla/client";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import {
   type CertificateClaim,
   claimOf,
@@ -11,7 +10,8 @@ import {
   identityOf,
   identityRecords,
   USER_ROLES,
-} from "../../state/identity.js";
+} from "../../state/membership/identity.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { ANONYMOUS, type Caller } from "./caller.js";
 import { isIssuedBy } from "./limited-certificate.js";
 import { managerHint } from "./managers.js";

@@ -1,5 +1,5 @@
 import type { Role } from "@flotilla/client";
-import type { CertificateClaim, MachineRole } from "../../state/identity.js";
+import type { CertificateClaim, MachineRole } from "../../state/membership/identity.js";
 
 /** The authenticated sender of an API request. */
 export interface Caller {

@@ -1,8 +1,8 @@
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage } from "node:http";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { identityOf, identityRecords } from "../../state/identity.js";
+import { identityOf, identityRecords } from "../../state/membership/identity.js";
 import type { TokenRecord } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** `flotilla_ID_SECRET`. The prefix lets secret scanners recognize a leaked token. */
 const TOKEN = /^flotilla_([0-9a-f]{12})_([\w-]{43})$/;

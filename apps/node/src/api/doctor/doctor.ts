@@ -1,8 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { type ClusterInfo, type Diagnosis, diagnose } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { downMachines } from "../../state/roster.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import { downMachines } from "../../state/membership/roster.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Peers } from "../peers.js";
 import { collectReports, reportOfDownMachine } from "../report-routes.js";
 import type { UnitReader } from "../unit-info.js";

@@ -1,9 +1,9 @@
 import type { ClusterInfo, KnownFinding } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { MachineData } from "../../state/machine-data.js";
-import { downMachines } from "../../state/roster.js";
-import type { UnitModels } from "../../state/unit-models.js";
-import { describeUnreadable } from "../../state/unreadable.js";
+import { MachineData } from "../../state/data/machine-data.js";
+import { downMachines } from "../../state/membership/roster.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { describeUnreadable } from "../../state/view/unreadable.js";
 
 /** Finds machines that are down, warnings about containers, and records that this version cannot read. */
 export function stateFindings(

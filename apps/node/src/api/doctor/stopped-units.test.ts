@@ -1,8 +1,8 @@
 import type { KeyValue } from "@flotilla/kv";
 import { expect, it } from "vitest";
-import { ClusterView } from "../../state/cluster-view.js";
 import { registryKeys } from "../../state/keys.js";
-import { UnitModels } from "../../state/unit-models.js";
+import { UnitModels } from "../../state/units/unit-models.js";
+import { ClusterView } from "../../state/view/cluster-view.js";
 import { stoppedUnitFindings } from "./stopped-units.js";
 
 const keys = registryKeys("/flotilla/");

@@ -1,10 +1,10 @@
 import { type KnownFinding, unitDown } from "@flotilla/client";
 import { namedBy, STOPS_WITH } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { nameOfMachine } from "../../state/roster.js";
-import { runOf } from "../../state/run.js";
-import { modelOf } from "../../state/ties.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
+import { modelOf } from "../../state/placement/ties.js";
+import { runOf } from "../../state/runs/run.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** Finds launched units that have stopped with a dependency. Their states show no failure. */
 export function stoppedUnitFindings(view: ClusterView, models: UnitModels): KnownFinding[] {

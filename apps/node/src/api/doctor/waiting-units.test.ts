@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { UnitModels } from "../../state/unit-models.js";
+import { UnitModels } from "../../state/units/unit-models.js";
 import { waitingUnitFindings } from "./waiting-units.js";
 
 const SERVICE = "[Service]\nExecStart=/bin/true\n";

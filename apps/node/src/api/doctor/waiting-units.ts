@@ -1,7 +1,7 @@
 import { type KnownFinding, unitDown } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { launchOf } from "../../state/launch.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import { launchOf } from "../../state/runs/launch.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { awaitedUnits } from "../awaited-units.js";
 import { awaitedBy } from "../explain-state.js";
 

@@ -3,9 +3,9 @@ import type { Logger } from "pino";
 import * as v from "valibot";
 import { backgroundTask } from "../../background-task.js";
 import { withLimit } from "../../limited.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import { putOp, unchanged } from "../../state/registry.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { putOp, unchanged } from "../../state/writes/registry.js";
 import { type Mark, RevisionClock, timeIn } from "./revision-clock.js";
 
 /** The delay between a change and the write of its time, in milliseconds. */

@@ -1,6 +1,6 @@
 import { parseUnitName } from "@flotilla/units";
 import { expect, it } from "vitest";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { notRunning } from "./not-running.js";
 
 it("hints at how to get a running service for exec", () => {

@@ -1,7 +1,7 @@
 import { podNameOf, type UnitName } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { parseUnit } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** A pod has no file system of its own, so a command would run on the host. */
 export function refusePod({ name }: UnitName, { units }: Pick<ClusterView, "units">): void {

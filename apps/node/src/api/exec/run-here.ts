@@ -1,8 +1,8 @@
 import type { ExecOutput } from "@flotilla/client";
 import { anySignal, sleep } from "@flotilla/internal";
 import type { LocalSupervisor, ProcessExit } from "@flotilla/supervisor";
-import { unitStatus } from "../../agent/unit-status.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import { unitStatus } from "../../agent/host/unit-status.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Call } from "../router.js";
 import { unitName } from "../unit-routes.js";
 import type { ExecRequest } from "./exec-request.js";

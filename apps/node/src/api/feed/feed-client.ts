@@ -5,7 +5,7 @@ import { messageOf, sleep } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { RetryDelay } from "../../retry-delay.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import type { FeedBatch, FeedRecord, RecordFeed } from "../../state/record-feed.js";
+import type { FeedBatch, FeedRecord, RecordFeed } from "../../state/view/record-feed.js";
 import {
   type BatchEnd,
   FEED_ROUTE,

@@ -1,11 +1,11 @@
-import type { ClusterView, Versioned } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import type { Audience, FollowedRecord, Followers, Link } from "../../state/kinds/kind.js";
-import type { UnreadableRecord } from "../../state/lookup.js";
-import type { FeedRecord } from "../../state/record-feed.js";
 import { encodeRecord, type Records } from "../../state/records.js";
-import { EVERYONE, machineTopic, unitTopic, withTemplate } from "../../state/topics.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView, Versioned } from "../../state/view/cluster-view.js";
+import type { UnreadableRecord } from "../../state/view/lookup.js";
+import type { FeedRecord } from "../../state/view/record-feed.js";
+import { EVERYONE, machineTopic, unitTopic, withTemplate } from "../../state/view/topics.js";
 import { TopicIndex } from "./topic-index.js";
 
 /** A feature's additions to who follows the records of other kinds, such as unit files. */

@@ -4,7 +4,7 @@ import type { Logger } from "pino";
 import { backgroundTask } from "../../background-task.js";
 import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
-import { ALL_MACHINES, EVERYONE, machineTopic, peerTopic } from "../../state/topics.js";
+import { ALL_MACHINES, EVERYONE, machineTopic, peerTopic } from "../../state/view/topics.js";
 import { checked } from "../checked.js";
 import { type Call, inTime, type Router } from "../router.js";
 import { FeedRecords, type FeedSource } from "./feed-records.js";

@@ -3,11 +3,11 @@ import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { ApiTls } from "../../config/api-access.js";
 import { limited } from "../../limited.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import { type Members, managersOf } from "../../state/member-table.js";
-import { knownMembers } from "../../state/member-view.js";
+import { type Members, managersOf } from "../../state/membership/member-table.js";
+import { knownMembers } from "../../state/membership/member-view.js";
 import { decodeRecord, textOf } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { expectMachine } from "../auth/managers.js";
 import { FeedClient, type FeedManager } from "./feed-client.js";
 

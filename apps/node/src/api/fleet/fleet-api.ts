@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { splitPins } from "@flotilla/client";
 import * as v from "valibot";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { type Registry, unitHash } from "../../state/registry.js";
-import { fenceFor, resolveUnit, type UnitResolver } from "../../state/unit-resolver.js";
+import { fenceFor, resolveUnit, type UnitResolver } from "../../state/units/unit-resolver.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { type Registry, unitHash } from "../../state/writes/registry.js";
 import { stopIfActivated } from "../activated-units.js";
 import type { Access } from "../auth/authenticator.js";
 import { visibleContent } from "../auth/credentials.js";

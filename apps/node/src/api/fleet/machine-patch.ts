@@ -1,5 +1,5 @@
 import * as v from "valibot";
-import type { MetadataChange } from "../../state/registry.js";
+import type { MetadataChange } from "../../state/writes/registry.js";
 import { FleetError } from "./fleet-error.js";
 
 const PATH = /^\/([^/]+)\/metadata\/([A-Za-z0-9_.-]+)$/;

@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
 import { isLoopback, parseAddress } from "../../address.js";
-import { readLastState } from "../../agent/last-state.js";
+import { readLastState } from "../../agent/offline/last-state.js";
 import type { Config } from "../../config/options.js";
 import { registryKeys } from "../../state/keys.js";
 import { hasAddress, routedAddress } from "../setup/network.js";

@@ -4,7 +4,7 @@ import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import { registryKeys } from "../../state/keys.js";
 import { textOf } from "../../state/records.js";
-import { putOp, unchanged } from "../../state/registry.js";
+import { putOp, unchanged } from "../../state/writes/registry.js";
 import { connectExternal } from "../../store/external-store.js";
 import type { SetupCommand } from "../arguments.js";
 

@@ -12,7 +12,7 @@ import { createJoinToken, JOIN_TOKEN_TTL_MS } from "../../pki/join-token.js";
 import { addPendingRecords } from "../../pki/pending-records.js";
 import { generationOf } from "../../pki/succession.js";
 import { registryKeys } from "../../state/keys.js";
-import { joinTokenKey } from "../../state/member-table.js";
+import { joinTokenKey } from "../../state/membership/member-table.js";
 import { encodeRecord } from "../../state/records.js";
 
 const ADMIN = { name: "admin", role: "admin" } as const;

@@ -12,7 +12,7 @@ import type { Enrollment } from "../../pki/enrollment.js";
 import { keyFingerprint } from "../../pki/fingerprint.js";
 import { addPendingRecords } from "../../pki/pending-records.js";
 import { type RegistryKeys, registryKeys } from "../../state/keys.js";
-import { type Members, MemberTable } from "../../state/member-table.js";
+import { type Members, MemberTable } from "../../state/membership/member-table.js";
 import { encodeRecord } from "../../state/records.js";
 import { restoreStore } from "../../store/restore-store.js";
 import { warn } from "./report.js";

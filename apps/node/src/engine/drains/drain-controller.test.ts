@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import type { ClusterPlanner } from "../../state/cluster-planner.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import type { StateRecord } from "../../state/records.js";
-import { unitHash } from "../../state/registry.js";
-import { UnitModels } from "../../state/unit-models.js";
+import { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { unitHash } from "../../state/writes/registry.js";
 import { DrainController } from "./drain-controller.js";
 
 const NOW = 10_000_000;

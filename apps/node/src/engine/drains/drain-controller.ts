@@ -1,9 +1,9 @@
 import type { Action } from "@flotilla/scheduler";
-import { isStarting, START_TIMEOUT_MS, stateOnTarget } from "../../state/arrivals.js";
-import type { ClusterPlanner } from "../../state/cluster-planner.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { delaysDrain } from "../../state/running-jobs.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import { isStarting, START_TIMEOUT_MS, stateOnTarget } from "../../state/placement/arrivals.js";
+import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import { delaysDrain } from "../../state/runs/running-jobs.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Controller } from "../engine.js";
 
 export interface DrainControllerOptions {

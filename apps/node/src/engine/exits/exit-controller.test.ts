@@ -3,9 +3,9 @@ import { pino } from "pino";
 import { expect, it } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";
 import { PodController } from "../../features/pods/controller/pod-controller.js";
-import { requestOf } from "../../state/pods.js";
-import { desireOp } from "../../state/registry.js";
-import { runOf, startsAgain } from "../../state/run.js";
+import { runOf, startsAgain } from "../../state/runs/run.js";
+import { requestOf } from "../../state/units/pods.js";
+import { desireOp } from "../../state/writes/registry.js";
 import { ExitController } from "./exit-controller.js";
 
 const UNIT = "shop-app@1.service";

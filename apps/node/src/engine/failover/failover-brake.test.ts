@@ -1,11 +1,11 @@
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import type { ProbeResult } from "../../probe-machine.js";
-import { ClusterPlanner } from "../../state/cluster-planner.js";
-import { ClusterView } from "../../state/cluster-view.js";
 import { registryKeys } from "../../state/keys.js";
-import { unitHash } from "../../state/registry.js";
-import { UnitModels } from "../../state/unit-models.js";
+import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import { UnitModels } from "../../state/units/unit-models.js";
+import { ClusterView } from "../../state/view/cluster-view.js";
+import { unitHash } from "../../state/writes/registry.js";
 import { FailoverBrake } from "./failover-brake.js";
 
 const keys = registryKeys("/flotilla");

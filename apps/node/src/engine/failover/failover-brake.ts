@@ -3,10 +3,10 @@ import { sleep } from "@flotilla/internal";
 import type { Tie } from "@flotilla/scheduler";
 import type { Logger } from "pino";
 import type { ProbeResult } from "../../probe-machine.js";
-import type { ClusterView, Versioned } from "../../state/cluster-view.js";
+import { modelOf, needsQuorum } from "../../state/placement/ties.js";
 import type { MachineRecord } from "../../state/records.js";
-import { modelOf, needsQuorum } from "../../state/ties.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView, Versioned } from "../../state/view/cluster-view.js";
 import { DELAY_MS_MAX, type FailoverDelay, failoverDelays } from "./failover-delays.js";
 import { HeartbeatClock } from "./heartbeat-clock.js";
 

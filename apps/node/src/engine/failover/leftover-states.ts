@@ -1,8 +1,8 @@
-import type { ClusterView } from "../../state/cluster-view.js";
-import { type GuardedWrite, nested, transactions } from "../../state/guarded-writes.js";
-import { deleteOp, unchanged } from "../../state/registry.js";
-import { modelOf, needsQuorum } from "../../state/ties.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import { modelOf, needsQuorum } from "../../state/placement/ties.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { type GuardedWrite, nested, transactions } from "../../state/writes/guarded-writes.js";
+import { deleteOp, unchanged } from "../../state/writes/registry.js";
 import { REQUEST_BYTES } from "../../store/node-store.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import { type CommitContext, commit } from "../commit.js";

@@ -1,8 +1,8 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { ClusterPlanner } from "../../state/cluster-planner.js";
-import { ClusterView } from "../../state/cluster-view.js";
 import { registryKeys } from "../../state/keys.js";
-import { UnitModels } from "../../state/unit-models.js";
+import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import { UnitModels } from "../../state/units/unit-models.js";
+import { ClusterView } from "../../state/view/cluster-view.js";
 import { waitForBacklog } from "./backlog.js";
 import { WINDOW_UNITS } from "./placement-window.js";
 

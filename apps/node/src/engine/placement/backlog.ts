@@ -1,6 +1,6 @@
 import { sleep } from "@flotilla/internal";
-import type { ClusterPlanner } from "../../state/cluster-planner.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { WINDOW_UNITS } from "./placement-window.js";
 
 const POLL_MS = 250;

@@ -1,12 +1,12 @@
 import type { Compare, KeyValue } from "@flotilla/kv";
 import type { Action } from "@flotilla/scheduler";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { recordDeparture } from "../../state/departures.js";
-import { GUARDS_MAX, type GuardedWrite, guardedLimits } from "../../state/guarded-writes.js";
 import type { RegistryKeys } from "../../state/keys.js";
+import { recordDeparture } from "../../state/placement/departures.js";
 import { encodeRecord } from "../../state/records.js";
-import { deleteOp, noneUnder, putOp, unchanged } from "../../state/registry.js";
-import { unreadableOfMachine, unreadableOfUnit } from "../../state/unreadable.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { unreadableOfMachine, unreadableOfUnit } from "../../state/view/unreadable.js";
+import { GUARDS_MAX, type GuardedWrite, guardedLimits } from "../../state/writes/guarded-writes.js";
+import { deleteOp, noneUnder, putOp, unchanged } from "../../state/writes/registry.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 
 /** A change to one unit's placement, as a guarded write. */

@@ -1,7 +1,7 @@
 import type { ClusterState, Machine, UnitJob } from "@flotilla/scheduler";
 import { expect, it } from "vitest";
-import { jobFrom } from "../../state/cluster-state.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { jobFrom } from "../../state/placement/cluster-state.js";
+import { parseUnit } from "../../state/units/unit-models.js";
 import { dryRun } from "./dry-run.js";
 
 const machine = (id: string, availability: Machine["availability"] = "active"): Machine => ({

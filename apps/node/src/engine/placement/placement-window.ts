@@ -1,5 +1,5 @@
 import type { Action } from "@flotilla/scheduler";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { isDeferred } from "./decisions.js";
 
 /** The default number of units whose machines have yet to act on a decision. */

@@ -1,11 +1,11 @@
 import { startStore } from "@flotilla/kv";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { ClusterPlanner } from "../../state/cluster-planner.js";
-import { ClusterView } from "../../state/cluster-view.js";
 import { registryKeys } from "../../state/keys.js";
+import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { encodeRecord } from "../../state/records.js";
-import { unitHash } from "../../state/registry.js";
-import { UnitModels } from "../../state/unit-models.js";
+import { UnitModels } from "../../state/units/unit-models.js";
+import { ClusterView } from "../../state/view/cluster-view.js";
+import { unitHash } from "../../state/writes/registry.js";
 import { rebalance } from "./rebalance.js";
 
 const keys = registryKeys("/flotilla/");

@@ -1,9 +1,9 @@
 import type { KeyValue } from "@flotilla/kv";
-import type { ClusterPlanner } from "../../state/cluster-planner.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { nested, outcomes, transactions } from "../../state/guarded-writes.js";
-import { MachineData } from "../../state/machine-data.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import { MachineData } from "../../state/data/machine-data.js";
+import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { nested, outcomes, transactions } from "../../state/writes/guarded-writes.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import { type DecisionContext, decisions } from "./decisions.js";
 

@@ -1,6 +1,6 @@
-import type { ClusterPlanner } from "../../state/cluster-planner.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { runOf, staysFinished } from "../../state/run.js";
+import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import { runOf, staysFinished } from "../../state/runs/run.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /**
  * Explains why units have no machine. Planning is a pure function of the view, so any node can do

@@ -1,5 +1,5 @@
-import { backoffMs, FORGET_MS } from "../../state/backoff.js";
 import type { FailureRecord } from "../../state/records.js";
+import { backoffMs, FORGET_MS } from "../../state/runs/backoff.js";
 
 /** The facts about a unit that its retries depend on. */
 export interface FailingUnit {

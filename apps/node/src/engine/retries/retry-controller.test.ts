@@ -1,11 +1,11 @@
 import { startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
-import { ClusterPlanner } from "../../state/cluster-planner.js";
-import { ClusterView } from "../../state/cluster-view.js";
 import { registryKeys } from "../../state/keys.js";
-import { Registry } from "../../state/registry.js";
-import { UnitModels } from "../../state/unit-models.js";
+import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import { UnitModels } from "../../state/units/unit-models.js";
+import { ClusterView } from "../../state/view/cluster-view.js";
+import { Registry } from "../../state/writes/registry.js";
 import { RetryController } from "./retry-controller.js";
 
 const keys = registryKeys("/flotilla/");

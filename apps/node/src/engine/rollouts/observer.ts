@@ -1,11 +1,17 @@
-import type { ClusterPlanner } from "../../state/cluster-planner.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { fileOn } from "../../state/file-on.js";
-import { isClusterTimer, launchOf, timedRunOf } from "../../state/launch.js";
-import { hasStoppedContainers } from "../../state/pods.js";
+import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import type { RolloutRecord, StateRecord, UnitRecord } from "../../state/records.js";
-import { holdsNothing, isClosed, isCompletedJob, runOf, type UnitRun } from "../../state/run.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import { fileOn } from "../../state/rollouts/file-on.js";
+import { isClusterTimer, launchOf, timedRunOf } from "../../state/runs/launch.js";
+import {
+  holdsNothing,
+  isClosed,
+  isCompletedJob,
+  runOf,
+  type UnitRun,
+} from "../../state/runs/run.js";
+import { hasStoppedContainers } from "../../state/units/pods.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { mustRecover, type UnitLook } from "./next-step.js";
 
 /** How long the scheduler gets to place a unit whose failure would not stop the rollout. */

@@ -1,14 +1,14 @@
 import { startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
-import { ClusterPlanner } from "../../state/cluster-planner.js";
-import { ClusterView } from "../../state/cluster-view.js";
-import { fileOn } from "../../state/file-on.js";
 import { registryKeys } from "../../state/keys.js";
-import { launchOf } from "../../state/launch.js";
+import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { encodeRecord, type RolloutRecord } from "../../state/records.js";
-import { unitHash } from "../../state/registry.js";
-import { UnitModels } from "../../state/unit-models.js";
+import { fileOn } from "../../state/rollouts/file-on.js";
+import { launchOf } from "../../state/runs/launch.js";
+import { UnitModels } from "../../state/units/unit-models.js";
+import { ClusterView } from "../../state/view/cluster-view.js";
+import { unitHash } from "../../state/writes/registry.js";
 import { RolloutController } from "./rollout-controller.js";
 
 const keys = registryKeys("/flotilla/");

@@ -1,9 +1,9 @@
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type Records } from "../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../state/registry.js";
-import { IN_PLACE_CAPABILITY } from "../../state/unit-hash.js";
+import { IN_PLACE_CAPABILITY } from "../../state/units/unit-hash.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { deleteOp, putOp, unchanged } from "../../state/writes/registry.js";
 import { commit } from "../commit.js";
 import type { Controller } from "../engine.js";
 

@@ -1,17 +1,17 @@
 import { randomUUID } from "node:crypto";
 import type { TimerSection } from "@flotilla/units";
-import type { ClusterPlanner } from "../../state/cluster-planner.js";
-import { jobOf } from "../../state/cluster-state.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { recordDeparture } from "../../state/departures.js";
-import type { GuardedWrite } from "../../state/guarded-writes.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import { timedRunOf } from "../../state/launch.js";
+import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import { jobOf } from "../../state/placement/cluster-state.js";
+import { recordDeparture } from "../../state/placement/departures.js";
+import { isOfLastElapse } from "../../state/placement/timer-rules.js";
 import { encodeRecord, type Records, type TimerRecord } from "../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../state/registry.js";
-import { runOf } from "../../state/run.js";
-import { isOfLastElapse } from "../../state/timer-rules.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import { timedRunOf } from "../../state/runs/launch.js";
+import { runOf } from "../../state/runs/run.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import type { GuardedWrite } from "../../state/writes/guarded-writes.js";
+import { deleteOp, putOp, unchanged } from "../../state/writes/registry.js";
 import { endOf } from "./timer-past.js";
 
 /** The parts of the daemon from which the writes are planned. */

@@ -1,13 +1,13 @@
 import { startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
-import { ClusterPlanner } from "../../state/cluster-planner.js";
-import { ClusterView } from "../../state/cluster-view.js";
 import { registryKeys } from "../../state/keys.js";
-import { launchOf } from "../../state/launch.js";
+import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { encodeRecord } from "../../state/records.js";
-import { unitHash } from "../../state/registry.js";
-import { UnitModels } from "../../state/unit-models.js";
+import { launchOf } from "../../state/runs/launch.js";
+import { UnitModels } from "../../state/units/unit-models.js";
+import { ClusterView } from "../../state/view/cluster-view.js";
+import { unitHash } from "../../state/writes/registry.js";
 import { TimerController } from "./timer-controller.js";
 
 const keys = registryKeys("/flotilla/");

@@ -1,12 +1,12 @@
 import type { KeyValue } from "@flotilla/kv";
 import type { TimerSection } from "@flotilla/units";
 import type { Logger } from "pino";
-import { isClusterTimer, launchOf } from "../../state/launch.js";
+import { isTrial } from "../../state/membership/trial.js";
 import { encodeRecord } from "../../state/records.js";
-import { putOp, unchanged } from "../../state/registry.js";
-import { TrackedNames } from "../../state/tracked-names.js";
-import { isTrial } from "../../state/trial.js";
-import { unreadableOfUnit } from "../../state/unreadable.js";
+import { isClusterTimer, launchOf } from "../../state/runs/launch.js";
+import { TrackedNames } from "../../state/view/tracked-names.js";
+import { unreadableOfUnit } from "../../state/view/unreadable.js";
+import { putOp, unchanged } from "../../state/writes/registry.js";
 import { Attempts } from "../attempts.js";
 import { commit } from "../commit.js";
 import type { Controller } from "../engine.js";

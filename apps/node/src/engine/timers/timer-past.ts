@@ -1,8 +1,8 @@
 import { isOneOf } from "@flotilla/internal";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { launchOf } from "../../state/launch.js";
 import type { TimerRecord } from "../../state/records.js";
-import { isClosed, isCompletedJob, runOf } from "../../state/run.js";
+import { launchOf } from "../../state/runs/launch.js";
+import { isClosed, isCompletedJob, runOf } from "../../state/runs/run.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { TimerPast } from "./next-elapse.js";
 
 /** Returns the past events of a timer that starts the unit `starts`. */

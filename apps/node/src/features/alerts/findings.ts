@@ -1,5 +1,5 @@
 import type { KnownFinding } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { sendersOf } from "./sender.js";
 
 /** Reports receivers that do not accept their alerts, and a cluster in which no machine can send any. */

@@ -1,7 +1,7 @@
 import type { Announcement } from "@flotilla/client";
 import { withLimit } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
-import { isTrial } from "../../state/trial.js";
+import { isTrial } from "../../state/membership/trial.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";

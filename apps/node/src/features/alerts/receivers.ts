@@ -1,7 +1,7 @@
 import type { AlertMessage, AlertReceiver } from "@flotilla/client";
 import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
-import { deleteOp, isThere, putOp, unchanged } from "../../state/registry.js";
+import { deleteOp, isThere, putOp, unchanged } from "../../state/writes/registry.js";
 import type { FeatureContext } from "../feature.js";
 import { clusterKeyPath, KeyFiles, type Sealer, unsealWith } from "../secrets/index.js";
 import { destinationOf, requestOf } from "./formats.js";

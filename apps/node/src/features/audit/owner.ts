@@ -1,6 +1,6 @@
 import type { ProjectResourceKind } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Projects } from "../projects/index.js";
 
 /** Returns the project that owns the target of a route. */

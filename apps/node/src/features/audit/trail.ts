@@ -2,7 +2,7 @@ import type { AuditEntry, AuditQuery } from "@flotilla/client";
 import { type KeyValue, type KeyValuePair, KvError, type RequestOp } from "@flotilla/kv";
 import * as v from "valibot";
 import type { RegistryKeys } from "../../state/keys.js";
-import { deleteOp, putOp } from "../../state/registry.js";
+import { deleteOp, putOp } from "../../state/writes/registry.js";
 import { deletionsMax } from "../../store/txn-limit.js";
 import { excess } from "./fair-share.js";
 import { type AuditRecord, EntrySchema, LANES, type Lane, TIME_MAX } from "./records.js";

@@ -1,5 +1,5 @@
 import type { Announcement } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { displayName } from "../images/index.js";
 
 /** Describes the automatic updates that have succeeded, among the deployments that the cluster keeps. */

@@ -1,6 +1,6 @@
 import { type DeploymentInfo, isActiveDeployment, type KnownFinding } from "@flotilla/client";
 import { shellWord } from "../../shell-word.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { updateStopOf } from "../deployments/index.js";
 import { revisionBefore, type Verdict } from "./decisions.js";
 import type { Attempt, ImageRecord } from "./records.js";

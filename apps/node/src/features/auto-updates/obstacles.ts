@@ -1,8 +1,8 @@
 import { splitPins } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { withContainers } from "../../state/pods.js";
-import { describeConditions, unmetConditions } from "../../state/start-conditions.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { describeConditions, unmetConditions } from "../../state/ordering/start-conditions.js";
+import { withContainers } from "../../state/units/pods.js";
+import { parseUnit } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { groupsOf } from "../deployments/index.js";
 import type { Watch } from "./watches.js";
 

@@ -1,7 +1,7 @@
 import type { ContainerStatus } from "@flotilla/client";
 import { attachmentOf, type UnitModel } from "@flotilla/units";
-import { withContainers } from "../../state/pods.js";
-import { staysFinished } from "../../state/run.js";
+import { staysFinished } from "../../state/runs/run.js";
+import { withContainers } from "../../state/units/pods.js";
 import type { DataRef } from "../data/index.js";
 import { isJob, type ProjectData, type ProjectUnit, templateOf } from "../deployments/index.js";
 

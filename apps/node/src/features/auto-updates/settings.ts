@@ -6,8 +6,8 @@ import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import { encodeRecord } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureContext } from "../feature.js";
 
 /** A manager with this capability follows the cluster's setting when it leads. */

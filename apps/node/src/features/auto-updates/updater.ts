@@ -6,7 +6,7 @@ import type { Caller } from "../../api/auth/caller.js";
 import { commit } from "../../engine/commit.js";
 import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
-import { deleteOp, putOp } from "../../state/registry.js";
+import { deleteOp, putOp } from "../../state/writes/registry.js";
 import { type Deployer, type ProjectData, servicesToUpdate } from "../deployments/index.js";
 import type { FeatureContext } from "../feature.js";
 import type { Images, ImageTags } from "../images/index.js";

@@ -7,9 +7,9 @@ import {
   readComposeSection,
 } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { isConfined } from "../../state/confined.js";
-import type { UnitResolver } from "../../state/unit-resolver.js";
+import { isConfined } from "../../state/capabilities/confined.js";
+import type { UnitResolver } from "../../state/units/unit-resolver.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import {
   groupsOf,
   isJob,

@@ -3,7 +3,7 @@ import {
   type OperationClaim,
   type Resource,
   resourcesOf,
-} from "../../state/claims.js";
+} from "../../state/data/claims.js";
 import type { Records } from "../../state/records.js";
 import { splitName } from "../data/index.js";
 import type { Item } from "./items.js";

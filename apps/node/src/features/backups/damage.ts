@@ -1,6 +1,6 @@
 // Damage that a verification has found, and what backups do until one passes again.
 import { shellWord } from "../../shell-word.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { checkStructure, hasAnyPack } from "./restic/check.js";
 import type { Damage } from "./restic/damage-messages.js";
 import { ResticError } from "./restic/errors.js";

@@ -1,5 +1,5 @@
 import { type FindingCode, type KnownFinding, machineDown } from "@flotilla/client";
-import { isTrial } from "../../state/trial.js";
+import { isTrial } from "../../state/membership/trial.js";
 import { PRUNE } from "./controller/back-up.js";
 import { UNKNOWN, unknownHint } from "./controller/unknown-snapshots.js";
 import { DAMAGED, knownDamage, VERIFY } from "./damage.js";

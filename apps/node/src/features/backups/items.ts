@@ -9,10 +9,10 @@
 import { isDeepStrictEqual } from "node:util";
 import type { BackupMethod } from "@flotilla/client";
 import { parseUnitName } from "@flotilla/units";
-import { ONE_OFF_LABEL } from "../../state/launch.js";
-import { hostDataOf } from "../../state/local-data.js";
-import { nameOfMachine } from "../../state/roster.js";
-import { modelOf } from "../../state/ties.js";
+import { hostDataOf } from "../../state/data/local-data.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
+import { modelOf } from "../../state/placement/ties.js";
+import { ONE_OFF_LABEL } from "../../state/runs/launch.js";
 import {
   type BeforeCommand,
   beforeCommands,

@@ -1,5 +1,5 @@
 import { statfs } from "node:fs/promises";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Result } from "./schedule.js";
 import type { Settings } from "./settings.js";
 

@@ -1,7 +1,7 @@
 import { posix } from "node:path";
 import { isUploadSource } from "@flotilla/internal/compose";
-import { isDataPath } from "../../state/local-data.js";
-import { nameOfMachine } from "../../state/roster.js";
+import { isDataPath } from "../../state/data/local-data.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
 import { DataMap, type DataRef, machineOfData, whyNotData } from "../data/index.js";
 import { allModels } from "../volumes/index.js";
 import type { Known, Omitted } from "./items.js";

@@ -1,6 +1,6 @@
 import { nextDate, parseCalendar } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Snapshot } from "./restic/snapshots.js";
 import type { Settings } from "./settings.js";
 

@@ -1,7 +1,7 @@
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import { isTrial } from "../../state/membership/trial.js";
 import type { Records } from "../../state/records.js";
-import { isTrial } from "../../state/trial.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { BUMP_REVISION } from "../../store/restore-store.js";
 import { SETTINGS } from "./records.js";
 

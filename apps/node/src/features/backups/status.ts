@@ -1,6 +1,6 @@
 import type { BackupItemStatus, BackupStatus } from "@flotilla/client";
-import { nameOfMachine } from "../../state/roster.js";
-import { isTrial } from "../../state/trial.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
+import { isTrial } from "../../state/membership/trial.js";
 import { VERIFY } from "./damage.js";
 import { CLUSTER, type Known, listItems, listOmitted } from "./items.js";
 import { isOnMachine } from "./location.js";

@@ -1,6 +1,6 @@
 import type { Router } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
-import { ContainerStores, storesPrefix } from "../../state/container-stores.js";
+import { ContainerStores, storesPrefix } from "../../state/units/container-stores.js";
 import type { FeatureContext } from "../feature.js";
 
 /** Adds the route that deletes a store's keys. */

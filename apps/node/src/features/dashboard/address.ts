@@ -1,6 +1,6 @@
 import type { DashboardInfo } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
+import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { claimsIn, isDashboardUnit } from "../ingress/index.js";
 
 const LOOPBACK = /^(localhost|127\.[\d.]+|\[::1\])$/;

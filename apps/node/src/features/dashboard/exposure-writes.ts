@@ -2,8 +2,10 @@
 // another route's page could read both. So they end together with the name.
 import type { RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import { encodeRecord } from "../../state/records.js";
+import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { refuseUnreadable, unreadableOfUnit } from "../../state/view/unreadable.js";
 import {
   deleteOp,
   desireOp,
@@ -14,9 +16,7 @@ import {
   putOp,
   unchanged,
   unitHash,
-} from "../../state/registry.js";
-import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
-import { refuseUnreadable, unreadableOfUnit } from "../../state/unreadable.js";
+} from "../../state/writes/registry.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import type { FeatureContext } from "../feature.js";
 import { dashboardHost } from "./address.js";

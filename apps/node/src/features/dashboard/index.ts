@@ -1,4 +1,4 @@
-import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
+import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { DASHBOARD_CAPABILITY, ingressFeature } from "../ingress/index.js";
 import { exposureRoutes } from "./exposure-routes.js";

@@ -7,9 +7,9 @@ import { findLink, findToken, isValid, makeToken } from "../../api/auth/tokens.j
 import { dashboardRoutes } from "../../api/dashboard-routes.js";
 import { Router } from "../../api/router.js";
 import { tokenRoutes } from "../../api/token-routes.js";
-import { ClusterView } from "../../state/cluster-view.js";
 import { registryKeys } from "../../state/keys.js";
-import { Registry } from "../../state/registry.js";
+import { ClusterView } from "../../state/view/cluster-view.js";
+import { Registry } from "../../state/writes/registry.js";
 import { dashboardInfo } from "./address.js";
 import { loginRoutes } from "./login-routes.js";
 import { linkOf, loginOf } from "./logins.js";

@@ -9,7 +9,7 @@ import type { Router } from "../../api/router.js";
 import { tokenInfo } from "../../api/token-routes.js";
 import { NodeError } from "../../errors.js";
 import { encodeRecord, type TokenRecord } from "../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../state/registry.js";
+import { deleteOp, putOp, unchanged } from "../../state/writes/registry.js";
 import { deletionsMax } from "../../store/txn-limit.js";
 import type { FeatureContext } from "../feature.js";
 import { dashboardInfo } from "./address.js";

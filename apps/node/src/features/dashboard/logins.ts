@@ -1,7 +1,7 @@
 // Links and logins are token records. Both name the credential that made the link, and end with it.
 import type { Caller } from "../../api/auth/caller.js";
 import { NodeError } from "../../errors.js";
-import { USER_ROLES } from "../../state/identity.js";
+import { USER_ROLES } from "../../state/membership/identity.js";
 import type { TokenRecord } from "../../state/records.js";
 
 /** A record that has no secret yet. */

@@ -1,4 +1,4 @@
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureDefinition } from "../feature.js";
 import {
   CAPTURE_CAPABILITY,

@@ -1,7 +1,7 @@
 import { parseUnitName } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { DOCKER_ENGINE } from "../../state/docker-engine.js";
-import { modelOf } from "../../state/ties.js";
+import { DOCKER_ENGINE } from "../../state/capabilities/docker-engine.js";
+import { modelOf } from "../../state/placement/ties.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureContext } from "../feature.js";
 import { databaseFileWriters } from "./database-files.js";
 import type { Entry } from "./entries.js";

@@ -1,6 +1,9 @@
-import type { ReferenceClaim, Resource, ResourceKind } from "../../state/claims.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import type { PlacementConstraint, StoredData } from "../../state/placement-constraint.js";
+import type { ReferenceClaim, Resource, ResourceKind } from "../../state/data/claims.js";
+import type {
+  PlacementConstraint,
+  StoredData,
+} from "../../state/placement/placement-constraint.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { machinesOf } from "./records.js";
 
 /** Stops the units of a restore, and tells the core what checkpoints hold and need. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { startCheckpointWorld } from "../../../test/support/checkpoint-world.js";
 import { ADMIN, service } from "../../../test/support/deployment-world.js";
-import { modelOf } from "../../state/ties.js";
+import { modelOf } from "../../state/placement/ties.js";
 import { listItems } from "../backups/items.js";
 import { COPIES_CAPABILITY } from "../deployments/copies/rules.js";
 import { checkpointCapture } from "./machine/checkpoint-capture.js";

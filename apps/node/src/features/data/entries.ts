@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { VolumeInfo } from "@flotilla/client";
-import { isDataPath, isTemporaryPath } from "../../state/local-data.js";
-import { modelOf } from "../../state/ties.js";
+import { isDataPath, isTemporaryPath } from "../../state/data/local-data.js";
+import { modelOf } from "../../state/placement/ties.js";
 import type { DataEntry } from "../projects/index.js";
 import { listVolumes } from "../volumes/index.js";
 import { type DataRef, machineOfData } from "./map.js";

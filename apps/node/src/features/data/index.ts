@@ -1,7 +1,7 @@
 /**
  * The data layer lists data, pauses its writers, captures it and replaces it. Backups, restores,
  * checkpoints, rollbacks and copies of projects are built on it. It takes no claims itself: its caller
- * must hold one (state/claims.ts).
+ * must hold one (state/data/claims.ts).
  *
  * ## Terms
  *

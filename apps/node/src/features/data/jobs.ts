@@ -1,6 +1,6 @@
 import type { UnitModel } from "@flotilla/units";
-import { isBatch, ONE_OFF_LABEL } from "../../state/launch.js";
-import { modelOf } from "../../state/ties.js";
+import { modelOf } from "../../state/placement/ties.js";
+import { isBatch, ONE_OFF_LABEL } from "../../state/runs/launch.js";
 import type { FeatureContext } from "../feature.js";
 import { resourceId } from "../projects/index.js";
 

@@ -1,7 +1,7 @@
 import { posix } from "node:path";
 import type { UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { modelOf } from "../../state/ties.js";
+import { modelOf } from "../../state/placement/ties.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureContext } from "../feature.js";
 import { resourceId, shareName } from "../projects/index.js";
 import { allModels, copyKey, keptCopies } from "../volumes/index.js";

@@ -2,7 +2,7 @@
 // layer, that is a mount of a host path.
 import type { LocalMount } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
-import { isConfined } from "../../state/confined.js";
+import { isConfined } from "../../state/capabilities/confined.js";
 import type { FeatureContext } from "../feature.js";
 import { overridesOf } from "../local-paths/index.js";
 import { declarationOf, type Projects, type ServiceSpec } from "../projects/index.js";

@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import { isDataPath, isWithin } from "../../state/local-data.js";
+import { isDataPath, isWithin } from "../../state/data/local-data.js";
 
 export { isWithin };
 

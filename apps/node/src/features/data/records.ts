@@ -1,9 +1,9 @@
 import type { RequestOp } from "@flotilla/kv";
 import * as v from "valibot";
-import type { ClusterView } from "../../state/cluster-view.js";
 import { fields } from "../../state/kinds/kind.js";
 import { encodeRecord } from "../../state/records.js";
-import { deleteOp, putOp } from "../../state/registry.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { deleteOp, putOp } from "../../state/writes/registry.js";
 import type { FeatureContext } from "../feature.js";
 
 /** Names and IDs become paths on a machine. */

@@ -2,10 +2,10 @@ import { splitPins } from "@flotilla/client";
 import { expect, it } from "vitest";
 import { IMAGE, pod, service, startWorld, TENANT } from "../../../test/support/deployment-world.js";
 import { rosterChanges } from "../../engine/roster/roster-controller.js";
-import { newRollback } from "../../state/rollback.js";
-import { revisionsOf } from "../../state/rollout-history.js";
-import { unitHash } from "../../state/unit-hash.js";
-import { resolveUnit } from "../../state/unit-resolver.js";
+import { newRollback } from "../../state/rollouts/rollback.js";
+import { revisionsOf } from "../../state/rollouts/rollout-history.js";
+import { unitHash } from "../../state/units/unit-hash.js";
+import { resolveUnit } from "../../state/units/unit-resolver.js";
 import { clusterEffects } from "./controller/effects.js";
 
 const TEMPLATE = "shop-web@.service";

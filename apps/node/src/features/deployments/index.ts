@@ -5,9 +5,9 @@ import {
   SOURCES_CAPABILITY,
 } from "@flotilla/client";
 import type { Engine } from "../../engine/engine.js";
-import { withOriginPin } from "../../state/origin-pin.js";
-import { hasInheritedHash, IN_PLACE_CAPABILITY } from "../../state/unit-hash.js";
-import type { UnitResolver } from "../../state/unit-resolver.js";
+import { withOriginPin } from "../../state/units/origin-pin.js";
+import { hasInheritedHash, IN_PLACE_CAPABILITY } from "../../state/units/unit-hash.js";
+import type { UnitResolver } from "../../state/units/unit-resolver.js";
 import { containerStoreFeature } from "../container-store/index.js";
 import { type Data, dataFeature } from "../data/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";

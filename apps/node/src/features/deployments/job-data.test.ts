@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { service, startWorld } from "../../../test/support/deployment-world.js";
-import { inputsOps, jobsOnDataOf } from "../../state/job-inputs.js";
+import { inputsOps, jobsOnDataOf } from "../../state/runs/job-inputs.js";
 import { switchedHome } from "../volumes/controller/next-step.js";
 
 const JOB = "shop-migrate@1.service";

@@ -3,8 +3,8 @@ import { oneOffSection } from "@flotilla/client";
 import { describe, expect, it } from "vitest";
 import { ADMIN, pod, service, startWorld } from "../../../test/support/deployment-world.js";
 import { ExitController } from "../../engine/exits/exit-controller.js";
-import { unitHash } from "../../state/registry.js";
-import { runOf } from "../../state/run.js";
+import { runOf } from "../../state/runs/run.js";
+import { unitHash } from "../../state/writes/registry.js";
 import { killContainers } from "./controller/kill.js";
 
 const KINDS = ["service", "global", "job", "scheduled", "sidecar", "oneoff"];

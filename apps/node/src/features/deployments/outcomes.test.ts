@@ -1,8 +1,8 @@
 import { setTimeout } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { ADMIN, IMAGE, service, startWorld } from "../../../test/support/deployment-world.js";
-import { launchOf } from "../../state/launch.js";
-import { unmetConditions } from "../../state/start-conditions.js";
+import { unmetConditions } from "../../state/ordering/start-conditions.js";
+import { launchOf } from "../../state/runs/launch.js";
 import { whileReserved } from "../images/routes/reservation.js";
 import { reservationsOf } from "./accept/staged-images.js";
 import { killContainers } from "./controller/kill.js";

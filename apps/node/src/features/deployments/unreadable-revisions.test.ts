@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { service, startWorld } from "../../../test/support/deployment-world.js";
 import { digestOf } from "../../../test/support/image-state.js";
-import { retainedReferences } from "../../state/retained.js";
+import { retainedReferences } from "../../state/data/retained.js";
 import { expiredCheckpoints } from "./checkpoints/plan/policy.js";
 
 function sourceOf(text: string) {

@@ -1,6 +1,6 @@
 import { cdiCapability } from "@flotilla/units";
 import { PassLoop } from "../../pass-loop.js";
-import { DOCKER_ENGINE } from "../../state/docker-engine.js";
+import { DOCKER_ENGINE } from "../../state/capabilities/docker-engine.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
 import { CDI_DIRECTORIES, CdiFiles } from "./cdi-files.js";

@@ -1,8 +1,8 @@
 import { NETWORK_RECORD_SUFFIX } from "@flotilla/client/docker";
 import type { FollowerRules } from "../../api/feed/feed-records.js";
 import type { Audience } from "../../state/kinds/kind.js";
-import { ALL_MACHINES, EVERYONE, observerTopics } from "../../state/topics.js";
-import { mayHaveContainers } from "../../state/unit-models.js";
+import { mayHaveContainers } from "../../state/units/unit-models.js";
+import { ALL_MACHINES, EVERYONE, observerTopics } from "../../state/view/topics.js";
 import { mayMountSocket } from "./access/mount.js";
 
 const ALL_CONTAINERS = "containers";

@@ -12,10 +12,10 @@ import type {
   Prepared,
 } from "@flotilla/supervisor";
 import type { UnitModel } from "@flotilla/units";
-import { unitStatus } from "../../agent/unit-status.js";
+import { unitStatus } from "../../agent/host/unit-status.js";
 import { NodeError } from "../../errors.js";
-import { unitHash } from "../../state/registry.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { parseUnit } from "../../state/units/unit-models.js";
+import { unitHash } from "../../state/writes/registry.js";
 import type { FeatureContext } from "../feature.js";
 import { type AccessSource, clientOf, type DockerClient } from "./access/clients.js";
 import {

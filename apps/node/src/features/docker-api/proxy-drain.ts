@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LocalSupervisor } from "@flotilla/supervisor";
-import type { ProxyDrain } from "../../agent/leaving-units.js";
-import { unitStatus } from "../../agent/unit-status.js";
-import { withContainers } from "../../state/pods.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { unitStatus } from "../../agent/host/unit-status.js";
+import type { ProxyDrain } from "../../agent/traffic/leaving-units.js";
+import { withContainers } from "../../state/units/pods.js";
+import { parseUnit } from "../../state/units/unit-models.js";
 import type { FeatureContext } from "../feature.js";
 import { hasOtherReplica } from "../network/index.js";
 import { mayMountSocket, mountsSocket } from "./access/mount.js";

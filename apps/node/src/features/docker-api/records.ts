@@ -1,7 +1,7 @@
 import type { DockerSocketSettings } from "@flotilla/client";
 import * as v from "valibot";
-import type { ClusterView } from "../../state/cluster-view.js";
 import { fields } from "../../state/kinds/kind.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** The capability of a machine that serves Docker's API. */
 export const CAPABILITY = "docker-api";

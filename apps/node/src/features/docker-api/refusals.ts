@@ -1,6 +1,6 @@
 import type { KnownFinding } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { fileOn } from "../../state/file-on.js";
+import { fileOn } from "../../state/rollouts/file-on.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { DockerClient } from "./access/clients.js";
 import { grantedTo } from "./access/grants.js";
 

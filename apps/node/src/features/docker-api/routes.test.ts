@@ -1,6 +1,6 @@
 import { withPins } from "@flotilla/client";
 import { expect, it } from "vitest";
-import { CONFINED_PIN } from "../../state/confined.js";
+import { CONFINED_PIN } from "../../state/capabilities/confined.js";
 import { CAPABILITY } from "./records.js";
 import { plannedUser } from "./routes.js";
 

@@ -4,11 +4,11 @@ import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Router, readJson } from "../../api/router.js";
-import { isConfined } from "../../state/confined.js";
-import { isInCopy } from "../../state/copy-pin.js";
+import { isConfined } from "../../state/capabilities/confined.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
 import { encodeRecord } from "../../state/records.js";
-import { nameOfMachine } from "../../state/roster.js";
-import { type ParsedUnit, parseUnit } from "../../state/unit-models.js";
+import { isInCopy } from "../../state/units/copy-pin.js";
+import { type ParsedUnit, parseUnit } from "../../state/units/unit-models.js";
 import type { FeatureContext } from "../feature.js";
 import { grantedTo, listGrants } from "./access/grants.js";
 import {

@@ -6,7 +6,7 @@ import { numberOption } from "../../api/query.js";
 import { type Call, limitedRefusal, type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
 import { withLimit } from "../../limited.js";
-import { downMachines, nameOfMachine } from "../../state/roster.js";
+import { downMachines, nameOfMachine } from "../../state/membership/roster.js";
 import type { FeatureContext } from "../feature.js";
 import type { Ownership } from "../projects/index.js";
 import type { HistoryFiles } from "./files.js";

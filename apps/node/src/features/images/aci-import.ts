@@ -1,5 +1,5 @@
 import { ACI_SCHEME } from "@flotilla/image/reference";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Catalog } from "./catalog.js";
 import type { AciImport } from "./jobs.js";
 import { keysFor, policyOf } from "./trust/policy.js";

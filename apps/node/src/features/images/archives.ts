@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { imageUsers } from "./pins.js";
 
 /** Returns the digests of the images that are tagged or in use, and that came from no registry. */

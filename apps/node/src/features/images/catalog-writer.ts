@@ -1,12 +1,12 @@
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../errors.js";
 import { JobError } from "../../job-error.js";
-import { claimFence, claimsOn, describeHolders, isWeak } from "../../state/claims.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import { claimFence, claimsOn, describeHolders, isWeak } from "../../state/data/claims.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
-import { deleteOp, isThere, putOp, touchOp, unchanged } from "../../state/registry.js";
-import { refuseUnreadable } from "../../state/unreadable.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { refuseUnreadable } from "../../state/view/unreadable.js";
+import { deleteOp, isThere, putOp, touchOp, unchanged } from "../../state/writes/registry.js";
 import type { Catalog, FoundImage } from "./catalog.js";
 import type { ImageSummary } from "./jobs.js";
 import { neededImages } from "./pins.js";

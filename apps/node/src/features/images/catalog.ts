@@ -1,8 +1,8 @@
 import type { ImageInfo } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { ImageLocation, ImageSummary } from "./jobs.js";
 import { imageUsers } from "./pins.js";
 import { digestsOfProjects, tagsOfProject } from "./project-tags.js";

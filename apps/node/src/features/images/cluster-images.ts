@@ -10,7 +10,7 @@ import type {
 } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { aciImport } from "./aci-import.js";
 import { chooseBuilder } from "./builds/choose-builder.js";
 import type { Catalog } from "./catalog.js";

@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { parseUnit } from "../../state/unit-models.js";
+import { parseUnit } from "../../state/units/unit-models.js";
 import { Containers } from "./containers.js";
 
 const content = `[Container]\nImage=localhost/app@sha256:${"a".repeat(64)}\n`;

@@ -11,10 +11,10 @@ import type {
   PreparedImage,
 } from "@flotilla/supervisor";
 import { JobError, toJobError } from "../../job-error.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { ONE_OFF_LABEL } from "../../state/launch.js";
-import { unitSha256 } from "../../state/unit-hash.js";
-import { isFromCompose } from "../../state/unit-models.js";
+import { ONE_OFF_LABEL } from "../../state/runs/launch.js";
+import { unitSha256 } from "../../state/units/unit-hash.js";
+import { isFromCompose } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { layerTopic } from "./followers.js";
 import type { ImageService } from "./image-service.js";
 import type { ImageSummary, JobOptions, LayerOwner } from "./jobs.js";

@@ -8,7 +8,7 @@ import type { Logger } from "pino";
 import { backgroundTask } from "../../background-task.js";
 import { JobError } from "../../job-error.js";
 import { limited } from "../../limited.js";
-import { lackingInEngine } from "../../state/docker-engine.js";
+import { lackingInEngine } from "../../state/capabilities/docker-engine.js";
 import type { ImageService } from "./image-service.js";
 import type { LocalImages } from "./local-images.js";
 

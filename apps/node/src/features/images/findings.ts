@@ -1,7 +1,7 @@
 import { type KnownFinding, machineDown, unitDown } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { launchOf } from "../../state/launch.js";
-import { nameOfMachine } from "../../state/roster.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
+import { launchOf } from "../../state/runs/launch.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Catalog } from "./catalog.js";
 import { imageUsers, pinnedImages } from "./pins.js";
 import { displayName } from "./references.js";

@@ -1,7 +1,7 @@
 import type { FollowerRules } from "../../api/feed/feed-records.js";
 import type { Link } from "../../state/kinds/kind.js";
-import { unitTopic } from "../../state/topics.js";
-import { isFromCompose } from "../../state/unit-models.js";
+import { isFromCompose } from "../../state/units/unit-models.js";
+import { unitTopic } from "../../state/view/topics.js";
 import { idOf } from "./layer-ids.js";
 import { pinnedImages } from "./pins.js";
 import { sourceLinks } from "./sources.js";

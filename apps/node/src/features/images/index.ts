@@ -6,10 +6,10 @@ import {
   openDockerEngine,
 } from "@flotilla/container";
 import type { RegistryClientOptions } from "@flotilla/image/registry";
-import { CONFINEMENT } from "../../state/confined.js";
-import { NO_CONTAINER_INIT } from "../../state/container-init.js";
-import { DOCKER_ENGINE } from "../../state/docker-engine.js";
-import { QUADLET_KEYS } from "../../state/quadlet-keys.js";
+import { CONFINEMENT } from "../../state/capabilities/confined.js";
+import { NO_CONTAINER_INIT } from "../../state/capabilities/container-init.js";
+import { DOCKER_ENGINE } from "../../state/capabilities/docker-engine.js";
+import { QUADLET_KEYS } from "../../state/capabilities/quadlet-keys.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Names, namesFeature } from "../names/index.js";

@@ -5,9 +5,9 @@ import type { Logger } from "pino";
 import { backgroundTask } from "../../background-task.js";
 import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Sealer } from "../secrets/index.js";
 import type { RegistryAccess } from "./jobs.js";
 

@@ -5,7 +5,7 @@ import type {
   PostRun,
   RunResult,
 } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Names } from "../names/index.js";
 import type { Network } from "../network/index.js";
 import { withPrivateNetwork } from "./builds/private-network.js";

@@ -1,5 +1,5 @@
-import type { ClusterView } from "../../state/cluster-view.js";
-import type { StoredData } from "../../state/placement-constraint.js";
+import type { StoredData } from "../../state/placement/placement-constraint.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { neededImages } from "./pins.js";
 import { displayName } from "./references.js";
 

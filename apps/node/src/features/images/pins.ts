@@ -5,8 +5,8 @@ import {
   isWeak,
   type ReferenceClaim,
   type ResourceKind,
-} from "../../state/claims.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+} from "../../state/data/claims.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { isDigest } from "./references.js";
 
 /** The key of the pin that holds a canonical reference's digest. */

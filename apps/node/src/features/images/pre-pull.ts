@@ -1,7 +1,7 @@
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { withContainers } from "../../state/pods.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import { withContainers } from "../../state/units/pods.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { copyName } from "./catalog.js";
 import type { NamedImage } from "./jobs.js";
 import { pinnedImages } from "./pins.js";

@@ -1,7 +1,7 @@
 import type { ImageInfo, ImageRemoval } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Ownership } from "../projects/index.js";
 import type { Catalog, FoundImage } from "./catalog.js";
 import type { CatalogWriter } from "./catalog-writer.js";

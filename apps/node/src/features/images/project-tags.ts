@@ -13,11 +13,11 @@
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { unitPrefix } from "@flotilla/internal/compose";
 import type { RequestOp } from "@flotilla/kv";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
-import { deleteOp, putOp } from "../../state/registry.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { parseUnit } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { deleteOp, putOp } from "../../state/writes/registry.js";
 import { pinnedImages } from "./pins.js";
 
 /** A digest, and the revision of the store at which a tag was set to it. */

@@ -1,8 +1,8 @@
 import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { backgroundTask } from "../../background-task.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Catalog } from "./catalog.js";
 import { imageTopic } from "./followers.js";
 import type { LocalImages } from "./local-images.js";

@@ -2,7 +2,7 @@ import { splitPins } from "@flotilla/client";
 import { expect, it } from "vitest";
 import { digestOf, startImageState } from "../../../test/support/image-state.js";
 import { JobError } from "../../job-error.js";
-import { resolveUnit } from "../../state/unit-resolver.js";
+import { resolveUnit } from "../../state/units/unit-resolver.js";
 import { pinnedImages } from "./pins.js";
 import { ImageResolver } from "./resolver.js";
 

@@ -1,6 +1,6 @@
 import type { RolloutStep } from "../../engine/rollouts/next-step.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { pendingPulls } from "./pre-pull.js";
 import { displayName } from "./references.js";
 

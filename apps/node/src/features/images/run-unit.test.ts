@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { parseUnit } from "../../state/unit-models.js";
+import { parseUnit } from "../../state/units/unit-models.js";
 import { runUnitFile } from "./run-unit.js";
 
 const special = fc.constantFrom(..."%$\\\"' \t\r\n;#=[{}iH\u0001\u007f\u0085\u2028\ufeff\uffffé😀");

@@ -1,6 +1,6 @@
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { Audience, FollowedRecord, Link } from "../../state/kinds/kind.js";
-import { ALL_MACHINES, machineTopic, peerTopic } from "../../state/topics.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { ALL_MACHINES, machineTopic, peerTopic } from "../../state/view/topics.js";
 import { COPIES, planReplicas } from "./replicas.js";
 
 /** A few of an image's copies, with their machines. They let a worker decide as if it saw all. */

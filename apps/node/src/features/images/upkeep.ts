@@ -1,8 +1,8 @@
 import { sleep } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { PassLoop } from "../../pass-loop.js";
-import { clusterSize } from "../../state/cluster-size.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import { clusterSize } from "../../state/membership/cluster-size.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Collector } from "./garbage/collector.js";
 import type { LocalImages } from "./local-images.js";
 import type { Replicator } from "./replicator.js";

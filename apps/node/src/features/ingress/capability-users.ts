@@ -1,5 +1,5 @@
-import type { ClusterView } from "../../state/cluster-view.js";
-import { UnitModels } from "../../state/unit-models.js";
+import { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { ACME_SETTINGS } from "./certificates/wanted.js";
 import { ClusterRoutes } from "./cluster-routes.js";
 import { idleClaims } from "./idle-templates.js";

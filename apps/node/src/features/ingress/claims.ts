@@ -1,10 +1,10 @@
 import { splitPins } from "@flotilla/client";
 import { serviceOfUnitName, unitPrefix } from "@flotilla/internal/compose";
 import { type IngressRule, parseUnitFile, parseUnitName, readIngressRule } from "@flotilla/units";
-import { COPY_PIN } from "../../state/copy-pin.js";
-import { withContainers } from "../../state/pods.js";
-import { type ParsedUnit, parseUnit } from "../../state/unit-models.js";
-import type { NamedFile } from "../../state/unit-resolver.js";
+import { COPY_PIN } from "../../state/units/copy-pin.js";
+import { withContainers } from "../../state/units/pods.js";
+import { type ParsedUnit, parseUnit } from "../../state/units/unit-models.js";
+import type { NamedFile } from "../../state/units/unit-resolver.js";
 
 /** One `Ingress=` line of one unit or template. */
 export interface Claim {

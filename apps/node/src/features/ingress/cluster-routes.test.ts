@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";
-import { ClusterView } from "../../state/cluster-view.js";
-import { Registry } from "../../state/registry.js";
-import { recordsToSave } from "../../state/saved-records.js";
+import { ClusterView } from "../../state/view/cluster-view.js";
+import { recordsToSave } from "../../state/view/saved-records.js";
+import { Registry } from "../../state/writes/registry.js";
 import { ClusterRoutes } from "./cluster-routes.js";
 import { claimsController } from "./controller/claims-controller.js";
 import { INGRESS_FOLLOWERS, PROXY_TOPIC } from "./followers.js";

@@ -6,15 +6,15 @@ import {
   type UnitModel,
 } from "@flotilla/units";
 import { formatAddress } from "../../address.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { fileOn, givenIn } from "../../state/file-on.js";
-import { instancesOf } from "../../state/instances.js";
+import { modelOf } from "../../state/placement/ties.js";
 import type { StateRecord } from "../../state/records.js";
-import { replacementsOf } from "../../state/replacements.js";
-import { GUARD_UNIT } from "../../state/reserved-units.js";
-import { modelOf } from "../../state/ties.js";
-import { TrackedNames } from "../../state/tracked-names.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import { fileOn, givenIn } from "../../state/rollouts/file-on.js";
+import { replacementsOf } from "../../state/rollouts/replacements.js";
+import { instancesOf } from "../../state/units/instances.js";
+import { GUARD_UNIT } from "../../state/units/reserved-units.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { TrackedNames } from "../../state/view/tracked-names.js";
 import { type Claim, claimsIn } from "./claims.js";
 import { dashboardBackends, isDashboardUnit } from "./dashboard-route.js";
 import { isTemplate, withoutSuperseded } from "./idle-templates.js";

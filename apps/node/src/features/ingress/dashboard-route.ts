@@ -2,9 +2,9 @@
 // rules of ownership. That unit never runs: the route's backends are the APIs of the managers.
 import type { IngressBackend } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { isConfined } from "../../state/confined.js";
-import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
+import { isConfined } from "../../state/capabilities/confined.js";
+import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** Machines that know login links, shells and the backends of {@link DASHBOARD_UNIT} advertise this. */
 export const DASHBOARD_CAPABILITY = "dashboard-access";

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
 import { FEATURE_KINDS } from "../../daemon/features.js";
-import { ClusterView } from "../../state/cluster-view.js";
 import { registryKeys } from "../../state/keys.js";
-import { UnitModels } from "../../state/unit-models.js";
+import { UnitModels } from "../../state/units/unit-models.js";
+import { ClusterView } from "../../state/view/cluster-view.js";
 import { ClusterRoutes } from "./cluster-routes.js";
 import { ingressFindings } from "./findings.js";
 

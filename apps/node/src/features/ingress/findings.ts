@@ -1,7 +1,7 @@
 import { INGRESS_UNIT, type KnownFinding, machineDown, unitDown } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { downMachines } from "../../state/roster.js";
+import { downMachines } from "../../state/membership/roster.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { LEGO_DOWNLOAD } from "./certificates/lego.js";
 import { dnsFor, wantedBy } from "./certificates/wanted.js";
 import { type Claim, ownerText } from "./claims.js";

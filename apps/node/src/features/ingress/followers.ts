@@ -1,6 +1,6 @@
 import type { FollowerRules } from "../../api/feed/feed-records.js";
 import type { Audience, Link } from "../../state/kinds/kind.js";
-import { observerTopics, unitTopic, withTemplate } from "../../state/topics.js";
+import { observerTopics, unitTopic, withTemplate } from "../../state/view/topics.js";
 
 /** A machine that can run Caddy follows this topic: routes, backends, certificates and addresses. */
 export const PROXY_TOPIC = "ingress";

@@ -2,7 +2,7 @@ import { join, resolve } from "node:path";
 import { INGRESS_UNIT } from "@flotilla/client";
 import { NodeError } from "../../errors.js";
 import { findProgram } from "../../find-program.js";
-import { isConfined } from "../../state/confined.js";
+import { isConfined } from "../../state/capabilities/confined.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Network, networkFeature } from "../network/index.js";

@@ -1,6 +1,6 @@
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { OPTIONS_CAPABILITY } from "./protection.js";
 import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
 

@@ -1,5 +1,5 @@
 import type { IngressRule } from "@flotilla/units";
-import type { NamedFile } from "../../state/unit-resolver.js";
+import type { NamedFile } from "../../state/units/unit-resolver.js";
 import { type Claim, claimsIn, unitsOf } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { hostsOverlap, isProtected, lostProtection } from "./protection.js";

@@ -1,6 +1,6 @@
 import { BlockList } from "node:net";
 import type { IngressOptions, IngressRule } from "@flotilla/units";
-import { hostCovers, isProtected } from "../../state/route-matching.js";
+import { hostCovers, isProtected } from "../../state/units/route-matching.js";
 
 export { hostCovers, isProtected };
 

@@ -1,5 +1,5 @@
 import type { IngressRule } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { routeId } from "./proxy/backend-files.js";
 import { routeName } from "./route-table.js";
 

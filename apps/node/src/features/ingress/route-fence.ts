@@ -2,13 +2,13 @@
 // free when it is written, and no unfinished deployment or rollout may be about to write it either.
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
-import { claimFence } from "../../state/claims.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import { claimFence } from "../../state/data/claims.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import type { Fence } from "../../state/registry.js";
-import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
-import { filesAfter, filesBefore } from "../../state/rollout-files.js";
-import type { UnitResolver } from "../../state/unit-resolver.js";
+import { filesAfter, filesBefore } from "../../state/rollouts/rollout-files.js";
+import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
+import type { UnitResolver } from "../../state/units/unit-resolver.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import type { Fence } from "../../state/writes/registry.js";
 import { type Claim, claimsIn, ownersOf } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { idleClaims, withoutSuperseded } from "./idle-templates.js";

@@ -1,6 +1,6 @@
 import type { IngressRule } from "@flotilla/units";
-import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
-import { byMatchingOrder, type Place, routeFor } from "../../state/route-matching.js";
+import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
+import { byMatchingOrder, type Place, routeFor } from "../../state/units/route-matching.js";
 import { type Claim, ownerText } from "./claims.js";
 import { hostsOverlap, lostProtection, optionsOf, stricter } from "./protection.js";
 

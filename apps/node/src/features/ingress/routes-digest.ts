@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { loginIdOf } from "./proxy/logins.js";
 import type { Route } from "./route-table.js";
 

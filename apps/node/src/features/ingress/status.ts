@@ -1,7 +1,7 @@
 import type { IngressCertificate, IngressInfo } from "@flotilla/client";
 import { storedFilePrefix } from "@flotilla/internal/compose";
 import type { IngressRule } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { canBePublic } from "./certificates/next-action.js";
 import { ACME_SETTINGS, currentValueId, wantedBy } from "./certificates/wanted.js";
 import { serviceNamed } from "./claims.js";

@@ -1,6 +1,6 @@
-import type { ClusterView } from "../../state/cluster-view.js";
-import { DASHBOARD_UNIT } from "../../state/reserved-units.js";
-import { describeUnreadable } from "../../state/unreadable.js";
+import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { describeUnreadable } from "../../state/view/unreadable.js";
 import { hostsOverlap } from "./protection.js";
 import type { Reason, Route } from "./route-table.js";
 

@@ -1,7 +1,7 @@
 import { stat } from "node:fs/promises";
 import { messageOf } from "@flotilla/internal";
 import type { PreparationHook, PreparationRequest, Prepared } from "@flotilla/supervisor";
-import { parseUnit } from "../../state/unit-models.js";
+import { parseUnit } from "../../state/units/unit-models.js";
 import type { FeatureContext } from "../feature.js";
 import type { EditTracker } from "./edits.js";
 import { type MountInPlace, mountsInPlace } from "./in-place.js";

@@ -1,9 +1,9 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { isConfined } from "../../state/confined.js";
-import type { ParsedUnit, UnitModels } from "../../state/unit-models.js";
+import { isConfined } from "../../state/capabilities/confined.js";
+import type { ParsedUnit, UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { copyKey, FILE_ENTRY } from "../volumes/index.js";
 import { overridesOf } from "./overrides.js";
 

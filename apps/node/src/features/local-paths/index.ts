@@ -2,7 +2,7 @@
 // treatments and edits to `up`, and keeps the overrides of 0.5.0 working.
 import { join } from "node:path";
 import { DOCKER_WRITERS_CAPABILITY } from "@flotilla/client";
-import { deleteOp } from "../../state/registry.js";
+import { deleteOp } from "../../state/writes/registry.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import {
   PROJECT_LEFTOVERS,

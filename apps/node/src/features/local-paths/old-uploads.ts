@@ -1,7 +1,7 @@
 /** Finds the containers that get the upload behind an override, which lacks all edits since 0.5.0 sent it. */
 import { stat } from "node:fs/promises";
 import type { KnownFinding } from "@flotilla/client";
-import { nameOfMachine } from "../../state/roster.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
 import type { FeatureContext } from "../feature.js";
 import { containersInPlace, mountsInPlace } from "./in-place.js";
 

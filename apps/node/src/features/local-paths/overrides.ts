@@ -6,7 +6,7 @@ import { posix } from "node:path";
 import type { LocalMount, PathOverride } from "@flotilla/client";
 import { isUploadOf, labelIn } from "@flotilla/internal/node";
 import type { UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /**
  * Returns the paths that a machine mounts in a container in place of its uploads. The version of an upload

@@ -1,7 +1,7 @@
 import type { KnownFinding } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { managersOf } from "../../state/member-table.js";
-import { knownMembers } from "../../state/member-view.js";
+import { managersOf } from "../../state/membership/member-table.js";
+import { knownMembers } from "../../state/membership/member-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** With so many managers, the cluster survives the loss of any one, and so should a credential. */
 const MANAGERS_REDUNDANT = 3;

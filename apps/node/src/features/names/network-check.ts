@@ -13,7 +13,7 @@ import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
 import { findProgram } from "../../find-program.js";
 import { limited } from "../../limited.js";
-import { nameOfMachine } from "../../state/roster.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
 import { type RunTrial, withTrialContainers } from "../../trial-containers.js";
 import type { FeatureContext } from "../feature.js";
 import type { MachineNetwork } from "../network/index.js";

@@ -1,6 +1,6 @@
 import { parseUnitFile, readComposeSection } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** The part of the view that the network's readers need. */
 export type NetworkView = Pick<ClusterView, "records" | "machines">;

@@ -1,4 +1,4 @@
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { machineOfAttachment, networkRevision } from "./attachments.js";
 
 type View = Pick<ClusterView, "records" | "machines" | "versionOf" | "machinesVersion">;

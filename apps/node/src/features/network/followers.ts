@@ -1,14 +1,14 @@
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import type { FollowerRules } from "../../api/feed/feed-records.js";
 import type { Audience, FollowedRecord } from "../../state/kinds/kind.js";
+import { mayHaveContainers } from "../../state/units/unit-models.js";
 import {
   givenModels,
   hostTopic,
   machineTopic,
   peerLinks,
   statesTopic,
-} from "../../state/topics.js";
-import { mayHaveContainers } from "../../state/unit-models.js";
+} from "../../state/view/topics.js";
 
 /** The attachments and service addresses of a network. */
 const networkTopic = (name: string): string => `network:${name}`;

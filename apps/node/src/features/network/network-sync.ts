@@ -15,7 +15,7 @@ import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import { RetryDelay } from "../../retry-delay.js";
 import type { Records } from "../../state/records.js";
-import { replacementsOf } from "../../state/replacements.js";
+import { replacementsOf } from "../../state/rollouts/replacements.js";
 import type { AttachRequest } from "./attach-request.js";
 import { ChangeBatches } from "./change-batches.js";
 import { explained } from "./explained.js";

@@ -1,5 +1,5 @@
 import type { Pause } from "@flotilla/network";
-import type { Replacement } from "../../state/replacements.js";
+import type { Replacement } from "../../state/rollouts/replacements.js";
 import type { Attachment, NetworkView } from "./attachments.js";
 import { collide, type HostPorts } from "./host-ports.js";
 import { servicesOf } from "./host-state.js";

@@ -5,10 +5,10 @@ import type { Logger } from "pino";
 import { backgroundTask } from "../../background-task.js";
 import { limited } from "../../limited.js";
 import { RetryDelay } from "../../retry-delay.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type Records } from "../../state/records.js";
-import { deleteOp, putOp } from "../../state/registry.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { deleteOp, putOp } from "../../state/writes/registry.js";
 import { isRefusal } from "../../store/refused-writes.js";
 import { SingleFlight } from "./single-flight.js";
 

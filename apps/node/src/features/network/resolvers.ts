@@ -1,5 +1,5 @@
 import { DNS_PORT } from "@flotilla/network";
-import { isFromCompose } from "../../state/unit-models.js";
+import { isFromCompose } from "../../state/units/unit-models.js";
 
 /** It leads to the machine's name server, which must not forward to itself. */
 const DOCKER_RESOLVER = "127.0.0.11";

@@ -1,7 +1,7 @@
 import { withPins } from "@flotilla/client";
 import { expect, it } from "vitest";
-import { CONFINED_PIN } from "../../state/confined.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { CONFINED_PIN } from "../../state/capabilities/confined.js";
+import { parseUnit } from "../../state/units/unit-models.js";
 import { networkRestrictions } from "./restrictions.js";
 
 const unit = (project, ...lines) => [

@@ -1,7 +1,11 @@
 import type { NetworkRestrictions } from "@flotilla/client";
-import { isConfined } from "../../state/confined.js";
-import { isInCopy } from "../../state/copy-pin.js";
-import { isRestricted, type JoinedNetwork, joinedNetworks } from "../../state/unit-networks.js";
+import { isConfined } from "../../state/capabilities/confined.js";
+import { isInCopy } from "../../state/units/copy-pin.js";
+import {
+  isRestricted,
+  type JoinedNetwork,
+  joinedNetworks,
+} from "../../state/units/unit-networks.js";
 import { declaredRestrictions, type Ownership } from "../projects/index.js";
 import type { PoolSource } from "./subnets/known-pools.js";
 

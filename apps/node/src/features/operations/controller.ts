@@ -1,7 +1,7 @@
 import { KvError } from "@flotilla/kv";
 import type { KeyValueClient } from "@flotilla/kv/client";
 import type { Controller } from "../../engine/engine.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** Compacts an external etcd to its newest `keep` revisions, whenever half as many have been added. */
 export function compactionController(

@@ -4,7 +4,7 @@ import { type KeyValue, KvError, type KvErrorCode } from "@flotilla/kv";
 import type { KeyValueClient } from "@flotilla/kv/client";
 import type { UnitStatus } from "@flotilla/supervisor";
 import { limited } from "../../limited.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { DISCOVERY_ROOT } from "../../store/discovery-space.js";
 import type { NodeStore } from "../../store/node-store.js";
 import type { RefusedWrite } from "../../store/refused-writes.js";

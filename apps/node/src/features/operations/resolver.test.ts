@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
 import * as cgroups from "../../cgroup-controllers.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { parseUnit } from "../../state/units/unit-models.js";
 import { limitResolver } from "./resolver.js";
 
 it.each([

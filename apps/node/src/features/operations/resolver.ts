@@ -1,5 +1,5 @@
 import { lacksMemoryController } from "../../cgroup-controllers.js";
-import type { UnitResolver } from "../../state/unit-resolver.js";
+import type { UnitResolver } from "../../state/units/unit-resolver.js";
 
 /** Warns of a memory limit that this machine cannot enforce. `doctor` covers the other machines. */
 export function limitResolver(machineId: string, machineName: string): UnitResolver {

@@ -1,9 +1,9 @@
-import type { ClusterView } from "../../state/cluster-view.js";
-import { podOf } from "../../state/pods.js";
 import type { Desired } from "../../state/records.js";
-import type { Registry } from "../../state/registry.js";
-import { runOf, startsAgain } from "../../state/run.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import { runOf, startsAgain } from "../../state/runs/run.js";
+import { podOf } from "../../state/units/pods.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import type { Registry } from "../../state/writes/registry.js";
 import { containerChanges } from "./controller/container-records.js";
 
 /** The parts of the daemon that these functions use. */

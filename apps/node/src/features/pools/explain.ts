@@ -1,6 +1,6 @@
 import type { Explanation } from "@flotilla/client";
-import type { ClusterPlanner } from "../../state/cluster-planner.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { withMachines } from "./forecast.js";
 import { forecastInput } from "./forecast-input.js";
 import { isPending, machinesOfPool, type Pool, problemsOf } from "./record-helpers.js";

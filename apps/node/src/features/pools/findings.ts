@@ -1,8 +1,8 @@
 import type { FindingCode, KnownFinding } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
-import type { ClusterPlanner } from "../../state/cluster-planner.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { forecastOf } from "./forecast.js";
 import { forecastInput } from "./forecast-input.js";
 import { type ObservedMachine, observeMachines } from "./observe.js";

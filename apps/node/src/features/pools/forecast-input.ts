@@ -1,12 +1,12 @@
 import type { Machine } from "@flotilla/scheduler";
-import type { ClusterPlanner } from "../../state/cluster-planner.js";
-import { machineOf } from "../../state/cluster-state.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { initFacts } from "../../state/container-init.js";
-import { engineFacts } from "../../state/docker-engine.js";
-import { launchOf } from "../../state/launch.js";
-import { withFacts } from "../../state/machine-facts.js";
-import { MANAGER_CAPABILITY } from "../../state/member-table.js";
+import { initFacts } from "../../state/capabilities/container-init.js";
+import { engineFacts } from "../../state/capabilities/docker-engine.js";
+import { withFacts } from "../../state/capabilities/machine-facts.js";
+import { MANAGER_CAPABILITY } from "../../state/membership/member-table.js";
+import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import { machineOf } from "../../state/placement/cluster-state.js";
+import { launchOf } from "../../state/runs/launch.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { ForecastOptions } from "./forecast.js";
 import { isPending, labelsOf, POOLS_CAPABILITY } from "./record-helpers.js";
 

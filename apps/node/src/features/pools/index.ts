@@ -1,7 +1,7 @@
 import { NodeError } from "../../errors.js";
 import { Enrollment } from "../../pki/enrollment.js";
 import { authorityFingerprint } from "../../pki/fingerprint.js";
-import { isTrial } from "../../state/trial.js";
+import { isTrial } from "../../state/membership/trial.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { imagesFeature } from "../images/index.js";
 import { SECRET_REMOVAL_GUARDS, type Secrets, secretsFeature } from "../secrets/index.js";

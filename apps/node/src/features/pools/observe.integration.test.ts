@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { startLostDataWorld } from "../../../test/support/lost-data-world.js";
-import { launchOf } from "../../state/launch.js";
+import { launchOf } from "../../state/runs/launch.js";
 import { observeMachines } from "./observe.js";
 
 const TOOL = "tool.service";

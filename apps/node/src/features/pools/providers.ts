@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import type { ProviderSettings } from "@flotilla/client";
 import { type Provider, ProviderError } from "@flotilla/cloud/providers";
 import { messageOf } from "@flotilla/internal";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Vault } from "../secrets/index.js";
 import { currentVersion, referenceOf, valueId } from "../secrets/index.js";
 import type { Pool } from "./record-helpers.js";

@@ -1,5 +1,5 @@
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { currentVersion, referenceOf } from "../secrets/index.js";
 
 /** A pool's settings. */

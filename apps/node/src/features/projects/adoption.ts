@@ -4,8 +4,8 @@ import {
   projectOfStoredFile,
   storedFilePrefix,
 } from "@flotilla/internal/compose";
-import { isConfined } from "../../state/confined.js";
-import { withContainers } from "../../state/pods.js";
+import { isConfined } from "../../state/capabilities/confined.js";
+import { withContainers } from "../../state/units/pods.js";
 import type { FeatureContext } from "../feature.js";
 import type { Ownership } from "./ownership.js";
 import { isProjectName } from "./records.js";

@@ -1,4 +1,4 @@
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { ProjectRecord } from "./records.js";
 
 /** The grants that name one resource, with its kind. Another resource may have that name later. */

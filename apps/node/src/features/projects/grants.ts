@@ -1,7 +1,7 @@
 import type { PostProjectGrants, ProjectGrants } from "@flotilla/client";
 import { tryParseReference } from "@flotilla/image/reference";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { isProjectName, type ProjectRecord } from "./records.js";
 import { ownedName } from "./resources.js";
 

@@ -1,11 +1,11 @@
 import type { ProjectResourceKind } from "@flotilla/client";
 import type { KeyValue } from "@flotilla/kv";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
-import { isThere, putOp, unchanged } from "../../state/registry.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { isThere, putOp, unchanged } from "../../state/writes/registry.js";
 import { wildcardOf } from "../../wildcard.js";
 import { listVolumes } from "../volumes/index.js";
 import { hasLapsed } from "./grant-identity.js";

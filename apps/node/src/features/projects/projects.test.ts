@@ -1,9 +1,9 @@
 import { withPins } from "@flotilla/client";
 import { expect, it } from "vitest";
 import { digestOf, startImageState } from "../../../test/support/image-state.js";
-import { CONFINED_PIN } from "../../state/confined.js";
-import { Registry } from "../../state/registry.js";
-import { retainedReferences } from "../../state/retained.js";
+import { CONFINED_PIN } from "../../state/capabilities/confined.js";
+import { retainedReferences } from "../../state/data/retained.js";
+import { Registry } from "../../state/writes/registry.js";
 import { checkDefinitions } from "./conflicts.js";
 import { ProjectController } from "./controller.js";
 import { declarationOf } from "./declaration/read.js";

@@ -1,7 +1,7 @@
 import type { RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
-import { deleteOp, putOp } from "../../state/registry.js";
+import { deleteOp, putOp } from "../../state/writes/registry.js";
 import type { RevisionLog, RevisionLogOptions } from "./revisions/revision-log.js";
 
 /** What another feature keeps under a project's name. A later project of that name must not get it. */

@@ -2,7 +2,7 @@ import type { ProjectResourceKind, ProjectResources } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { storedFilePrefix, unitPrefix } from "@flotilla/internal/compose";
 import { attachmentOf, readSecretReference, type SecretUse, type UnitModel } from "@flotilla/units";
-import { RESERVED_UNITS } from "../../state/reserved-units.js";
+import { RESERVED_UNITS } from "../../state/units/reserved-units.js";
 
 /** Something that a project can own. */
 export interface Resource {

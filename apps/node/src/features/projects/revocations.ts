@@ -1,7 +1,7 @@
 import type { KnownFinding, RevokedUse } from "@flotilla/client";
-import { isConfined } from "../../state/confined.js";
-import { podOf } from "../../state/pods.js";
-import { desireOp, unchanged } from "../../state/registry.js";
+import { isConfined } from "../../state/capabilities/confined.js";
+import { podOf } from "../../state/units/pods.js";
+import { desireOp, unchanged } from "../../state/writes/registry.js";
 import type { FeatureContext } from "../feature.js";
 import type { Confinement } from "./confinement/index.js";
 import type { Ownership } from "./ownership.js";

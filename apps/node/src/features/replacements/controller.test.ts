@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { service, startWorld } from "../../../test/support/deployment-world.js";
-import { isBeingReplaced } from "../../state/replacements.js";
-import { replicasOf } from "../../state/surge.js";
+import { isBeingReplaced } from "../../state/rollouts/replacements.js";
+import { replicasOf } from "../../state/rollouts/surge.js";
 import { DEFAULT_UPDATE } from "../deployments/plan/project-state.js";
 import { ReplacementController } from "./controller.js";
 

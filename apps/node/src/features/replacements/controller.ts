@@ -1,22 +1,27 @@
 import { commit } from "../../engine/commit.js";
 import type { Controller } from "../../engine/engine.js";
 import { endExtra, startExtra } from "../../engine/extra-instances.js";
-import { stateOnTarget } from "../../state/arrivals.js";
-import { type GuardedWrite, nested, transactions } from "../../state/guarded-writes.js";
-import { launchOf } from "../../state/launch.js";
-import { podOf } from "../../state/pods.js";
+import { stateOnTarget } from "../../state/placement/arrivals.js";
+import { modelOf, tieOf } from "../../state/placement/ties.js";
 import { encodeRecord, type UnitRecord } from "../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../state/registry.js";
 import {
   type Condition,
   conditionOf,
   type Replacement,
   replacementsOf,
   successorOf,
-} from "../../state/replacements.js";
-import { type ExtraMark, markedInstance, startsFirst, surgeObstacle } from "../../state/surge.js";
-import { modelOf, tieOf } from "../../state/ties.js";
-import { withTemplate } from "../../state/topics.js";
+} from "../../state/rollouts/replacements.js";
+import {
+  type ExtraMark,
+  markedInstance,
+  startsFirst,
+  surgeObstacle,
+} from "../../state/rollouts/surge.js";
+import { launchOf } from "../../state/runs/launch.js";
+import { podOf } from "../../state/units/pods.js";
+import { withTemplate } from "../../state/view/topics.js";
+import { type GuardedWrite, nested, transactions } from "../../state/writes/guarded-writes.js";
+import { deleteOp, putOp, unchanged } from "../../state/writes/registry.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import type { FeatureContext } from "../feature.js";
 import { isOver, nextExtraStep, type Observed } from "./next-step.js";

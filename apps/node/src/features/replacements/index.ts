@@ -1,6 +1,6 @@
-import type { ClusterView } from "../../state/cluster-view.js";
-import { projectOfFile } from "../../state/project-of-file.js";
-import { REPLACEMENTS_CAPABILITY } from "../../state/replacements.js";
+import { REPLACEMENTS_CAPABILITY } from "../../state/rollouts/replacements.js";
+import { projectOfFile } from "../../state/units/project-of-file.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureDefinition } from "../feature.js";
 import { projectsFeature, settingsOf } from "../projects/index.js";
 import { ReplacementController } from "./controller.js";

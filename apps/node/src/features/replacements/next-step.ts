@@ -1,5 +1,5 @@
-import { START_TIMEOUT_MS } from "../../state/arrivals.js";
-import type { Condition } from "../../state/replacements.js";
+import { START_TIMEOUT_MS } from "../../state/placement/arrivals.js";
+import type { Condition } from "../../state/rollouts/replacements.js";
 
 /** A run's condition, and for how many milliseconds the leader has seen it. */
 export interface Observed {

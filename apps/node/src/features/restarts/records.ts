@@ -1,7 +1,7 @@
 import * as v from "valibot";
-import type { ClusterView } from "../../state/cluster-view.js";
 import { FailureSchema } from "../../state/kinds/core.js";
 import { fields } from "../../state/kinds/kind.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 const PartSchema = fields({
   unit: v.string(),

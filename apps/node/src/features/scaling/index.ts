@@ -1,7 +1,7 @@
 import { parseUnitName } from "@flotilla/units";
 import { checkUnit } from "../../api/unit-routes.js";
-import { parseUnit } from "../../state/unit-models.js";
-import { fenceFor, type NamedFile, resolveUnit } from "../../state/unit-resolver.js";
+import { parseUnit } from "../../state/units/unit-models.js";
+import { fenceFor, type NamedFile, resolveUnit } from "../../state/units/unit-resolver.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { AutoscaleController } from "./controller/autoscale-controller.js";
 import { scalingEvents } from "./events.js";

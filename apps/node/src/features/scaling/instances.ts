@@ -1,7 +1,7 @@
 import type { ScalePlan } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { UnitRecord } from "../../state/records.js";
-import { isExtraInstance } from "../../state/surge.js";
+import { isExtraInstance } from "../../state/rollouts/surge.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** An instance whose name is a number, such as `web@3.service`. Scaling ignores all others. */
 export interface NumberedInstance {

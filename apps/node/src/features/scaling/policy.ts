@@ -1,9 +1,9 @@
 import type { AutoscalePolicy, Autoscaler, PutAutoscale } from "@flotilla/client";
 import { AUTOSCALE_LIMITS, isValidUnitName, parseUnitName } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { TrackedNames } from "../../state/tracked-names.js";
-import type { ParsedUnit, UnitModels } from "../../state/unit-models.js";
+import type { ParsedUnit, UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { TrackedNames } from "../../state/view/tracked-names.js";
 import { fileOf, type NumberedInstance } from "./instances.js";
 
 const DEFAULTS = { min: 1, intervalMs: 15_000, upWindowMs: 30_000, downWindowMs: 300_000 };

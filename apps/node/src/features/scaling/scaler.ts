@@ -4,12 +4,19 @@ import type { AutoscaleDecision, AutoscalePolicy, ScalePlan } from "@flotilla/cl
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { commit } from "../../engine/commit.js";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { type GuardedWrite, nested, outcomes, transactions } from "../../state/guarded-writes.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import { nextFile } from "../../state/next-file.js";
-import { refusePodContainer } from "../../state/pods.js";
 import { encodeRecord } from "../../state/records.js";
+import { nextFile } from "../../state/units/next-file.js";
+import { refusePodContainer } from "../../state/units/pods.js";
+import type { NamedFile } from "../../state/units/unit-resolver.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { readOrRefuse, refuseUnreadable, unreadableOfUnit } from "../../state/view/unreadable.js";
+import {
+  type GuardedWrite,
+  nested,
+  outcomes,
+  transactions,
+} from "../../state/writes/guarded-writes.js";
 import {
   destroyOps,
   type Fence,
@@ -18,9 +25,7 @@ import {
   putOp,
   unchanged,
   unitHash,
-} from "../../state/registry.js";
-import type { NamedFile } from "../../state/unit-resolver.js";
-import { readOrRefuse, refuseUnreadable, unreadableOfUnit } from "../../state/unreadable.js";
+} from "../../state/writes/registry.js";
 import { REQUEST_BYTES } from "../../store/node-store.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import { fileOf, numberedInstances, templateOfInstance } from "./instances.js";

@@ -1,6 +1,6 @@
 import type { ScalePlan } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { parseUnit } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { fileOf, instanceOf, numberedInstances, templateOfInstance } from "./instances.js";
 
 /** Extends a template's plan, so that each started instance has its sidekicks, and no removed one. */

@@ -1,5 +1,5 @@
 import type { KnownFinding } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { CURRENT_KEY } from "./managers.js";
 
 /** Reports an unfinished rotation of the cluster key. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { withPins } from "@flotilla/client";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { NodeError } from "../../errors.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { parseUnit } from "../../state/units/unit-models.js";
 import { SecretHook } from "./hook.js";
 import { MemoryDirectory } from "./memory-directory.js";
 

@@ -1,4 +1,4 @@
-import { unitStatus } from "../../agent/unit-status.js";
+import { unitStatus } from "../../agent/host/unit-status.js";
 import { PassLoop } from "../../pass-loop.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";

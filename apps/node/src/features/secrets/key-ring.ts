@@ -4,10 +4,10 @@ import type { Logger } from "pino";
 import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../state/registry.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { deleteOp, putOp, unchanged } from "../../state/writes/registry.js";
 import {
   type ClusterKey,
   formatClusterKey,

@@ -1,7 +1,7 @@
 import { messageOf } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { TransportKey } from "./transport-key.js";
 
 /** The name of the record that identifies the cluster key. */

@@ -1,7 +1,7 @@
 import { readSecretReference, type SecretReference, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import type { UnitResolver } from "../../state/unit-resolver.js";
+import type { UnitResolver } from "../../state/units/unit-resolver.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { recordOf, referenceOf } from "./usage.js";
 
 /** Tells whether a unit names a secret or config file. */

@@ -1,8 +1,8 @@
 import { type Pins, type SecretKind, splitPins } from "@flotilla/client";
-import type { ReferenceClaim, Resource, ResourceKind } from "../../state/claims.js";
-import type { ClusterView, Versioned } from "../../state/cluster-view.js";
+import type { ReferenceClaim, Resource, ResourceKind } from "../../state/data/claims.js";
 import type { Records } from "../../state/records.js";
-import { isActive } from "../../state/rollout-history.js";
+import { isActive } from "../../state/rollouts/rollout-history.js";
+import type { ClusterView, Versioned } from "../../state/view/cluster-view.js";
 
 /** The metadata of a secret or config file. */
 export type SecretRecord = Records["secret"];

@@ -3,12 +3,12 @@ import { SECRET_BYTES_MAX, type SecretInfo, type SecretKind } from "@flotilla/cl
 import { projectOfStoredFile } from "@flotilla/internal/compose";
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../errors.js";
-import { type Claim, claimFence, claimsOn, describeHolders } from "../../state/claims.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import { type Claim, claimFence, claimsOn, describeHolders } from "../../state/data/claims.js";
+import { retainedReferences } from "../../state/data/retained.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
-import { deleteOp, noneUnder, putOp, unchanged } from "../../state/registry.js";
-import { retainedReferences } from "../../state/retained.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { deleteOp, noneUnder, putOp, unchanged } from "../../state/writes/registry.js";
 import type { Sealer } from "./sealer.js";
 import { referenceOf, type SecretRecord, type Use, usesOf, valueId } from "./usage.js";
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";
-import { ClusterPlanner } from "../../state/cluster-planner.js";
+import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { SpreadController } from "./controller.js";
 
 const STABLE_MS = 120_000;

@@ -1,10 +1,10 @@
 import type { Controller, Engine } from "../../engine/engine.js";
 import { mayRebalance } from "../../engine/placement/rebalance.js";
-import { instancesOf } from "../../state/instances.js";
-import { launchOf } from "../../state/launch.js";
-import { runOf, staysFinished } from "../../state/run.js";
-import { modelOf } from "../../state/ties.js";
-import { isFromCompose } from "../../state/unit-models.js";
+import { modelOf } from "../../state/placement/ties.js";
+import { launchOf } from "../../state/runs/launch.js";
+import { runOf, staysFinished } from "../../state/runs/run.js";
+import { instancesOf } from "../../state/units/instances.js";
+import { isFromCompose } from "../../state/units/unit-models.js";
 import type { FeatureContext } from "../feature.js";
 import { isRestarting } from "../restarts/index.js";
 

@@ -1,6 +1,6 @@
 import type { EventSources } from "../../api/events/cluster-event.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { nameOfMachine } from "../../state/roster.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { failoversOf } from "./status.js";
 
 /** Reports failovers, planned moves and new standbys. */

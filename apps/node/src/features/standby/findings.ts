@@ -1,6 +1,6 @@
 import { type KnownFinding, machineDown, unitDown } from "@flotilla/client";
-import { blockersOf, resourcesOf } from "../../state/claims.js";
-import { nameOfMachine } from "../../state/roster.js";
+import { blockersOf, resourcesOf } from "../../state/data/claims.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
 import { SNAPSHOT_CAPABILITY } from "../volumes/index.js";
 import type { StandbyContext } from "./context.js";
 import { type GroupFacts, REPLACE_AFTER_MS, seconds } from "./controller/next-step.js";

@@ -1,7 +1,7 @@
 import { posix } from "node:path";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { modelOf } from "../../state/ties.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import { modelOf } from "../../state/placement/ties.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import {
   allModels,
   connectedGroup,

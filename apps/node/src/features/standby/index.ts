@@ -1,6 +1,6 @@
-import type { ClusterView } from "../../state/cluster-view.js";
-import type { StoredData } from "../../state/placement-constraint.js";
-import { modelOf, volumesOf } from "../../state/ties.js";
+import type { StoredData } from "../../state/placement/placement-constraint.js";
+import { modelOf, volumesOf } from "../../state/placement/ties.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { EXPECTED_UNITS, imagesFeature } from "../images/index.js";
 import {

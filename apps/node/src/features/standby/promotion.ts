@@ -1,6 +1,6 @@
 import { NodeError } from "../../errors.js";
-import type { Rescue } from "../../state/data-advice.js";
-import { nameOfMachine } from "../../state/roster.js";
+import type { Rescue } from "../../state/data/data-advice.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
 import { attempt, conflict, unknownVolume, type VolumeMove } from "../volumes/index.js";
 import type { StandbyContext } from "./context.js";
 import { planFailover } from "./controller/failover.js";

@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { type Audience, type FollowedRecord, fields } from "../../state/kinds/kind.js";
 import type { Records } from "../../state/records.js";
-import { ALL_MACHINES, machineTopic, peerFollowers } from "../../state/topics.js";
+import { ALL_MACHINES, machineTopic, peerFollowers } from "../../state/view/topics.js";
 import { homeTopic } from "../volumes/index.js";
 
 /** The group of this feature's snapshots in the pool. */

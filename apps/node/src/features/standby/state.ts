@@ -1,6 +1,6 @@
-import type { ClusterView } from "../../state/cluster-view.js";
+import { wasRemoved } from "../../state/membership/roster.js";
 import type { Records } from "../../state/records.js";
-import { wasRemoved } from "../../state/roster.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { leaseNames } from "./records.js";
 import { currentProgress, type VolumeState } from "./rules.js";
 

@@ -1,7 +1,7 @@
 import type { Failover, StandbyInfo } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
 import type { Records } from "../../state/records.js";
-import { nameOfMachine } from "../../state/roster.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { SNAPSHOT_CAPABILITY } from "../volumes/index.js";
 import type { StandbyContext } from "./context.js";
 import { type GroupFacts, nextStep, seconds } from "./controller/next-step.js";

@@ -1,7 +1,7 @@
 import { MACHINE_FACT_PREFIX } from "@flotilla/client";
 import { cdiCapability } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { parseUnit } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { CapabilityUsers } from "../feature.js";
 import type { KnownMachine } from "./progress.js";
 

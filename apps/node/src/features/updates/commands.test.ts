@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { capabilityUsers } from "../../daemon/features.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { rollback, start } from "./commands.js";
 import { LATEST, UPDATES_CAPABILITY, type Update } from "./context.js";
 import { nextPrevious, predecessorOf } from "./previous-release.js";

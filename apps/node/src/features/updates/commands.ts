@@ -2,9 +2,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { isSelected } from "@flotilla/update";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import { encodeRecord } from "../../state/records.js";
-import { putOp, unchanged } from "../../state/registry.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { putOp, unchanged } from "../../state/writes/registry.js";
 import type { CapabilityUsers } from "../feature.js";
 import {
   conflict,

@@ -2,9 +2,9 @@ import type { KeyValue } from "@flotilla/kv";
 import { type PublicKey, UpdateError } from "@flotilla/update";
 import type { Logger } from "pino";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import type { Records } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** The capability of a machine that was started from a slot. */
 export const UPDATES_CAPABILITY = "updates";

@@ -1,5 +1,5 @@
 import { type FindingCode, failedUpdateHint, type KnownFinding } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { updateStatus } from "./progress.js";
 
 /** Problems with the latest update and with the channels. */

@@ -1,5 +1,5 @@
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { CapabilityUsers } from "../feature.js";
 import { usersOf } from "./capability-users.js";
 import type { Update } from "./context.js";

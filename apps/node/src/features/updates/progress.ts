@@ -8,8 +8,8 @@ import {
   type SlotRelease,
   UpdateError,
 } from "@flotilla/update";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import {
   latestUpdate,
   type Report,

@@ -7,7 +7,7 @@ import { makeDirectories } from "@flotilla/internal/node";
 import { type OpenRelease, openRelease, UpdateError } from "@flotilla/update";
 import { NodeError } from "../../errors.js";
 import { encodeRecord, type Records } from "../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../state/registry.js";
+import { deleteOp, putOp, unchanged } from "../../state/writes/registry.js";
 import { conflict, latestUpdate, trustedKeys, type UpdateContext } from "./context.js";
 
 /** Publishing one more removes the oldest. */

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { rollback, start } from "./commands.js";
 import { LATEST, UPDATES_CAPABILITY, type Update } from "./context.js";
 

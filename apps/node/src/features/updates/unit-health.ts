@@ -1,8 +1,8 @@
 import type { UnitStatus } from "@flotilla/supervisor";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { hasEnded, runOf } from "../../state/run.js";
-import { modelOf, waitsFor } from "../../state/ties.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import { modelOf, waitsFor } from "../../state/placement/ties.js";
+import { hasEnded, runOf } from "../../state/runs/run.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** This machine's units, as the supervisor and the cluster see them. */
 export interface LocalUnits {

@@ -11,8 +11,8 @@ import {
 import { limited } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
 import { encodeRecord, RECORD_FORMAT } from "../../state/records.js";
-import { putOp, unchanged } from "../../state/registry.js";
-import { observerTopics } from "../../state/topics.js";
+import { observerTopics } from "../../state/view/topics.js";
+import { putOp, unchanged } from "../../state/writes/registry.js";
 import {
   LATEST,
   latestUpdate,

@@ -1,5 +1,5 @@
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureDefinition } from "../feature.js";
 import { isWarmingConversion, PRECOPY_CAPABILITY } from "./conversion.js";
 import { MOVE_PRECOPY_CAPABILITY } from "./precopy/warming.js";

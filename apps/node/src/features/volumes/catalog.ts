@@ -1,10 +1,10 @@
 import type { VolumeInfo } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import type { DataAdvice } from "../../state/data-advice.js";
-import { nameOfMachine, wasRemoved } from "../../state/roster.js";
-import { modelOf } from "../../state/ties.js";
+import type { DataAdvice } from "../../state/data/data-advice.js";
+import { nameOfMachine, wasRemoved } from "../../state/membership/roster.js";
+import { modelOf } from "../../state/placement/ties.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { VolumeContext } from "./context.js";
 import { allCopies, isStaged, type VolumeCopy } from "./copies.js";
 import { activeMove, usersByVolume } from "./placement.js";

@@ -1,6 +1,11 @@
-import { blockersOf, type OperationClaim, type Resource, resourcesOf } from "../../state/claims.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { nameOfMachine } from "../../state/roster.js";
+import {
+  blockersOf,
+  type OperationClaim,
+  type Resource,
+  resourcesOf,
+} from "../../state/data/claims.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { VolumeMove } from "./placement.js";
 
 /** Returns the claims of the moves and failovers in progress. */

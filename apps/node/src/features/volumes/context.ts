@@ -1,9 +1,9 @@
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** The parts of the daemon that volumes depend on. */
 export interface VolumeContext {

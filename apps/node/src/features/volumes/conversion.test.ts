@@ -1,8 +1,8 @@
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import { startBackupState } from "../../../test/support/backup-state.js";
-import { unitHash } from "../../state/registry.js";
-import { modelOf, tieOf } from "../../state/ties.js";
+import { modelOf, tieOf } from "../../state/placement/ties.js";
+import { unitHash } from "../../state/writes/registry.js";
 import { Converter } from "./controller/converter.js";
 import { MoveController } from "./controller/move-controller.js";
 import { checkPolicies } from "./policy.js";

@@ -10,7 +10,7 @@
  * The plain copy is only read, and stays in effect until the switch. After a crash, the copy starts again.
  */
 
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { VolumeMove } from "./placement.js";
 import { isReportedPrecopied } from "./precopy/warming.js";
 

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { isVolumeName } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 
 export { anonymousName } from "@flotilla/internal/node";
 

@@ -1,7 +1,7 @@
 import { opendir } from "node:fs/promises";
 import { PassLoop } from "../../pass-loop.js";
 import { encodeRecord } from "../../state/records.js";
-import { putOp, unchanged } from "../../state/registry.js";
+import { putOp, unchanged } from "../../state/writes/registry.js";
 import type { VolumeContext } from "./context.js";
 import { copyKey, keptCopies, recordOf, type VolumeCopy } from "./copies.js";
 import type { LocalVolumes } from "./local-volumes.js";

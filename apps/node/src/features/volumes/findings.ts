@@ -1,8 +1,8 @@
 import { type KnownFinding, machineDown, unitDown, type VolumeInfo } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
-import { dataLossWarning, stickyHint } from "../../state/local-data.js";
-import { nameOfMachine } from "../../state/roster.js";
-import { modelOf, staysPut, tieOf, volumesOf } from "../../state/ties.js";
+import { dataLossWarning, stickyHint } from "../../state/data/local-data.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
+import { modelOf, staysPut, tieOf, volumesOf } from "../../state/placement/ties.js";
 import {
   allModels,
   findVolume,

@@ -1,8 +1,8 @@
 import type { Tie } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { withContainers } from "../../state/pods.js";
 import type { Records } from "../../state/records.js";
+import { withContainers } from "../../state/units/pods.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { keptCopies } from "./copies.js";
 
 // An anonymous volume does not normally tie its unit to a machine. One that a deployment has filled

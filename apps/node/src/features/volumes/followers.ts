@@ -1,7 +1,13 @@
 import type { FollowerRules } from "../../api/feed/feed-records.js";
 import type { Audience, FollowedRecord, Link } from "../../state/kinds/kind.js";
-import { volumesOf } from "../../state/ties.js";
-import { EVERYONE, hostTopic, machineTopic, peerLinks, peerTopic } from "../../state/topics.js";
+import { volumesOf } from "../../state/placement/ties.js";
+import {
+  EVERYONE,
+  hostTopic,
+  machineTopic,
+  peerLinks,
+  peerTopic,
+} from "../../state/view/topics.js";
 
 /** The files of the units that mount a named volume. */
 const volumeTopic = (name: string): string => `volume:${name}`;

@@ -9,11 +9,11 @@ import type {
   PreparedVolume,
 } from "@flotilla/supervisor";
 import type { ContainerVolume, PodSection, UnitModel } from "@flotilla/units";
-import { claimsOn } from "../../state/claims.js";
-import { isConfined } from "../../state/confined.js";
-import { ONE_OFF_LABEL } from "../../state/launch.js";
-import { isSticky, modelOf, tieOf, volumesOf } from "../../state/ties.js";
-import { isFromCompose } from "../../state/unit-models.js";
+import { isConfined } from "../../state/capabilities/confined.js";
+import { claimsOn } from "../../state/data/claims.js";
+import { isSticky, modelOf, tieOf, volumesOf } from "../../state/placement/ties.js";
+import { ONE_OFF_LABEL } from "../../state/runs/launch.js";
+import { isFromCompose } from "../../state/units/unit-models.js";
 import { conflict, type VolumeContext, waitUntil } from "./context.js";
 import { anonymousName, type CopyName, isStaged, keptCopies, newCopyId } from "./copies.js";
 import type { LocalVolumes, Use } from "./local-volumes.js";

@@ -3,7 +3,7 @@
 // machines (`MoveController`), and converts them when their policy changes (`Converter`).
 
 import { VOLUME_IMPORT_CAPABILITY } from "@flotilla/client";
-import type { DataAdvice } from "../../state/data-advice.js";
+import type { DataAdvice } from "../../state/data/data-advice.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { VOLUME_CAPABILITY_USERS } from "./capability-users.js";

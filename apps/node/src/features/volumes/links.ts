@@ -1,7 +1,7 @@
 import { json } from "node:stream/consumers";
 import { setTimeout } from "node:timers/promises";
 import type { MachinePath, PathIdentity } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureContext } from "../feature.js";
 import { copyKey } from "./copies.js";
 import { identify } from "./routes/link-routes.js";

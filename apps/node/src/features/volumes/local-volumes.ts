@@ -3,7 +3,7 @@ import { backgroundTask } from "../../background-task.js";
 import { NodeError } from "../../errors.js";
 import { PassLoop } from "../../pass-loop.js";
 import { encodeRecord, type Records } from "../../state/records.js";
-import { putOp, unchanged } from "../../state/registry.js";
+import { putOp, unchanged } from "../../state/writes/registry.js";
 import { digestOf, pack, unpack } from "./archive.js";
 import { missingHint } from "./catalog.js";
 import { conflict, type VolumeContext } from "./context.js";

@@ -3,7 +3,7 @@ import { messageOf } from "@flotilla/internal";
 import type { MachineUnits } from "../../agent/machine-units.js";
 import type { DataDirectory } from "../../config/data-directory.js";
 import { PassLoop } from "../../pass-loop.js";
-import { parseUnit } from "../../state/unit-models.js";
+import { parseUnit } from "../../state/units/unit-models.js";
 import type { RunningParts } from "../feature.js";
 import type { VolumeContext } from "./context.js";
 import { watchEmptyCopies } from "./empty-copies.js";

@@ -2,10 +2,10 @@
 // It still uses its volumes in every other sense, so neither `volume rm` nor a prune asks here.
 
 import type { UnitModel } from "@flotilla/units";
-import { timedRunOf } from "../../state/launch.js";
-import { hostDataOf } from "../../state/local-data.js";
-import { runOf, staysFinished } from "../../state/run.js";
-import { isSticky, volumesOf } from "../../state/ties.js";
+import { hostDataOf } from "../../state/data/local-data.js";
+import { isSticky, volumesOf } from "../../state/placement/ties.js";
+import { timedRunOf } from "../../state/runs/launch.js";
+import { runOf, staysFinished } from "../../state/runs/run.js";
 import { allModels } from "./catalog.js";
 import type { VolumeContext } from "./context.js";
 import { connectedGroup, type DataGroup, usersByVolume } from "./placement.js";

@@ -1,11 +1,11 @@
 import type { Tie } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
-import type { PlacementConstraint } from "../../state/placement-constraint.js";
+import { downMachines, nameOfMachine } from "../../state/membership/roster.js";
+import type { PlacementConstraint } from "../../state/placement/placement-constraint.js";
+import { hasHome, isSticky, volumesOf } from "../../state/placement/ties.js";
 import type { Records } from "../../state/records.js";
-import { downMachines, nameOfMachine } from "../../state/roster.js";
-import { hasHome, isSticky, volumesOf } from "../../state/ties.js";
-import type { ResolveRequest } from "../../state/unit-resolver.js";
+import type { ResolveRequest } from "../../state/units/unit-resolver.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { conflict } from "./context.js";
 import { firstStartTie } from "./first-start.js";
 

@@ -2,12 +2,12 @@
 // pod's name. So that record is handed to the containers when the pod goes, and taken from them when it comes.
 import type { RequestOp } from "@flotilla/kv";
 import type { UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
+import { isSticky, modelOf } from "../../state/placement/ties.js";
 import { encodeRecord, type Records } from "../../state/records.js";
-import { putOp } from "../../state/registry.js";
-import { isSticky, modelOf } from "../../state/ties.js";
-import { parseUnit } from "../../state/unit-models.js";
-import type { ResolveRequest } from "../../state/unit-resolver.js";
+import { parseUnit } from "../../state/units/unit-models.js";
+import type { ResolveRequest } from "../../state/units/unit-resolver.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { putOp } from "../../state/writes/registry.js";
 import type { FeatureContext } from "../feature.js";
 import { conflict } from "./context.js";
 import { stickyRecord } from "./controller/binder.js";

@@ -1,8 +1,8 @@
 import type { UnitModel, VolumePolicy } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { requireUpdated } from "../../state/require-updated.js";
-import { volumesOf } from "../../state/ties.js";
+import { requireUpdated } from "../../state/capabilities/require-updated.js";
+import { volumesOf } from "../../state/placement/ties.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { allModels } from "./catalog.js";
 import { conflict, type VolumeContext } from "./context.js";
 import { copyKey } from "./copies.js";

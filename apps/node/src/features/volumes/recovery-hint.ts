@@ -1,8 +1,8 @@
 import { NodeError } from "../../errors.js";
 import { shellWord } from "../../shell-word.js";
-import type { DataAdvice, Rescue } from "../../state/data-advice.js";
-import { nameOfMachine } from "../../state/roster.js";
-import { isSticky, modelOf, volumesOf } from "../../state/ties.js";
+import type { DataAdvice, Rescue } from "../../state/data/data-advice.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
+import { isSticky, modelOf, volumesOf } from "../../state/placement/ties.js";
 import { attempt } from "./context.js";
 import { type MoveKnown, obstaclesOn, planMove } from "./controller/plan-move.js";
 import { keptCopies, timeOfId, type VolumeCopy } from "./copies.js";

@@ -1,7 +1,7 @@
 import type { KnownFinding } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
-import { runOf, staysFinished } from "../../state/run.js";
-import { isFromCompose } from "../../state/unit-models.js";
+import { runOf, staysFinished } from "../../state/runs/run.js";
+import { isFromCompose } from "../../state/units/unit-models.js";
 import { allModels } from "./catalog.js";
 import type { VolumeContext } from "./context.js";
 import { usersByVolume } from "./placement.js";

@@ -1,7 +1,7 @@
 import type { Pins } from "@flotilla/client";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { isSticky } from "../../state/ties.js";
-import type { UnitResolver } from "../../state/unit-resolver.js";
+import { isSticky } from "../../state/placement/ties.js";
+import type { UnitResolver } from "../../state/units/unit-resolver.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { conflict } from "./context.js";
 import { refuseSplitUpdate } from "./placement.js";
 import { refuseSplitPod } from "./pod-homes.js";

@@ -1,6 +1,6 @@
-import type { ClusterView } from "../../state/cluster-view.js";
-import { isTemporaryPath } from "../../state/local-data.js";
-import type { StoredData } from "../../state/placement-constraint.js";
+import { isTemporaryPath } from "../../state/data/local-data.js";
+import type { StoredData } from "../../state/placement/placement-constraint.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { keptCopies } from "./copies.js";
 import { hasActiveStandby } from "./placement.js";
 

@@ -6,7 +6,7 @@ import {
   scheduleFollowers,
   stateFollowers,
   unitFollowers,
-} from "../topics.js";
+} from "../view/topics.js";
 import { fields } from "./kind.js";
 
 const DesiredSchema = v.picklist(["inactive", "loaded", "launched"]);
@@ -175,7 +175,7 @@ const schemas = {
     machine: v.string(),
     /** Milliseconds since the epoch, by that machine's clock. */
     at: v.number(),
-    /** A manager adds these afterwards: see state/job-inputs.ts. */
+    /** A manager adds these afterwards: see state/runs/job-inputs.ts. */
     inputs: v.exactOptional(
       fields({
         files: v.exactOptional(v.string()),

@@ -1,5 +1,5 @@
 import * as v from "valibot";
-import { departureFollowers, EVERYONE } from "../topics.js";
+import { departureFollowers, EVERYONE } from "../view/topics.js";
 import { type Audience, type FollowedRecord, fields } from "./kind.js";
 
 const schemas = {

@@ -1,6 +1,6 @@
 import type { UnitModel } from "@flotilla/units";
 import * as v from "valibot";
-import type { UnitModels } from "../unit-models.js";
+import type { UnitModels } from "../units/unit-models.js";
 
 /** A kind of record in the cluster state. Every machine may read it, and every manager's view follows it. */
 export interface RecordKind {
@@ -47,7 +47,7 @@ export interface FollowedRecord<T> {
 /** Makes the followers of one topic follow others. */
 export type Link = readonly [from: string, to: readonly string[]];
 
-/** The topics that a record is in, and the links that exist while it does. See state/topics.ts. */
+/** The topics that a record is in, and the links that exist while it does. See state/view/topics.ts. */
 export interface Audience {
   readonly topics: readonly string[];
   readonly links?: readonly Link[];

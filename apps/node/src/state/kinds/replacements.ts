@@ -1,5 +1,5 @@
 import * as v from "valibot";
-import { machineTopic, observerTopics, withTemplate } from "../topics.js";
+import { machineTopic, observerTopics, withTemplate } from "../view/topics.js";
 import { type Audience, type FollowedRecord, fields, openCode } from "./kind.js";
 
 /** Why a unit is replaced. Drains, rebalancing and volume moves are all a `move`. */
@@ -29,7 +29,7 @@ function replacementFollowers({ name }: FollowedRecord<unknown>): Audience {
   return { topics: [machineTopic(machine), ...withTemplate(unit).flatMap(observerTopics)] };
 }
 
-/** Record kinds for units that are replaced on purpose. See state/replacements.ts. */
+/** Record kinds for units that are replaced on purpose. See state/rollouts/replacements.ts. */
 export const REPLACEMENT_KINDS = {
   /** By `UNIT/MACHINE`, with the machine of the old run. It has no lease, so it outlasts a shutdown. */
   replacement: {

@@ -1,6 +1,6 @@
-import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
-import type { UnitModels } from "../../../state/unit-models.js";
+import type { UnitModels } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 
 /** The cluster information that the store's access policies use. */
 export interface PolicyContext {

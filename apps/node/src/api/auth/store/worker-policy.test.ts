@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { registryKeys } from "../../../state/keys.js";
-import { UnitModels } from "../../../state/unit-models.js";
+import { UnitModels } from "../../../state/units/unit-models.js";
 import { folderRange } from "./key-ranges.js";
 import { workerPolicy } from "./worker-policy.js";
 

@@ -1,10 +1,10 @@
 import { instanceKey, instanceLabel, servicePrefix } from "@flotilla/discovery";
 import type { AccessPolicy, AppliedState, KeyRange } from "@flotilla/kv";
-import { ContainerStores, storesPrefix } from "../../../state/container-stores.js";
-import { fileOn } from "../../../state/file-on.js";
 import { splitKey } from "../../../state/keys.js";
 import type { RecordKind, WorkerWrite } from "../../../state/kinds/kind.js";
 import { decodeAs, decodeRecord, type Records } from "../../../state/records.js";
+import { fileOn } from "../../../state/rollouts/file-on.js";
+import { ContainerStores, storesPrefix } from "../../../state/units/container-stores.js";
 import { contains, folderRange, keyRange, keyText, singleKey, storeKey } from "./key-ranges.js";
 import type { PolicyContext } from "./policy-context.js";
 

@@ -3,7 +3,7 @@ import { posix } from "node:path";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp } from "../../../state/registry.js";
+import { deleteOp, putOp } from "../../../state/writes/registry.js";
 import { isWithin } from "../../data/index.js";
 import { errorText } from "../context.js";
 import { openRestic } from "../credentials.js";

@@ -1,4 +1,4 @@
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { BackupContext } from "../context.js";
 import type { RunTask } from "../machine/tasks.js";
 import type { Operations } from "./operations.js";

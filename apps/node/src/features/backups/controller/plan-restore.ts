@@ -1,6 +1,6 @@
 import type { PostBackupRestore } from "@flotilla/client";
-import { nameOfMachine } from "../../../state/roster.js";
-import { isTrial } from "../../../state/trial.js";
+import { nameOfMachine } from "../../../state/membership/roster.js";
+import { isTrial } from "../../../state/membership/trial.js";
 import { below, DataMap, isWithin, relationOf, splitName } from "../../data/index.js";
 import { conflict, findVolume, refuseLosingStandby, targetMachine } from "../../volumes/index.js";
 import { missing } from "../browse.js";

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
 import { whyNotData } from "../../data/index.js";
 import { timeOfId } from "../../volumes/index.js";
 import type { BackupContext } from "../context.js";

@@ -1,5 +1,5 @@
 import { withoutCheckout } from "@flotilla/internal/compose";
-import { deleteOp } from "../../../state/registry.js";
+import { deleteOp } from "../../../state/writes/registry.js";
 import { splitName } from "../../data/index.js";
 import { errorText } from "../context.js";
 import type { Item } from "../items.js";

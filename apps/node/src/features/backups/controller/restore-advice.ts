@@ -1,7 +1,7 @@
 import { NodeError } from "../../../errors.js";
 import { shellWord } from "../../../shell-word.js";
-import type { DataAdvice, Rescue } from "../../../state/data-advice.js";
-import { nameOfMachine } from "../../../state/roster.js";
+import type { DataAdvice, Rescue } from "../../../state/data/data-advice.js";
+import { nameOfMachine } from "../../../state/membership/roster.js";
 import { attempt } from "../../volumes/index.js";
 import type { BackupContext } from "../context.js";
 import { type Item, listItems, volumeKey } from "../items.js";

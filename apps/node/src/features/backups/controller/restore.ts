@@ -4,12 +4,12 @@ import type { RequestOp } from "@flotilla/kv";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
-import { resourcesOf, watchInterruption } from "../../../state/claims.js";
-import { inputsOps, jobsOnDataOf } from "../../../state/job-inputs.js";
+import { requireUpdated } from "../../../state/capabilities/require-updated.js";
+import { resourcesOf, watchInterruption } from "../../../state/data/claims.js";
+import { nameOfMachine } from "../../../state/membership/roster.js";
 import { encodeRecord } from "../../../state/records.js";
-import { putOp } from "../../../state/registry.js";
-import { requireUpdated } from "../../../state/require-updated.js";
-import { nameOfMachine } from "../../../state/roster.js";
+import { inputsOps, jobsOnDataOf } from "../../../state/runs/job-inputs.js";
+import { putOp } from "../../../state/writes/registry.js";
 import {
   below,
   DataMap,

@@ -1,7 +1,7 @@
 import { anySignal } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
-import { blockersOf, watchInterruption } from "../../../state/claims.js";
-import { CLAIM_WAIT_MS } from "../../../state/overlap.js";
+import { blockersOf, watchInterruption } from "../../../state/data/claims.js";
+import { CLAIM_WAIT_MS } from "../../../state/data/overlap.js";
 import { waitUntil } from "../../volumes/index.js";
 import { resourcesOfItems } from "../claims.js";
 import { errorText } from "../context.js";

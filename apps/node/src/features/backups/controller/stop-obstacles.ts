@@ -1,4 +1,4 @@
-import { modelOf } from "../../../state/ties.js";
+import { modelOf } from "../../../state/placement/ties.js";
 import { isBatchOrOneOff, runningJobs } from "../../data/index.js";
 import { applicationsOf, mayStop } from "../groups.js";
 import { type Item, type Known, listItems } from "../items.js";

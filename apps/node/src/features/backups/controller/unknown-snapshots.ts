@@ -1,5 +1,5 @@
 import { shellWord } from "../../../shell-word.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { KEEP_TAG, type Snapshot } from "../restic/snapshots.js";
 import { type Judged, judge } from "../restic/verdicts.js";
 import type { Settings } from "../settings.js";

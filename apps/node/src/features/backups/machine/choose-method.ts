@@ -1,5 +1,5 @@
 import { readdir } from "node:fs/promises";
-import { unitStatus } from "../../../agent/unit-status.js";
+import { unitStatus } from "../../../agent/host/unit-status.js";
 import { NodeError } from "../../../errors.js";
 import { choosePauseNow } from "../../data/index.js";
 import type { Item } from "../items.js";

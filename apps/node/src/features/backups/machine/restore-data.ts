@@ -1,7 +1,7 @@
 import type { MissingFiles } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
 import { shellWord } from "../../../shell-word.js";
-import { nameOfMachine } from "../../../state/roster.js";
+import { nameOfMachine } from "../../../state/membership/roster.js";
 import { type CheckpointRecord, resolvePath, type Source, type Target } from "../../data/index.js";
 import type { BackupContext, Job } from "../context.js";
 import type { Layer } from "../layers.js";

@@ -1,5 +1,5 @@
 import type { LocalSupervisor } from "@flotilla/supervisor";
-import { unitStatus } from "../../../agent/unit-status.js";
+import { unitStatus } from "../../../agent/host/unit-status.js";
 import { DataMap, type Hold } from "../../data/index.js";
 import { waitUntil } from "../../volumes/index.js";
 import type { BackupContext, Job } from "../context.js";

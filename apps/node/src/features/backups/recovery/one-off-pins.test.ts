@@ -2,9 +2,9 @@ import { oneOffSections } from "@flotilla/internal/compose";
 import { expect, it } from "vitest";
 import { startBackupState } from "../../../../test/support/backup-state.js";
 import { UnplacedReasons } from "../../../engine/placement/unplaced-reasons.js";
-import { runOf } from "../../../state/run.js";
-import { unitHash } from "../../../state/unit-hash.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { runOf } from "../../../state/runs/run.js";
+import { unitHash } from "../../../state/units/unit-hash.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { listItems } from "../items.js";
 import { editRecords } from "./rehome.js";
 

@@ -1,6 +1,6 @@
 import type { Records } from "../../../state/records.js";
-import { inheritHash, unitHash } from "../../../state/unit-hash.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { inheritHash, unitHash } from "../../../state/units/unit-hash.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 
 /**
  * Returns the file of a one-off container with its pin moved to `machine`. `docker run` and `compose run`

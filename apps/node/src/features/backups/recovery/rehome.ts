@@ -1,8 +1,8 @@
 import type { KeyValue } from "@flotilla/kv";
 import type { UnitModel } from "@flotilla/units";
-import { hostDataOf } from "../../../state/local-data.js";
-import { TRIAL } from "../../../state/trial.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { hostDataOf } from "../../../state/data/local-data.js";
+import { TRIAL } from "../../../state/membership/trial.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { splitName } from "../../data/index.js";
 import type { Manifest } from "../cluster-state.js";
 import { CLUSTER, type Item, pathKey, volumeKey } from "../items.js";

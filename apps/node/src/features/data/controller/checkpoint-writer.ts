@@ -1,7 +1,7 @@
 import { commit } from "../../../engine/commit.js";
 import { Serial } from "../../../serial.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
+import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
 import { isRestoredBetween } from "../../../store/restore-store.js";
 import type { FeatureContext } from "../../feature.js";
 import type { CheckpointRecord } from "../records.js";

@@ -1,7 +1,7 @@
 import type { RequestOp } from "@flotilla/kv";
+import { isSticky, modelOf } from "../../../state/placement/ties.js";
 import { encodeRecord } from "../../../state/records.js";
-import { putOp } from "../../../state/registry.js";
-import { isSticky, modelOf } from "../../../state/ties.js";
+import { putOp } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import { stickyRecord, switchWrites } from "../../volumes/index.js";
 import { type CheckpointRecord, machinesOf } from "../records.js";

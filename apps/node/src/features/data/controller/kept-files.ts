@@ -1,6 +1,7 @@
 // Carries the places of the files that a rollback has moved aside from the machines to the user.
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { nameOfMachine } from "../../../state/roster.js";
+
+import { nameOfMachine } from "../../../state/membership/roster.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { EARLIER } from "../machine/marks.js";
 import type { Report } from "../protocol.js";
 import type { CheckpointRecord, Kept, Target } from "../records.js";

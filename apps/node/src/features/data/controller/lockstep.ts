@@ -3,7 +3,7 @@ import { anySignal, sleep } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import { withLimit } from "../../../limited.js";
-import { nameOfMachine } from "../../../state/roster.js";
+import { nameOfMachine } from "../../../state/membership/roster.js";
 import type { FeatureContext } from "../../feature.js";
 import {
   type AskMachine,

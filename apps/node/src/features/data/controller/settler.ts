@@ -1,6 +1,6 @@
 import { backgroundTask } from "../../../background-task.js";
-import { claimsOn, operationsOf } from "../../../state/claims.js";
-import { downMachines } from "../../../state/roster.js";
+import { claimsOn, operationsOf } from "../../../state/data/claims.js";
+import { downMachines } from "../../../state/membership/roster.js";
 import { type CheckpointRecord, isOfLiveProject, machinesOf } from "../records.js";
 import type { CheckpointWriter } from "./checkpoint-writer.js";
 import { withKeptFiles } from "./kept-files.js";

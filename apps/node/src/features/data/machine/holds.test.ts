@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { parseUnit } from "../../../state/unit-models.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { Holds } from "./holds.js";
 
 it("waits for the process of a starting unit, but not for a unit that is held or restarts", async () => {

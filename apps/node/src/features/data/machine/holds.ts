@@ -3,12 +3,12 @@ import { isOneOf, messageOf } from "@flotilla/internal";
 import type { PreparationHook, PreparationRequest } from "@flotilla/supervisor";
 import type { UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
+import { unitStatus } from "../../../agent/host/unit-status.js";
 import type { MachineUnits } from "../../../agent/machine-units.js";
-import { unitStatus } from "../../../agent/unit-status.js";
 import { NodeError } from "../../../errors.js";
 import { errorText } from "../../../job-error.js";
-import { nextToStop } from "../../../state/stop-order.js";
-import { mayHaveContainers, parseUnit } from "../../../state/unit-models.js";
+import { nextToStop } from "../../../state/ordering/stop-order.js";
+import { mayHaveContainers, parseUnit } from "../../../state/units/unit-models.js";
 import { isBatchOrOneOff } from "../jobs.js";
 import { requireWhole } from "./marks.js";
 

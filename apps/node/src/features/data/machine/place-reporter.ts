@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { Serial } from "../../../serial.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { mayHaveContainers, parseUnit } from "../../../state/unit-models.js";
+import { mayHaveContainers, parseUnit } from "../../../state/units/unit-models.js";
 import type { FeatureContext } from "../../feature.js";
 import { keptCopies, type MountTable, readMountTable } from "../../volumes/index.js";
 import { DataMap, type DeclaredMount, isHostPath } from "../map.js";

@@ -6,9 +6,9 @@ import {
   type ReferenceClaim,
   type Resource,
   resourcesOf,
-} from "../../../state/claims.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { OPERATIONS } from "../../../state/overlap.js";
+} from "../../../state/data/claims.js";
+import { OPERATIONS } from "../../../state/data/overlap.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { holderOfDeployment } from "../../data/index.js";
 import type { DeploymentRecord } from "../records.js";
 import { stagedDigests } from "./staged-images.js";

@@ -1,8 +1,8 @@
 import { oneOffSection } from "@flotilla/client";
 import { expect, it } from "vitest";
 import { service, startWorld } from "../../../../test/support/deployment-world.js";
-import { Registry } from "../../../state/registry.js";
-import { fenceFor } from "../../../state/unit-resolver.js";
+import { fenceFor } from "../../../state/units/unit-resolver.js";
+import { Registry } from "../../../state/writes/registry.js";
 import { containerNameFence } from "./container-names.js";
 
 async function startDocker() {

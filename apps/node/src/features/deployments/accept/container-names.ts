@@ -1,9 +1,9 @@
 import { dockerContainers, isExpired } from "@flotilla/client/docker";
 import { UnitReader } from "../../../api/unit-info.js";
 import { NodeError } from "../../../errors.js";
-import { claimFence } from "../../../state/claims.js";
-import { parseUnit } from "../../../state/unit-models.js";
-import type { NamedFile, UnitResolver } from "../../../state/unit-resolver.js";
+import { claimFence } from "../../../state/data/claims.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
+import type { NamedFile, UnitResolver } from "../../../state/units/unit-resolver.js";
 import type { Parts } from "./parts.js";
 
 type Source = Pick<Parts, "view" | "models" | "keys" | "ownership">;

@@ -4,7 +4,7 @@ import { startCheckpointWorld } from "../../../../test/support/checkpoint-world.
 import { ADMIN, service } from "../../../../test/support/deployment-world.js";
 import { digestOf } from "../../../../test/support/image-state.js";
 import { withImages } from "../../../../test/support/image-world.js";
-import { resolveUnit } from "../../../state/unit-resolver.js";
+import { resolveUnit } from "../../../state/units/unit-resolver.js";
 import { pinnedImages } from "../../images/pins.js";
 import { ProjectImages } from "../../images/project-images.js";
 import { whileReserved } from "../../images/routes/reservation.js";

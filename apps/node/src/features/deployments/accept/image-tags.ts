@@ -3,7 +3,7 @@
  * not change what it runs. These functions decide which digests a deployment reads and sets.
  */
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { checkpointsOf } from "../../data/index.js";
 import { ownValue, type TagDigests, type TagScope } from "../../images/index.js";
 import type { CopyRecord, Projects } from "../../projects/index.js";

@@ -1,11 +1,11 @@
 import { splitPins } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
-import { resourcesOf } from "../../../state/claims.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import type { Operation } from "../../../state/overlap.js";
-import { withContainers } from "../../../state/pods.js";
-import { volumesOf } from "../../../state/ties.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { resourcesOf } from "../../../state/data/claims.js";
+import type { Operation } from "../../../state/data/overlap.js";
+import { volumesOf } from "../../../state/placement/ties.js";
+import { withContainers } from "../../../state/units/pods.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { templateOf } from "../plan/names.js";
 import type { DataJob, Program } from "../plan/program.js";
 import type { ProjectState } from "../plan/project-state.js";

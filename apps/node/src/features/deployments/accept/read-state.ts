@@ -1,4 +1,4 @@
-import { lostMachineOf } from "../../../state/departures.js";
+import { lostMachineOf } from "../../../state/placement/departures.js";
 import { type CopyRecord, declarationOf, settingsOf } from "../../projects/index.js";
 import { dataIdOf } from "../../volumes/index.js";
 import { readInPlaceFacts } from "../plan/in-place.js";

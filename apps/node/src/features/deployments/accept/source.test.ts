@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { AS_AUTO_UPDATE, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { checked } from "../../../api/checked.js";
 import { NodeError } from "../../../errors.js";
-import { noneUnder } from "../../../state/registry.js";
+import { noneUnder } from "../../../state/writes/registry.js";
 import { declarationOf, ProjectSourceSchema, removeProject } from "../../projects/index.js";
 
 const web = (version, more = {}) => service("web", { version, ...more });

@@ -4,7 +4,7 @@
  * cancelled or refused before that therefore has no effect on the next one.
  */
 import { isActiveDeployment } from "@flotilla/client";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { Reservations, TagDigests } from "../../images/index.js";
 import { tagsIn } from "../plan/pinned-tags.js";
 import type { Program, Step } from "../plan/program.js";

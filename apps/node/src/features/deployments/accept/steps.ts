@@ -4,9 +4,9 @@
  */
 
 import { NodeError } from "../../../errors.js";
-import type { GuardedWrite } from "../../../state/guarded-writes.js";
-import { isThere, unchanged } from "../../../state/registry.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
+import type { GuardedWrite } from "../../../state/writes/guarded-writes.js";
+import { isThere, unchanged } from "../../../state/writes/registry.js";
 import { setProjectTags, type TagDigests } from "../../images/index.js";
 import {
   type Declaration,

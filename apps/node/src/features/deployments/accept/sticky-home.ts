@@ -1,8 +1,8 @@
 import type { PinnedService, PostPin } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
+import { isSticky } from "../../../state/placement/ties.js";
 import { encodeRecord } from "../../../state/records.js";
-import { putOp, unchanged } from "../../../state/registry.js";
-import { isSticky } from "../../../state/ties.js";
+import { putOp, unchanged } from "../../../state/writes/registry.js";
 import { stickyRecord } from "../../volumes/index.js";
 import { homeOfUnit } from "../plan/volume-homes.js";
 import { readFile } from "../plan/wanted.js";

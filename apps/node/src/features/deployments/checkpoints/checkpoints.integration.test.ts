@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
 import { IMAGE, service } from "../../../../test/support/deployment-world.js";
 import { digestOf } from "../../../../test/support/image-state.js";
-import { retainedReferences } from "../../../state/retained.js";
+import { retainedReferences } from "../../../state/data/retained.js";
 import { planDeployment } from "../plan/index.js";
 import { withFill } from "./index.js";
 

@@ -1,6 +1,6 @@
 import { type CheckpointInfo, type KnownFinding, machineDown } from "@flotilla/client";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { nameOfMachine } from "../../../state/roster.js";
+import { nameOfMachine } from "../../../state/membership/roster.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { checkpointsOf, machinesOf } from "../../data/index.js";
 import type { Feature, FeatureContext } from "../../feature.js";
 import { cannotRemove, PROJECT_LEFTOVERS, REVISION_CHECKPOINTS } from "../../projects/index.js";

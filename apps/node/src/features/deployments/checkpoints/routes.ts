@@ -1,7 +1,7 @@
 import type { Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import { claimFence, claimsOn } from "../../../state/claims.js";
-import { unchanged } from "../../../state/registry.js";
+import { claimFence, claimsOn } from "../../../state/data/claims.js";
+import { unchanged } from "../../../state/writes/registry.js";
 import { dropWrites } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
 import { nameOf } from "../../projects/index.js";

@@ -1,8 +1,8 @@
 import { isOneOf } from "@flotilla/internal";
 import type { StartCondition, UnitModel } from "@flotilla/units";
-import { withContainers } from "../../../state/pods.js";
-import { unmetConditions } from "../../../state/start-conditions.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { unmetConditions } from "../../../state/ordering/start-conditions.js";
+import { withContainers } from "../../../state/units/pods.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { templateOf } from "../plan/names.js";
 import { inTime } from "./await-containers.js";
 import { dependencyFailure, describeCondition } from "./dependencies.js";

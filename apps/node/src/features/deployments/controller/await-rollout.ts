@@ -1,6 +1,6 @@
 import type { DeploymentFailure, RolloutFailure } from "@flotilla/client";
-import { unitHash } from "../../../state/registry.js";
-import { isBeingReplaced } from "../../../state/replacements.js";
+import { isBeingReplaced } from "../../../state/rollouts/replacements.js";
+import { unitHash } from "../../../state/writes/registry.js";
 import { generatedNameOf, templateOf } from "../plan/names.js";
 import type { Step } from "../plan/program.js";
 import { UNPLACED } from "../plan/readiness.js";

@@ -6,7 +6,7 @@ import { Attempts } from "../../../engine/attempts.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { encodeRecord } from "../../../state/records.js";
-import { putOp, unchanged } from "../../../state/registry.js";
+import { putOp, unchanged } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import { forgetProjectTags } from "../../images/index.js";
 import { type CopyRecord, ownedVolumes } from "../../projects/index.js";

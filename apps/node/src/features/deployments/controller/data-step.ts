@@ -1,9 +1,9 @@
 import type { DeploymentFailure, VolumeInfo } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
-import { transactions } from "../../../state/guarded-writes.js";
 import { encodeRecord } from "../../../state/records.js";
-import { noneUnder, putOp, unchanged } from "../../../state/registry.js";
-import { isCompletedJob, runOf } from "../../../state/run.js";
+import { isCompletedJob, runOf } from "../../../state/runs/run.js";
+import { transactions } from "../../../state/writes/guarded-writes.js";
+import { noneUnder, putOp, unchanged } from "../../../state/writes/registry.js";
 import { REQUEST_BYTES } from "../../../store/node-store.js";
 import { txnOpsMax } from "../../../store/txn-limit.js";
 import {

@@ -2,7 +2,7 @@ import { isActiveDeployment } from "@flotilla/client";
 import { Attempts } from "../../../engine/attempts.js";
 import { type CommitContext, commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import { deleteOp } from "../../../state/registry.js";
+import { deleteOp } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import {
   concluded,

@@ -1,9 +1,9 @@
 import type { DeploymentFailure } from "@flotilla/client";
 import { serviceOfUnitName } from "@flotilla/internal/compose";
 import type { StartCondition } from "@flotilla/units";
-import { launchOf } from "../../../state/launch.js";
-import { hasBegun } from "../../../state/run.js";
-import { isHopeless, namesOf, unmetConditions } from "../../../state/start-conditions.js";
+import { isHopeless, namesOf, unmetConditions } from "../../../state/ordering/start-conditions.js";
+import { launchOf } from "../../../state/runs/launch.js";
+import { hasBegun } from "../../../state/runs/run.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
 import { UNPLACED, UNPLACED_MS } from "../plan/readiness.js";
 import type { StepRun } from "./step-run.js";

@@ -4,10 +4,10 @@
  * a machine keeps waiting, and a program that has run is left to its restart policy.
  */
 import type { RequestOp } from "@flotilla/kv";
-import { newRequest } from "../../../state/pods.js";
+import { holdingConditions } from "../../../state/ordering/start-conditions.js";
 import { encodeRecord } from "../../../state/records.js";
-import { putOp } from "../../../state/registry.js";
-import { holdingConditions } from "../../../state/start-conditions.js";
+import { newRequest } from "../../../state/units/pods.js";
+import { putOp } from "../../../state/writes/registry.js";
 import { templateOf } from "../plan/names.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
 import { hasStatus } from "../plan/project-state.js";

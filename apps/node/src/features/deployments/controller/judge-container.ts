@@ -1,6 +1,6 @@
 import { isOneOf } from "@flotilla/internal";
-import { modelOf } from "../../../state/ties.js";
-import { hasOtherMachine } from "../../../state/unprepared.js";
+import { modelOf } from "../../../state/placement/ties.js";
+import { hasOtherMachine } from "../../../state/placement/unprepared.js";
 import { startOf } from "../plan/hooks.js";
 import type { AwaitStep } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";

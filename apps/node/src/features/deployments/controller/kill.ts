@@ -2,7 +2,7 @@ import type { KilledContainer, KillRequest } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
-import { desireOp, isThere } from "../../../state/registry.js";
+import { desireOp, isThere } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import { declarationOf, type Projects, withSourceScope } from "../../projects/index.js";
 import { planKill } from "../plan/plan-kill.js";

@@ -1,7 +1,7 @@
 import type { RequestOp } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
-import { nested, transactions } from "../../../state/guarded-writes.js";
-import { unchanged } from "../../../state/registry.js";
+import { nested, transactions } from "../../../state/writes/guarded-writes.js";
+import { unchanged } from "../../../state/writes/registry.js";
 import { REQUEST_BYTES } from "../../../store/node-store.js";
 import { txnOpsMax } from "../../../store/txn-limit.js";
 import { adoptTags } from "../../images/index.js";

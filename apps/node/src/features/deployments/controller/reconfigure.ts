@@ -1,13 +1,13 @@
 /** The steps of a change in place: see plan/in-place.ts. */
 import type { Compare, RequestOp } from "@flotilla/kv";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { nested } from "../../../state/guarded-writes.js";
-import { inPlaceRollout } from "../../../state/in-place-rollout.js";
-import { instancesOf } from "../../../state/instances.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
-import { isThere, noneUnder, putOp, unchanged } from "../../../state/registry.js";
-import { unitHash } from "../../../state/unit-hash.js";
-import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js";
+import { inPlaceRollout } from "../../../state/rollouts/in-place-rollout.js";
+import { instancesOf } from "../../../state/units/instances.js";
+import { unitHash } from "../../../state/units/unit-hash.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { refuseUnreadable, unreadableOfUnit } from "../../../state/view/unreadable.js";
+import { nested } from "../../../state/writes/guarded-writes.js";
+import { isThere, noneUnder, putOp, unchanged } from "../../../state/writes/registry.js";
 import { containerChanges } from "../../pods/index.js";
 import { findOutdatedMachine, hasProtectedRoute } from "../plan/in-place.js";
 import { isMoving } from "../plan/rollout-phase.js";

@@ -1,6 +1,6 @@
-import { inputsOps } from "../../../state/job-inputs.js";
-import { unchanged } from "../../../state/registry.js";
-import { isCompletedJob, runOf } from "../../../state/run.js";
+import { inputsOps } from "../../../state/runs/job-inputs.js";
+import { isCompletedJob, runOf } from "../../../state/runs/run.js";
+import { unchanged } from "../../../state/writes/registry.js";
 import { dataIdOf } from "../../volumes/index.js";
 import type { AwaitStep } from "../plan/program.js";
 import type { Outcome, StepRun } from "./step-run.js";

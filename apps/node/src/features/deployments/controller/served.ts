@@ -1,5 +1,5 @@
 import { isOneOf } from "@flotilla/internal";
-import { unitHash } from "../../../state/registry.js";
+import { unitHash } from "../../../state/writes/registry.js";
 import { templateOf } from "../plan/names.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectUnit } from "../plan/project-reader.js";

@@ -1,7 +1,7 @@
 import { type ServiceVersion, splitPins } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
-import { unitHash } from "../../../state/registry.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
+import { unitHash } from "../../../state/writes/registry.js";
 import { templateOf } from "../plan/names.js";
 import type { Program } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";

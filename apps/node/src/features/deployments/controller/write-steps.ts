@@ -1,14 +1,20 @@
 import { isOneOf } from "@flotilla/internal";
 import { parseUnitName } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
-import { claimFence, claimsByName } from "../../../state/claims.js";
-import { instancesOf } from "../../../state/instances.js";
-import { newRollout } from "../../../state/new-rollout.js";
-import { checkPodChange } from "../../../state/pods.js";
+import { claimFence, claimsByName } from "../../../state/data/claims.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
-import { deleteOp, destroyOps, putOp, unchanged, unitHash } from "../../../state/registry.js";
-import { newRollback } from "../../../state/rollback.js";
-import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js";
+import { newRollout } from "../../../state/rollouts/new-rollout.js";
+import { newRollback } from "../../../state/rollouts/rollback.js";
+import { instancesOf } from "../../../state/units/instances.js";
+import { checkPodChange } from "../../../state/units/pods.js";
+import { refuseUnreadable, unreadableOfUnit } from "../../../state/view/unreadable.js";
+import {
+  deleteOp,
+  destroyOps,
+  putOp,
+  unchanged,
+  unitHash,
+} from "../../../state/writes/registry.js";
 import { dropWrites } from "../../data/index.js";
 import { versionOf } from "../../projects/index.js";
 import { isRestarting, newRestart } from "../../restarts/index.js";

@@ -1,6 +1,6 @@
 import { attachmentOf } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { deployedGroups, type UnitGroup } from "../../projects/index.js";
 import type { Target } from "../plan/plan-up.js";
 import { DEFAULT_UPDATE } from "../plan/project-state.js";

@@ -1,7 +1,7 @@
 import { withPins } from "@flotilla/client";
 import { elapses, parseCalendar, parseUnitFile, withPodContainers } from "@flotilla/units";
 import { describe, expect, it } from "vitest";
-import { parseUnit } from "../../../state/unit-models.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { isolate } from "./isolate.js";
 import type { CopyRules } from "./line-edits.js";
 

@@ -1,8 +1,8 @@
 import { attachmentOf, type UnitModel } from "@flotilla/units";
-import { COPY_PIN } from "../../../state/copy-pin.js";
-import { withContainers } from "../../../state/pods.js";
-import { projectOfFile } from "../../../state/project-of-file.js";
-import type { UnitResolver } from "../../../state/unit-resolver.js";
+import { COPY_PIN } from "../../../state/units/copy-pin.js";
+import { withContainers } from "../../../state/units/pods.js";
+import { projectOfFile } from "../../../state/units/project-of-file.js";
+import type { UnitResolver } from "../../../state/units/unit-resolver.js";
 import { DataMap, grantCommand, mountedBy, writersBesideCopy } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
 import { type CopyRecord, inNamespace, type Ownership } from "../../projects/index.js";

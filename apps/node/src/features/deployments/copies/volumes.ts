@@ -1,7 +1,7 @@
 import { NodeError } from "../../../errors.js";
-import { withContainers } from "../../../state/pods.js";
-import { volumesOf } from "../../../state/ties.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { volumesOf } from "../../../state/placement/ties.js";
+import { withContainers } from "../../../state/units/pods.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { type CopyRecord, importVolume, listData } from "../../projects/index.js";
 import { type Fill, findCheckpoint } from "../checkpoints/index.js";
 import type { Target } from "../plan/plan-up.js";

@@ -8,8 +8,8 @@ import {
   withoutPodContainers,
   withPodContainers,
 } from "@flotilla/units";
-import { withoutOrigin } from "../../../state/unit-hash.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { withoutOrigin } from "../../../state/units/unit-hash.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import type { Declaration } from "../../projects/index.js";
 import { type Replacement, replaceUploads, type Upload, uploadsIn } from "./uploads.js";
 

@@ -1,11 +1,11 @@
 import { posix } from "node:path";
 import type { MachinePath } from "@flotilla/client";
 import type { ContainerVolume } from "@flotilla/units";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { isConfined } from "../../../state/confined.js";
-import { withContainers } from "../../../state/pods.js";
-import { nameOfMachine } from "../../../state/roster.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { isConfined } from "../../../state/capabilities/confined.js";
+import { nameOfMachine } from "../../../state/membership/roster.js";
+import { withContainers } from "../../../state/units/pods.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { FILE_ENTRY, linkOf } from "../../volumes/index.js";
 
 /** The parts of the daemon that look for paths on machines. */

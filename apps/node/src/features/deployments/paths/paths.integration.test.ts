@@ -8,7 +8,7 @@ import {
   startWorld,
   TENANT,
 } from "../../../../test/support/deployment-world.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { admit } from "../accept/admission.js";
 
 const VOLUME = "shop.bind.conf";

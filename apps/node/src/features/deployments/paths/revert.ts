@@ -2,7 +2,7 @@
 
 import { isUploadOf } from "@flotilla/internal/node";
 import type { ContainerVolume } from "@flotilla/units";
-import { isConfined } from "../../../state/confined.js";
+import { isConfined } from "../../../state/capabilities/confined.js";
 import { overridesOf } from "../../local-paths/index.js";
 import {
   declarationAfter,

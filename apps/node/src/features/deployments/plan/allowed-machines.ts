@@ -1,8 +1,8 @@
 import type { PostAllowedMachines } from "@flotilla/client";
 import { Scheduler } from "@flotilla/scheduler";
-import { jobFrom, machineOf } from "../../../state/cluster-state.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { jobFrom, machineOf } from "../../../state/placement/cluster-state.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { isPermanentRefusal } from "../../volumes/index.js";
 import { readFile } from "./wanted.js";
 

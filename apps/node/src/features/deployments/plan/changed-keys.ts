@@ -1,7 +1,7 @@
 import { splitPins } from "@flotilla/client";
 import { withoutRecreateMark } from "@flotilla/internal/compose";
 import { parseUnitFile } from "@flotilla/units";
-import { parseUnit } from "../../../state/unit-models.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { versionOf } from "../../projects/index.js";
 import type { ProjectState } from "./project-state.js";
 import type { Wanted } from "./wanted.js";

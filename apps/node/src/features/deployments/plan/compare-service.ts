@@ -4,7 +4,7 @@ import type { ServicePlan } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { composeKeysText, hasRecreateMark } from "@flotilla/internal/compose";
 import { NodeError } from "../../../errors.js";
-import { unitHash } from "../../../state/unit-hash.js";
+import { unitHash } from "../../../state/units/unit-hash.js";
 import { changedKeys, hasNewImage, REGROUPED, submittedText } from "./changed-keys.js";
 import { describeSameContainers, whyNotInPlace } from "./in-place.js";
 import type { ProjectUnit } from "./project-reader.js";

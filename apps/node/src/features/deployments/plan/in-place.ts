@@ -1,15 +1,15 @@
 /**
  * Changes in place: a service gets a new file, and keeps its containers. `withoutManagedKeys` defines which
- * lines may differ, and state/unit-hash.ts explains why machines then leave the containers alone.
+ * lines may differ, and state/units/unit-hash.ts explains why machines then leave the containers alone.
  */
 import { splitPins, withPins } from "@flotilla/client";
 import { attachmentOf, type UnitModel, withoutManagedKeys } from "@flotilla/units";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { isConfined } from "../../../state/confined.js";
-import { withContainers } from "../../../state/pods.js";
-import { downMachines } from "../../../state/roster.js";
-import { isProtected } from "../../../state/route-matching.js";
-import { IN_PLACE_CAPABILITY, inheritHash } from "../../../state/unit-hash.js";
+import { isConfined } from "../../../state/capabilities/confined.js";
+import { downMachines } from "../../../state/membership/roster.js";
+import { withContainers } from "../../../state/units/pods.js";
+import { isProtected } from "../../../state/units/route-matching.js";
+import { IN_PLACE_CAPABILITY, inheritHash } from "../../../state/units/unit-hash.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { referenceOf, referencesOf } from "../../secrets/index.js";
 import { copyKey, policiesOf } from "../../volumes/index.js";
 import { submittedText } from "./changed-keys.js";

@@ -1,7 +1,7 @@
 import type { UpRequest } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
-import { reachOf } from "../../../state/job-inputs.js";
-import { isCompletedJob } from "../../../state/run.js";
+import { reachOf } from "../../../state/runs/job-inputs.js";
+import { isCompletedJob } from "../../../state/runs/run.js";
 import { templateOf } from "./names.js";
 import type { ProjectState } from "./project-state.js";
 import { isJob, type Wanted } from "./wanted.js";

@@ -1,11 +1,11 @@
 import type { ContainerStatus, ServiceUpdate } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
-import { isCompletedJob } from "../../../state/run.js";
+import { isCompletedJob } from "../../../state/runs/run.js";
 import type { ServiceSettings } from "../../projects/index.js";
 import { templateOf } from "./names.js";
 import type { Container, ProjectUnit } from "./project-reader.js";
 
-export { conditionsOf } from "../../../state/start-conditions.js";
+export { conditionsOf } from "../../../state/ordering/start-conditions.js";
 
 /** Everything that the planner knows about the cluster. */
 export interface ProjectState {

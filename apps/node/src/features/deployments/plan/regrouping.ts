@@ -1,5 +1,5 @@
 import { NodeError } from "../../../errors.js";
-import { volumesOf } from "../../../state/ties.js";
+import { volumesOf } from "../../../state/placement/ties.js";
 import { instanceLike, templateOf } from "./names.js";
 import { destroySteps } from "./plan-removal.js";
 import { planRevert } from "./plan-revert.js";

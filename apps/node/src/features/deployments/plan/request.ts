@@ -6,7 +6,7 @@ import type {
   UpdateRequest,
   UpRequest,
 } from "@flotilla/client";
-import { isFinished } from "../../../state/run.js";
+import { isFinished } from "../../../state/runs/run.js";
 import type { TagDigests } from "../../images/index.js";
 import { templateOf } from "./names.js";
 import type { ProjectUnit } from "./project-reader.js";

@@ -1,7 +1,7 @@
 import { oneOffSection } from "@flotilla/client";
 import { describe, expect, it } from "vitest";
 import { pod, service, startWorld } from "../../../../test/support/deployment-world.js";
-import { Registry } from "../../../state/registry.js";
+import { Registry } from "../../../state/writes/registry.js";
 import { volumesToDelete } from "./down-scope.js";
 
 const follows = (other: string) => ({ needs: { [other]: "started" } });

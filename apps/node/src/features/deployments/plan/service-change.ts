@@ -1,6 +1,6 @@
 import type { ServicePlan, UpRequest } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
-import { withContainers } from "../../../state/pods.js";
+import { withContainers } from "../../../state/units/pods.js";
 import { templateOf } from "./names.js";
 import { conditionsOf, isLive, type ProjectState } from "./project-state.js";
 import { dependenciesOf, type Member, type Wanted } from "./wanted.js";

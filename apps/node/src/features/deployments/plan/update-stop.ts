@@ -1,4 +1,4 @@
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 
 /** The automatic update that has stopped a unit before its checkpoint. */
 export interface UpdateStop {

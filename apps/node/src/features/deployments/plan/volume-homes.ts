@@ -1,9 +1,9 @@
 import type { PostHomes } from "@flotilla/client";
 import { Scheduler } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
-import { clusterState, jobFrom } from "../../../state/cluster-state.js";
-import { volumesOf } from "../../../state/ties.js";
-import { type ParsedUnit, parseUnit } from "../../../state/unit-models.js";
+import { clusterState, jobFrom } from "../../../state/placement/cluster-state.js";
+import { volumesOf } from "../../../state/placement/ties.js";
+import { type ParsedUnit, parseUnit } from "../../../state/units/unit-models.js";
 import type { FeatureContext } from "../../feature.js";
 import { allModels, chooseHome, connectedGroup, usersByVolume } from "../../volumes/index.js";
 import { templateOf } from "./names.js";

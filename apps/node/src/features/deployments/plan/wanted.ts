@@ -3,7 +3,7 @@ import { unitPrefix } from "@flotilla/internal/compose";
 import { formatDiagnostic, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import type { Desired } from "../../../state/records.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { instanceLike, isTimer, replicaOf, templateOf } from "./names.js";
 import { conditionsOf, DEFAULT_UPDATE, type ProjectState } from "./project-state.js";
 

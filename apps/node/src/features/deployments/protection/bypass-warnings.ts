@@ -1,6 +1,6 @@
 /** Warns if a service can be reached in a way that its route's protection does not cover. */
 import { attachmentOf, type PortMapping } from "@flotilla/units";
-import { parseUnit } from "../../../state/unit-models.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { type Claim, claimsIn, isProtected, routeName } from "../../ingress/index.js";
 
 const LOOPBACK = /^(127\.|::1$)/;

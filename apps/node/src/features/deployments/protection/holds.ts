@@ -6,10 +6,10 @@
 import type { RequestOp } from "@flotilla/kv";
 import { type CommitContext, commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
 import type { Hold } from "../../ingress/index.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
 import type { Candidate } from "./candidate.js";

@@ -1,7 +1,7 @@
 /** Rewrites the files of a rollback, so that it brings back neither an open path nor a removed user. */
 import { splitPins, withPins } from "@flotilla/client";
 import type { IngressOptions, IngressRule } from "@flotilla/units";
-import { isOpenRedirect } from "../../../state/route-matching.js";
+import { isOpenRedirect } from "../../../state/units/route-matching.js";
 import {
   buildRoutes,
   claimsIn,

@@ -9,8 +9,8 @@ import {
   startWorld,
 } from "../../../../test/support/deployment-world.js";
 import { capabilityUsers } from "../../../daemon/features.js";
-import { Registry } from "../../../state/registry.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
+import { Registry } from "../../../state/writes/registry.js";
 import { ClusterRoutes } from "../../ingress/cluster-routes.js";
 import { ingressFindings } from "../../ingress/findings.js";
 import { changedProtection } from "../../ingress/opened-paths.js";

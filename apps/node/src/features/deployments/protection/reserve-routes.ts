@@ -1,6 +1,6 @@
 import { isActiveDeployment } from "@flotilla/client";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import type { Fencing } from "../../../state/registry.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import type { Fencing } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import { type Claim, type ClusterRoutes, newClaims, routeFence } from "../../ingress/index.js";
 import type { Candidate } from "./candidate.js";

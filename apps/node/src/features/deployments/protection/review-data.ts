@@ -3,9 +3,9 @@ import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { ProtectionChange } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
-import { unitHash } from "../../../state/registry.js";
-import { volumesOf } from "../../../state/ties.js";
-import type { ParsedUnit } from "../../../state/unit-models.js";
+import { volumesOf } from "../../../state/placement/ties.js";
+import type { ParsedUnit } from "../../../state/units/unit-models.js";
+import { unitHash } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Projects } from "../../projects/index.js";
 import {

@@ -1,6 +1,6 @@
 import type { RouteChange } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
-import { withContainers } from "../../../state/pods.js";
+import { withContainers } from "../../../state/units/pods.js";
 import {
   buildRoutes,
   byMatchingOrder,

@@ -1,8 +1,8 @@
 import { isActiveDeployment } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
-import type { GuardedWrite } from "../../../state/guarded-writes.js";
 import { encodeRecord } from "../../../state/records.js";
+import type { GuardedWrite } from "../../../state/writes/guarded-writes.js";
 import {
   deleteOp,
   FENCED_ATTEMPTS,
@@ -10,7 +10,7 @@ import {
   noneUnder,
   putOp,
   unchanged,
-} from "../../../state/registry.js";
+} from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Program } from "../plan/program.js";
 import type { DeploymentRecord } from "../records.js";

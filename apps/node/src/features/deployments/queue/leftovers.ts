@@ -1,5 +1,5 @@
 import { isActiveDeployment } from "@flotilla/client";
-import { storesPrefix } from "../../../state/container-stores.js";
+import { storesPrefix } from "../../../state/units/container-stores.js";
 import type { FeatureContext } from "../../feature.js";
 import { cannotRemove, type ProjectLeftovers } from "../../projects/index.js";
 import type { DeploymentLog } from "./deployment-log.js";

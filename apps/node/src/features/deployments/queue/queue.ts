@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { NodeError } from "../../../errors.js";
 import { fields } from "../../../state/kinds/kind.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp } from "../../../state/registry.js";
+import { deleteOp, putOp } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 
 /** Record kinds for the clients that wait for a project. Earlier releases do not read them. */

@@ -1,6 +1,6 @@
 import { isOneOf } from "@flotilla/internal";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RolloutRecord } from "../../../state/records.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { StoredDeployment } from "./deployment-log.js";
 
 /**

@@ -1,7 +1,7 @@
 import type { ServiceUpdate, WantedService } from "@flotilla/client";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { withContainers } from "../../../state/pods.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { withContainers } from "../../../state/units/pods.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { ProjectSettings, UnitGroup } from "../../projects/index.js";
 import { isTimer } from "../plan/names.js";
 import { DEFAULT_UPDATE } from "../plan/project-state.js";

@@ -1,6 +1,6 @@
 import { splitPins } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import type { FeatureContext } from "../../feature.js";
 import {
   inNamespace,

@@ -1,4 +1,4 @@
-import { isActive } from "../../../state/rollout-history.js";
+import { isActive } from "../../../state/rollouts/rollout-history.js";
 import type { FeatureContext } from "../../feature.js";
 import { deployedGroups, type Projects, type UnitGroup, versionOf } from "../../projects/index.js";
 import type { Container, ProjectReader, ProjectUnit } from "../plan/project-reader.js";

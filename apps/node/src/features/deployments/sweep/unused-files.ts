@@ -1,8 +1,8 @@
 /** Decides which of the secrets and config files that Compose has generated are no longer needed. */
 import { isOneOf } from "@flotilla/internal";
 import { projectOfStoredFile } from "@flotilla/internal/compose";
-import { claimsByName } from "../../../state/claims.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import { claimsByName } from "../../../state/data/claims.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { FeatureContext } from "../../feature.js";
 import {
   deployedGroups,

@@ -2,7 +2,7 @@
 import { type ImageUpdate, withPins } from "@flotilla/client";
 import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
-import { CONFINED_PIN, isConfined } from "../../../state/confined.js";
+import { CONFINED_PIN, isConfined } from "../../../state/capabilities/confined.js";
 import { displayName, pinnedImages, type TagDigests } from "../../images/index.js";
 import { declarationOf, settingsOf } from "../../projects/index.js";
 import type { UnattendedUp, Update } from "../plan/request.js";

@@ -1,10 +1,10 @@
 import { splitPins } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import type { UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { hasEnded, runOf } from "../../../state/run.js";
-import { conditionsOf } from "../../../state/start-conditions.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { conditionsOf } from "../../../state/ordering/start-conditions.js";
+import { hasEnded, runOf } from "../../../state/runs/run.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { UnitGroup } from "../../projects/index.js";
 import { instanceLike, templateOf } from "../plan/names.js";
 

@@ -1,5 +1,5 @@
 import { splitPins, type WantedService } from "@flotilla/client";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { TagDigests } from "../../images/index.js";
 import type { ProjectSettings, UnitGroup } from "../../projects/index.js";
 import { declaredService } from "../rollback/declared-service.js";

@@ -1,4 +1,4 @@
-import { isConfined } from "../../../state/confined.js";
+import { isConfined } from "../../../state/capabilities/confined.js";
 import { mayBeInRegistry } from "../../images/index.js";
 import type { Member } from "./members.js";
 

@@ -10,7 +10,7 @@ import {
 import { IMAGE, service, TENANT } from "../../../../test/support/deployment-world.js";
 import { NodeError } from "../../../errors.js";
 import { JobError } from "../../../job-error.js";
-import { CONFINED_PIN, isConfined } from "../../../state/confined.js";
+import { CONFINED_PIN, isConfined } from "../../../state/capabilities/confined.js";
 import { declarationOf } from "../../projects/index.js";
 import { checkImages } from "./check-images.js";
 

@@ -1,8 +1,8 @@
 import type { DockerDetails } from "@flotilla/client/docker";
 import { containerHostName } from "@flotilla/units";
-import { isConfined } from "../../../state/confined.js";
-import { isInCopy } from "../../../state/copy-pin.js";
-import { fileOn } from "../../../state/file-on.js";
+import { isConfined } from "../../../state/capabilities/confined.js";
+import { fileOn } from "../../../state/rollouts/file-on.js";
+import { isInCopy } from "../../../state/units/copy-pin.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Ownership } from "../../projects/index.js";
 import { settingOf } from "../records.js";

@@ -2,8 +2,8 @@ import { Readable } from "node:stream";
 import { withPins } from "@flotilla/client";
 import { expect, it } from "vitest";
 import { ON_BEHALF_HEADER } from "../../../api/router.js";
-import { unitHash } from "../../../state/registry.js";
-import { UnitModels } from "../../../state/unit-models.js";
+import { UnitModels } from "../../../state/units/unit-models.js";
+import { unitHash } from "../../../state/writes/registry.js";
 import { containerDeputy } from "./deputy.js";
 
 const SOCKET = "Volume=/var/run/docker.sock:/var/run/docker.sock";

@@ -1,7 +1,7 @@
 // The rights that an admin has given to services. They are no part of a unit's file, so no deployment,
 // rollback or copy of a project can add one.
 import type { DockerRight, DockerSocketGrant, PostDockerSocketGrant } from "@flotilla/client";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 
 /** All rights that can be granted. */
 export const RIGHTS = ["control", "variables"] as const;

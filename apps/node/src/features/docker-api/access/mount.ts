@@ -8,8 +8,8 @@ import {
   readComposeSection,
   type UnitModel,
 } from "@flotilla/units";
-import { isConfined } from "../../../state/confined.js";
-import { isInCopy } from "../../../state/copy-pin.js";
+import { isConfined } from "../../../state/capabilities/confined.js";
+import { isInCopy } from "../../../state/units/copy-pin.js";
 
 /** The value of the pin if it applies on all machines. Otherwise it lists the others' IDs. */
 export const EVERYWHERE = "flotilla";

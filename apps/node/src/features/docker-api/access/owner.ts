@@ -1,4 +1,4 @@
-import { isConfined } from "../../../state/confined.js";
+import { isConfined } from "../../../state/capabilities/confined.js";
 import type { UnitRecord } from "../../../state/records.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Ownership } from "../../projects/index.js";

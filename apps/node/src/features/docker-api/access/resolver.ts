@@ -2,9 +2,12 @@ import { readText } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
+import {
+  requireUpdated,
+  requireUpdatedMachines,
+} from "../../../state/capabilities/require-updated.js";
 import type { MachineRecord } from "../../../state/records.js";
-import { requireUpdated, requireUpdatedMachines } from "../../../state/require-updated.js";
-import type { UnitResolver } from "../../../state/unit-resolver.js";
+import type { UnitResolver } from "../../../state/units/unit-resolver.js";
 import type { FeatureContext } from "../../feature.js";
 import { settingOf } from "../records.js";
 import {

@@ -1,6 +1,6 @@
 import { withPins } from "@flotilla/client";
 import { expect, it } from "vitest";
-import { UnitModels } from "../../../state/unit-models.js";
+import { UnitModels } from "../../../state/units/unit-models.js";
 import { grantedValues } from "./variables.js";
 
 /** A container with a read-only socket, secret variables and a secret file. */

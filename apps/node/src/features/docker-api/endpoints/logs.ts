@@ -2,7 +2,7 @@ import { ClientError, type JournalLine, type JournalQuery } from "@flotilla/clie
 import { logTime, logTimeText, ownLinesOf } from "@flotilla/client/docker";
 import { anySignal } from "@flotilla/internal";
 import { limited } from "../../../limited.js";
-import { departuresOf } from "../../../state/departures.js";
+import { departuresOf } from "../../../state/placement/departures.js";
 import type { Entry } from "../view/entries.js";
 import {
   type DockerCall,

@@ -1,7 +1,7 @@
 import type { VolumeInfo } from "@flotilla/client";
 import type { UnitSnapshot } from "@flotilla/client/docker";
 import { anySignal, sleep } from "@flotilla/internal";
-import { unitStatus } from "../../../agent/unit-status.js";
+import { unitStatus } from "../../../agent/host/unit-status.js";
 import { UnitReader } from "../../../api/unit-info.js";
 import type { StateRecord } from "../../../state/records.js";
 import type { FeatureContext, RunningParts } from "../../feature.js";

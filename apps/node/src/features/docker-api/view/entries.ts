@@ -10,10 +10,10 @@ import {
 } from "@flotilla/client/docker";
 import { containerHostName } from "@flotilla/units";
 import type { UnitReader } from "../../../api/unit-info.js";
-import { isConfined } from "../../../state/confined.js";
-import { isInCopy } from "../../../state/copy-pin.js";
-import { fileOn } from "../../../state/file-on.js";
+import { isConfined } from "../../../state/capabilities/confined.js";
 import type { StateRecord, UnitRecord } from "../../../state/records.js";
+import { fileOn } from "../../../state/rollouts/file-on.js";
+import { isInCopy } from "../../../state/units/copy-pin.js";
 import type { FeatureContext } from "../../feature.js";
 import { pinnedImages } from "../../images/index.js";
 import { type Ownership, storedDeclaration } from "../../projects/index.js";

@@ -1,4 +1,4 @@
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 
 /** The fields of an inspection that only the container's machine can determine. */
 export interface RemoteFields {

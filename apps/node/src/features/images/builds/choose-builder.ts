@@ -1,8 +1,8 @@
 import type { PostBuild } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
-import { CONFINEMENT } from "../../../state/confined.js";
+import { CONFINEMENT } from "../../../state/capabilities/confined.js";
+import { requireUpdatedMachines } from "../../../state/capabilities/require-updated.js";
 import type { Records } from "../../../state/records.js";
-import { requireUpdatedMachines } from "../../../state/require-updated.js";
 import { canRun } from "../replicas.js";
 
 /** The machine knows named contexts and private networks. */

@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
-import type { MachinePresence } from "../../../agent/machine-presence.js";
+import type { MachinePresence } from "../../../agent/presence/machine-presence.js";
 import { limited } from "../../../limited.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { Catalog } from "../catalog.js";
 import type { LocalImages } from "../local-images.js";
 import type { DiskLevel } from "./disk-level.js";

@@ -1,4 +1,4 @@
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { Catalog } from "../catalog.js";
 import { imageUsers } from "../pins.js";
 import { COPIES } from "../replicas.js";

@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
 import type { Controller } from "../../../engine/engine.js";
-import { claimsByName } from "../../../state/claims.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import { claimsByName } from "../../../state/data/claims.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { type Catalog, hasProjectTag } from "../catalog.js";
 import type { CatalogWriter } from "../catalog-writer.js";
 import { neededImages, pinnedImages } from "../pins.js";

@@ -6,7 +6,7 @@ import type { Peers } from "../../../api/peers.js";
 import { numberOption } from "../../../api/query.js";
 import { type Call, inTime, type Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { JobOptions } from "../jobs.js";
 import type { LocalImages } from "../local-images.js";
 import type { MachineHandlers, MachineJobs, RunOnMachine } from "../machine-jobs.js";

@@ -1,7 +1,7 @@
 import { anySignal } from "@flotilla/internal";
 import type { Call } from "../../../api/router.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { requireUpdated } from "../../../state/require-updated.js";
+import { requireUpdated } from "../../../state/capabilities/require-updated.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { TagDigests } from "../project-tags.js";
 
 /** The deployments that builds and pulls work for. */

@@ -2,7 +2,7 @@ import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { type Call, type Router, readJson } from "../../../api/router.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { policyOf } from "../trust/policy.js";
 import type { PolicyWriter } from "../trust/policy-writer.js";
 import type { Signing } from "../trust/signing.js";

@@ -1,7 +1,7 @@
 import type { TrustInfo } from "@flotilla/client";
 import type { FoundSignatures } from "@flotilla/image/signature";
 import { JobError } from "../../../job-error.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { displayName, mayBeInRegistry } from "../references.js";
 import { type Candidate, judge } from "./judge.js";
 import { keysFor, needsSignature, policyOf } from "./policy.js";

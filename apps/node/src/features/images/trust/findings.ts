@@ -1,5 +1,5 @@
 import type { KnownFinding } from "@flotilla/client";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { displayName } from "../references.js";
 import { policyOf } from "./policy.js";
 import type { Verifier } from "./verifier.js";

@@ -9,7 +9,7 @@ import type {
 import type { RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp } from "../../../state/registry.js";
+import { deleteOp, putOp } from "../../../state/writes/registry.js";
 import { keysFor, policyOf, TRUST_SETTINGS, trustKeyName } from "./policy.js";
 import { normalizePrefix } from "./prefix.js";
 import { readKey } from "./read-key.js";

@@ -1,7 +1,7 @@
 import type { TrustedKey, TrustInfo } from "@flotilla/client";
 import { DOCKER_HUB, tryParseReference } from "@flotilla/image/reference";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import type { PlacementConstraint } from "../../../state/placement-constraint.js";
+import type { PlacementConstraint } from "../../../state/placement/placement-constraint.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 
 /** The name of the one `trustSettings` record. */
 export const TRUST_SETTINGS = "cluster";

@@ -1,8 +1,8 @@
 import type { KeyValue } from "@flotilla/kv";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { deleteOp, unchanged } from "../../../state/registry.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { deleteOp, unchanged } from "../../../state/writes/registry.js";
 import { imageUsers } from "../pins.js";
 
 /** A signature with the fingerprint of the key that made it. */

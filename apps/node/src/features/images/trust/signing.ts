@@ -7,7 +7,7 @@ import type {
 } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
 import { JobError, toJobError } from "../../../job-error.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { CatalogWriter } from "../catalog-writer.js";
 import type { ImageService } from "../image-service.js";
 import type { Logins } from "../logins.js";

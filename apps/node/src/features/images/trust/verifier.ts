@@ -4,7 +4,7 @@ import type { FoundSignatures } from "@flotilla/image/signature";
 import { messageOf } from "@flotilla/internal";
 import { JobError } from "../../../job-error.js";
 import { limited } from "../../../limited.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { pinnedImages } from "../pins.js";
 import { displayName, mayBeInRegistry, parseReference } from "../references.js";
 import { judge } from "./judge.js";

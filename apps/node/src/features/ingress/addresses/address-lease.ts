@@ -1,10 +1,10 @@
 import { messageOf } from "@flotilla/internal";
 import { type Compare, type KeyValue, KvError } from "@flotilla/kv";
 import type { Logger } from "pino";
-import type { Versioned } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { isThere, noneUnder, putOp, unchanged } from "../../../state/registry.js";
+import type { Versioned } from "../../../state/view/cluster-view.js";
+import { isThere, noneUnder, putOp, unchanged } from "../../../state/writes/registry.js";
 import { runUntilSuccess } from "./holder-command.js";
 import { announceAddress, expireAddress, type Link, setAddress } from "./links.js";
 

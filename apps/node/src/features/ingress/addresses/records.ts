@@ -1,7 +1,7 @@
 import * as v from "valibot";
-import type { ClusterView, Versioned } from "../../../state/cluster-view.js";
 import { fields } from "../../../state/kinds/kind.js";
 import type { Records } from "../../../state/records.js";
+import type { ClusterView, Versioned } from "../../../state/view/cluster-view.js";
 import { proxyFollowers } from "../followers.js";
 
 const FitnessSchema = fields({

@@ -1,7 +1,7 @@
 import type { IngressAddress, KnownFinding } from "@flotilla/client";
 import type { EventSources } from "../../../api/events/cluster-event.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { isTrial } from "../../../state/trial.js";
+import { isTrial } from "../../../state/membership/trial.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { candidatesOf, holderOf } from "./records.js";
 
 /** A finding names the reasons of this many machines. */

@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import type { KeyValue, RequestOp } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
-import type { ClusterView, Versioned } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
+import type { ClusterView, Versioned } from "../../../state/view/cluster-view.js";
+import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
 import type { Sealer } from "../../secrets/index.js";
 import { currentKeyId, retiredKeyIds, valueKey } from "../../secrets/index.js";
 import type { CheckedPair } from "./key-pair.js";

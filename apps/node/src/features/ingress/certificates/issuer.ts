@@ -3,7 +3,7 @@ import type { AcmeDnsSettings } from "@flotilla/client";
 import { messageOf, sleep } from "@flotilla/internal";
 import type { IngressRule } from "@flotilla/units";
 import { createAuthority, generateKey, issueCertificate } from "../../../pki/authority.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { INGRESS_CAPABILITY } from "../proxy/caddy-unit.js";
 import {
   type AcmeServer,

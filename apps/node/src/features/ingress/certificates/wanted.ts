@@ -1,6 +1,6 @@
 import type { AcmeDnsSettings } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { currentKeyId, currentVersion, referenceOf, valueId } from "../../secrets/index.js";
 import { sourceOf, type Wanted } from "./next-action.js";
 

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { type CommitContext, commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp } from "../../../state/registry.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { deleteOp, putOp } from "../../../state/writes/registry.js";
 import { deletionsMax } from "../../../store/txn-limit.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { isProtected } from "../protection.js";

@@ -1,10 +1,10 @@
 import type { IngressRule } from "@flotilla/units";
 import { type CommitContext, commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp, unitHash } from "../../../state/registry.js";
-import { GUARD_UNIT } from "../../../state/reserved-units.js";
+import { GUARD_UNIT } from "../../../state/units/reserved-units.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { deleteOp, putOp, unitHash } from "../../../state/writes/registry.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { olderMachines } from "../older-machines.js";
 import { covers, isProtected } from "../protection.js";

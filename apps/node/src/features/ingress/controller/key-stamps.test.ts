@@ -1,7 +1,7 @@
 import { startStore } from "@flotilla/kv";
 import { expect, it, onTestFinished } from "vitest";
-import { ClusterView } from "../../../state/cluster-view.js";
 import { registryKeys } from "../../../state/keys.js";
+import { ClusterView } from "../../../state/view/cluster-view.js";
 import { SECRET_KINDS } from "../../secrets/records.js";
 import { CertificateStore } from "../certificates/certificate-store.js";
 import { INGRESS_KINDS } from "../records.js";

@@ -1,7 +1,7 @@
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { putOp, unchanged } from "../../../state/registry.js";
+import { putOp, unchanged } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import { currentKeyId, retiredKeyIds } from "../../secrets/index.js";
 

@@ -1,9 +1,9 @@
 import { messageOf } from "@flotilla/internal";
 import { type CommitContext, commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { deleteOp, putOp } from "../../../state/registry.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { deleteOp, putOp } from "../../../state/writes/registry.js";
 import { currentValueId } from "../certificates/wanted.js";
 import { type ClusterRoutes, ROUTE_KINDS } from "../cluster-routes.js";
 import { readHtpasswd } from "../htpasswd.js";

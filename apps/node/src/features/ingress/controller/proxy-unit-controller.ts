@@ -3,11 +3,11 @@ import { INGRESS_UNIT } from "@flotilla/client";
 import type { KeyValue } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp, unchanged, unitHash } from "../../../state/registry.js";
-import { unreadableOfUnit } from "../../../state/unreadable.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { unreadableOfUnit } from "../../../state/view/unreadable.js";
+import { deleteOp, putOp, unchanged, unitHash } from "../../../state/writes/registry.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { caddyUnit } from "../proxy/caddy-unit.js";
 

@@ -1,8 +1,8 @@
 import { type CommitContext, commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp } from "../../../state/registry.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { deleteOp, putOp } from "../../../state/writes/registry.js";
 import { type ClusterRoutes, ROUTE_KINDS } from "../cluster-routes.js";
 import { answersWithoutBackend, revocationKey } from "../revoked-routes.js";
 

@@ -7,7 +7,7 @@ import type { Peers } from "../../../api/peers.js";
 import { numberOption } from "../../../api/query.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { hostCovers, OPTIONS_CAPABILITY } from "../protection.js";
 import { routeName } from "../route-table.js";

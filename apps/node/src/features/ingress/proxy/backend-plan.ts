@@ -1,5 +1,5 @@
 import type { IngressBackend } from "@flotilla/client";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { covers, isProtected } from "../protection.js";
 import { isRevoked } from "../revoked-routes.js";

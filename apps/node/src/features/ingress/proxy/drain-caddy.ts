@@ -1,5 +1,5 @@
 import { sleep } from "@flotilla/internal";
-import { hasClientsAt } from "../../../agent/tcp-sockets.js";
+import { hasClientsAt } from "../../../agent/traffic/tcp-sockets.js";
 import { withLimit } from "../../../limited.js";
 import { loadConfig } from "./caddy-admin.js";
 import { bootstrapConfig } from "./caddy-config.js";

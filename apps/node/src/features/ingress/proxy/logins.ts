@@ -1,6 +1,6 @@
 import { messageOf } from "@flotilla/internal";
 import type { IngressRule } from "@flotilla/units";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { type Account, readHtpasswd } from "../htpasswd.js";
 import { hasOtherUsers } from "../protection.js";
 import { type Route, routeName } from "../route-table.js";

@@ -2,7 +2,7 @@ import { INGRESS_UNIT } from "@flotilla/client";
 import { pino } from "pino";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startBackupState } from "../../../../test/support/backup-state.js";
-import { DASHBOARD_UNIT } from "../../../state/reserved-units.js";
+import { DASHBOARD_UNIT } from "../../../state/units/reserved-units.js";
 import { ClusterRoutes } from "../cluster-routes.js";
 import { BackendFiles } from "./backend-files.js";
 import { loadConfig, readConfig, traitsOf } from "./caddy-admin.js";

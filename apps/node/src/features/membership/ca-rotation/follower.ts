@@ -3,7 +3,7 @@ import { catchUp } from "../../../pki/catch-up.js";
 import { Enrollment } from "../../../pki/enrollment.js";
 import { type CaRotation, isSignedBy, wantedAuthorities } from "../../../pki/succession.js";
 import { CURRENT_AUTHORITY } from "../../../state/kinds/membership.js";
-import { knownMembers, managerAddresses } from "../../../state/member-view.js";
+import { knownMembers, managerAddresses } from "../../../state/membership/member-view.js";
 import { encodeRecord } from "../../../state/records.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Sealer } from "../../secrets/index.js";

@@ -12,9 +12,9 @@ import {
   wantedAuthorities,
 } from "../../../pki/succession.js";
 import { CURRENT_AUTHORITY } from "../../../state/kinds/membership.js";
-import { joinTokenKey } from "../../../state/member-table.js";
+import { joinTokenKey } from "../../../state/membership/member-table.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, noneUnder, putOp, unchanged } from "../../../state/registry.js";
+import { deleteOp, noneUnder, putOp, unchanged } from "../../../state/writes/registry.js";
 import { authorityBackupKey, nextAuthorityKey } from "../controller/authority-backup.js";
 import type { CaRotationOptions } from "./follower.js";
 import { type CaRotationState, nextCaStep } from "./next-step.js";

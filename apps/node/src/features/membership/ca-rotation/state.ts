@@ -1,7 +1,7 @@
 import type { CaRotation, ClientCertificateInfo } from "@flotilla/client";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import { CURRENT_AUTHORITY } from "../../../state/kinds/membership.js";
 import type { Records } from "../../../state/records.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { type CaRotationState, nextCaStep, type RotatingMachine } from "./next-step.js";
 
 /** Advertised by machines whose certificate is from the built-in CA, and that can replace it. */

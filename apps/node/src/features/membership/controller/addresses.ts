@@ -1,6 +1,6 @@
 import type { MemberAdmin, StoreMember } from "@flotilla/kv";
 import { isSameAddresses, type MachineAddresses } from "../../../pki/protocol.js";
-import type { Members, MemberTable } from "../../../state/member-table.js";
+import type { Members, MemberTable } from "../../../state/membership/member-table.js";
 import { seatsOf } from "./seats.js";
 
 /**

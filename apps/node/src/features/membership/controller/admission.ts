@@ -1,7 +1,11 @@
 import type { JoinRole, MachineRole } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
 import { hostsOf, type MachineAddresses } from "../../../pki/protocol.js";
-import { type MemberRecord, type Members, managersOf } from "../../../state/member-table.js";
+import {
+  type MemberRecord,
+  type Members,
+  managersOf,
+} from "../../../state/membership/member-table.js";
 import { wantedVoters } from "./next-change.js";
 import type { Seat } from "./seats.js";
 

@@ -1,5 +1,5 @@
 import type { StoreMemberInfo } from "@flotilla/kv";
-import type { MemberRecord, Members } from "../../../state/member-table.js";
+import type { MemberRecord, Members } from "../../../state/membership/member-table.js";
 
 /** A store member, with the machine that runs it. */
 export interface Seat {

@@ -3,9 +3,9 @@ import type { StoreMember } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { limited } from "../../../limited.js";
 import { PassLoop } from "../../../pass-loop.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import type { Members, MemberTable } from "../../../state/member-table.js";
-import { knownMembers, runningManagers } from "../../../state/member-view.js";
+import type { Members, MemberTable } from "../../../state/membership/member-table.js";
+import { knownMembers, runningManagers } from "../../../state/membership/member-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { nextChange, type StoreChange } from "./next-change.js";
 import { type Seat, seatsOf } from "./seats.js";
 

@@ -4,10 +4,10 @@ import type { DataDirectory } from "../../../config/data-directory.js";
 import type { Config } from "../../../config/options.js";
 import type { Authority } from "../../../pki/authority.js";
 import type { Enrollment } from "../../../pki/enrollment.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
-import type { Members, MemberTable } from "../../../state/member-table.js";
-import type { UnitModels } from "../../../state/unit-models.js";
+import type { Members, MemberTable } from "../../../state/membership/member-table.js";
+import type { UnitModels } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { type Seat, seatsOf } from "../controller/seats.js";
 
 /** What the membership routes work with. */

@@ -26,14 +26,14 @@ import {
 } from "../../../pki/protocol.js";
 import { type StoreAccess, sharedAccess } from "../../../pki/store-access.js";
 import { generationOf } from "../../../pki/succession.js";
-import { claimOf } from "../../../state/identity.js";
+import { claimOf } from "../../../state/membership/identity.js";
 import {
   decodeJoinToken,
   joinTokenKey,
   type MemberRecord,
   type Members,
-} from "../../../state/member-table.js";
-import { managerAddresses } from "../../../state/member-view.js";
+} from "../../../state/membership/member-table.js";
+import { managerAddresses } from "../../../state/membership/member-view.js";
 import { moveSeat } from "../controller/addresses.js";
 import {
   checkAddresses,

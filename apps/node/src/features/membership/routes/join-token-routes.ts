@@ -6,9 +6,9 @@ import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import { authorityFingerprint } from "../../../pki/fingerprint.js";
 import { createJoinToken, JOIN_TOKEN_TTL_MS } from "../../../pki/join-token.js";
-import { decodeJoinToken, joinTokenKey } from "../../../state/member-table.js";
-import { managerAddresses } from "../../../state/member-view.js";
-import { deleteOp, putOp } from "../../../state/registry.js";
+import { decodeJoinToken, joinTokenKey } from "../../../state/membership/member-table.js";
+import { managerAddresses } from "../../../state/membership/member-view.js";
+import { deleteOp, putOp } from "../../../state/writes/registry.js";
 import { deletionsMax } from "../../../store/txn-limit.js";
 import type { MembershipContext } from "./context.js";
 

@@ -5,14 +5,14 @@ import { sendJson } from "../../../api/http-errors.js";
 import { flagOption } from "../../../api/query.js";
 import { type Call, type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import { claimsOn } from "../../../state/claims.js";
-import { MachineData } from "../../../state/machine-data.js";
+import { claimsOn } from "../../../state/data/claims.js";
+import { MachineData } from "../../../state/data/machine-data.js";
 import {
   MANAGER_CAPABILITY,
   type MemberRecord,
   type Members,
-} from "../../../state/member-table.js";
-import { knownMembers, runningManagers } from "../../../state/member-view.js";
+} from "../../../state/membership/member-table.js";
+import { knownMembers, runningManagers } from "../../../state/membership/member-view.js";
 import { checkDemotion, checkOtherManager, checkPromotion } from "../controller/admission.js";
 import { type Seat, storeRoleOf } from "../controller/seats.js";
 import { listSeats, type MembershipContext } from "./context.js";

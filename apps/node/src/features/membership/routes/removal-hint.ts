@@ -1,4 +1,4 @@
-import type { StoredData } from "../../../state/placement-constraint.js";
+import type { StoredData } from "../../../state/placement/placement-constraint.js";
 
 /** Says how to remove a machine that holds data. */
 export function removalHint(name: string, isUp: boolean, data: readonly StoredData[]): string {

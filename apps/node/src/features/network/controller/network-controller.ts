@@ -4,14 +4,14 @@ import { attachmentOf } from "@flotilla/units";
 import type { Logger } from "pino";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import type { ClusterPlanner } from "../../../state/cluster-planner.js";
-import type { ClusterView, Versioned } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
+import type { ClusterPlanner } from "../../../state/placement/cluster-planner.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { deleteOp, putOp } from "../../../state/registry.js";
-import { runOf, staysFinished } from "../../../state/run.js";
-import type { UnitModels } from "../../../state/unit-models.js";
-import type { ViewChanges } from "../../../state/view-changes.js";
+import { runOf, staysFinished } from "../../../state/runs/run.js";
+import type { UnitModels } from "../../../state/units/unit-models.js";
+import type { ClusterView, Versioned } from "../../../state/view/cluster-view.js";
+import type { ViewChanges } from "../../../state/view/view-changes.js";
+import { deleteOp, putOp } from "../../../state/writes/registry.js";
 import { txnOpsMax } from "../../../store/txn-limit.js";
 import {
   liveAttachments,

@@ -7,8 +7,8 @@ import {
   type UnitModel,
 } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
-import { isTrial } from "../../../state/trial.js";
-import { labelsOf } from "../../../state/unit-networks.js";
+import { isTrial } from "../../../state/membership/trial.js";
+import { labelsOf } from "../../../state/units/unit-networks.js";
 import { liveAttachments, type NetworkView } from "../attachments.js";
 import type { AttachmentRecord } from "../records.js";
 import { leaseKey, networksOf, type PooledNetwork } from "./pins.js";

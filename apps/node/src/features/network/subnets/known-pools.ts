@@ -1,6 +1,6 @@
 import { attachmentOf, type NetworkPool, parsePool, type UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import type { UnitModels } from "../../../state/unit-models.js";
+import type { UnitModels } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { mayHavePools, type PooledNetwork, pooledNetworks } from "./pins.js";
 
 /** The cluster's state. */

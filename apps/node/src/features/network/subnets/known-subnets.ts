@@ -1,6 +1,6 @@
 import { splitPins } from "@flotilla/client";
 import { parsePool } from "@flotilla/units";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { mayHavePools, poolPin } from "./pins.js";
 
 type View = Pick<ClusterView, "records" | "units" | "versionOf">;

@@ -1,7 +1,7 @@
 import { splitPins, withPins } from "@flotilla/client";
 import { expect, it } from "vitest";
-import { parseUnit, UnitModels } from "../../../state/unit-models.js";
-import { resolveUnit } from "../../../state/unit-resolver.js";
+import { parseUnit, UnitModels } from "../../../state/units/unit-models.js";
+import { resolveUnit } from "../../../state/units/unit-resolver.js";
 import { leasedNetworks } from "./endpoints.js";
 import { addressResolver } from "./resolver.js";
 

@@ -8,9 +8,9 @@ import {
   parsePool,
 } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
-import { runOf, staysFinished } from "../../../state/run.js";
-import { parseUnit } from "../../../state/unit-models.js";
-import type { ResolveRequest, UnitResolver } from "../../../state/unit-resolver.js";
+import { runOf, staysFinished } from "../../../state/runs/run.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
+import type { ResolveRequest, UnitResolver } from "../../../state/units/unit-resolver.js";
 import { isNetworkGranted } from "../../projects/index.js";
 import { findClash, findOlderManager, type Problem } from "./clashes.js";
 import type { RefreshRoutes } from "./fresh-routes.js";

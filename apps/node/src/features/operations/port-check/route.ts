@@ -7,7 +7,7 @@ import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import type { MemberRecord } from "../../../state/member-table.js";
+import type { MemberRecord } from "../../../state/membership/member-table.js";
 import type { FeatureContext } from "../../feature.js";
 import { accepts, listenUdp, PROBE_MS, sendRepeatedly } from "./probes.js";
 

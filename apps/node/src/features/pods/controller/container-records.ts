@@ -2,13 +2,13 @@ import { type Pins, splitPins, withPins } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { isOneOf } from "@flotilla/internal";
 import type { PodContainer, UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { followsPod, POD_PIN, podOf, requestOf } from "../../../state/pods.js";
+import { modelOf } from "../../../state/placement/ties.js";
 import type { Desired, Records, UnitRecord } from "../../../state/records.js";
-import { modelOf } from "../../../state/ties.js";
-import { inheritHash, unitHash, withoutOrigin } from "../../../state/unit-hash.js";
-import type { UnitModels } from "../../../state/unit-models.js";
-import { unreadableOfUnit } from "../../../state/unreadable.js";
+import { followsPod, POD_PIN, podOf, requestOf } from "../../../state/units/pods.js";
+import { inheritHash, unitHash, withoutOrigin } from "../../../state/units/unit-hash.js";
+import type { UnitModels } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { unreadableOfUnit } from "../../../state/view/unreadable.js";
 import { referenceOf, referencesOf } from "../../secrets/index.js";
 
 /** The records that one container of a pod lacks. At least one of the two is present. */

@@ -4,15 +4,15 @@ import type { Logger } from "pino";
 import { Attempts } from "../../../engine/attempts.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
-import { nextFile } from "../../../state/next-file.js";
-import { podOf } from "../../../state/pods.js";
 import { encodeRecord } from "../../../state/records.js";
-import { desireOp, destroyOps, putOp, unchanged } from "../../../state/registry.js";
-import { TrackedNames } from "../../../state/tracked-names.js";
-import type { UnitModels } from "../../../state/unit-models.js";
-import { unreadableOfUnit } from "../../../state/unreadable.js";
+import { nextFile } from "../../../state/units/next-file.js";
+import { podOf } from "../../../state/units/pods.js";
+import type { UnitModels } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { TrackedNames } from "../../../state/view/tracked-names.js";
+import { unreadableOfUnit } from "../../../state/view/unreadable.js";
+import { desireOp, destroyOps, putOp, unchanged } from "../../../state/writes/registry.js";
 import { confirmations, containerChanges } from "./container-records.js";
 
 /** The parts of the daemon that {@link PodController} uses. */

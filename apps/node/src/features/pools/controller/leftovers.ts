@@ -1,8 +1,8 @@
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
-import { deleteOp } from "../../../state/registry.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { deleteOp } from "../../../state/writes/registry.js";
 import { deletionsMax } from "../../../store/txn-limit.js";
 import type { PoolWriterOptions } from "./pool-writer.js";
 

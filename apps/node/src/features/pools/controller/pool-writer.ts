@@ -1,11 +1,11 @@
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
 import type { JoinTokenRecord } from "../../../pki/join-token.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
-import { joinTokenKey } from "../../../state/member-table.js";
+import { joinTokenKey } from "../../../state/membership/member-table.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { deleteOp, noneUnder, putOp, unchanged } from "../../../state/registry.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { deleteOp, noneUnder, putOp, unchanged } from "../../../state/writes/registry.js";
 import { referenceOf, usesOf, valueId, valueKey } from "../../secrets/index.js";
 import type { ObservedMachine } from "../observe.js";
 import type { Pool, PoolMachine, PoolStatus } from "../record-helpers.js";

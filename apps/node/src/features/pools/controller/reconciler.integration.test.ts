@@ -1,7 +1,7 @@
 import { ProviderError } from "@flotilla/cloud/providers";
 import { describe, expect, it } from "vitest";
 import { keys, MINUTE, PoolWorld } from "../../../../test/support/pool-world.js";
-import { launchOf } from "../../../state/launch.js";
+import { launchOf } from "../../../state/runs/launch.js";
 import { explainPools } from "../explain.js";
 import { poolFindings } from "../findings.js";
 import { leftoverKeys } from "./leftovers.js";

@@ -1,7 +1,7 @@
 import type { PoolInfo, PoolMachineInfo } from "@flotilla/client";
-import type { ClusterPlanner } from "../../../state/cluster-planner.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import type { UnitModels } from "../../../state/unit-models.js";
+import type { ClusterPlanner } from "../../../state/placement/cluster-planner.js";
+import type { UnitModels } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { type Forecast, forecastOf } from "../forecast.js";
 import { forecastInput } from "../forecast-input.js";
 import { type ObservedMachine, observeMachines } from "../observe.js";

@@ -1,6 +1,6 @@
 import type { PreparationHook, PreparationRequest, Prepared } from "@flotilla/supervisor";
 import { parseUnitFile, readUploadCommand } from "@flotilla/units";
-import { isConfined } from "../../../state/confined.js";
+import { isConfined } from "../../../state/capabilities/confined.js";
 import { checkUploadArchive } from "./upload-archive.js";
 
 const confine = async ({ content }: PreparationRequest): Promise<Prepared> =>

@@ -6,10 +6,10 @@ import {
 } from "@flotilla/client";
 import { parseUnitName, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
-import { CONFINED_PIN, isConfined } from "../../../state/confined.js";
-import { instancesOf } from "../../../state/instances.js";
-import { unknownUnit } from "../../../state/registry.js";
-import type { UnitAdmission, UnitResolver } from "../../../state/unit-resolver.js";
+import { CONFINED_PIN, isConfined } from "../../../state/capabilities/confined.js";
+import { instancesOf } from "../../../state/units/instances.js";
+import type { UnitAdmission, UnitResolver } from "../../../state/units/unit-resolver.js";
+import { unknownUnit } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import { autoscaleMax } from "../../scaling/index.js";
 import type { Ownership } from "../ownership.js";

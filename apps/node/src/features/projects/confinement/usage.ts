@@ -1,7 +1,7 @@
 import type { ProjectLimits } from "@flotilla/client";
 import { parseUnitName, type UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import type { UnitModels } from "../../../state/unit-models.js";
+import type { UnitModels } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 
 /** A resource that a project's limits cover. */
 export type Limited = keyof ProjectLimits;

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
 import { service, startWorld } from "../../../../test/support/deployment-world.js";
 import { capabilityUsers } from "../../../daemon/features.js";
-import { Registry } from "../../../state/registry.js";
+import { Registry } from "../../../state/writes/registry.js";
 import { usersOf } from "../../updates/capability-users.js";
 import { removeProject } from "../removal.js";
 import { declarationOf, listData, loadDeclaration, routesOf, settingsOf } from "./index.js";

@@ -33,8 +33,8 @@ const READINGS = [
 
 /** All other code reads fields, and takes names from `@flotilla/internal/compose`. */
 const EXCEPTIONS = {
-  "node/src/state/unit-models.ts": "turns a file into fields",
-  "node/src/state/quadlet-keys.ts": "finds the lines that release 0.5.0 refuses",
+  "node/src/state/units/unit-models.ts": "turns a file into fields",
+  "node/src/state/capabilities/quadlet-keys.ts": "finds the lines that release 0.5.0 refuses",
   "node/src/features/deployments/copies/isolate.ts": "rewrites the files of a copy",
   "node/src/features/deployments/copies/line-edits.ts": "has the rules of that rewrite",
   "node/src/features/projects/confinement/allowed-keys.ts": "checks each line that will run",

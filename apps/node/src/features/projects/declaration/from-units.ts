@@ -14,8 +14,8 @@ import {
   withoutUploadVersion,
 } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
-import { type ParsedUnit, parseUnit } from "../../../state/unit-models.js";
-import { isRestricted, joinedNetworks } from "../../../state/unit-networks.js";
+import { type ParsedUnit, parseUnit } from "../../../state/units/unit-models.js";
+import { isRestricted, joinedNetworks } from "../../../state/units/unit-networks.js";
 import type { UnitGroup } from "../revisions/deployed-state.js";
 import {
   type DataEntry,

@@ -3,9 +3,9 @@
  * command. Every reading therefore applies the deployed files to the stored record, which need not exist.
  */
 import { parseUnitName } from "@flotilla/units";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { unitHash } from "../../../state/registry.js";
-import type { JoinedNetwork } from "../../../state/unit-networks.js";
+import type { JoinedNetwork } from "../../../state/units/unit-networks.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { unitHash } from "../../../state/writes/registry.js";
 import { inNamespace } from "../resources.js";
 import { deployedGroups, type StateSource, type UnitGroup } from "../revisions/deployed-state.js";
 import type { RevisionLog } from "../revisions/revision-log.js";

@@ -14,7 +14,7 @@ import type {
 import type { IngressRule, StartCondition } from "@flotilla/units";
 import * as v from "valibot";
 import { fields } from "../../../state/kinds/kind.js";
-import type { JoinedNetwork } from "../../../state/unit-networks.js";
+import type { JoinedNetwork } from "../../../state/units/unit-networks.js";
 import { type SourceRecord, SourceRecordSchema } from "../sources/records.js";
 
 /** A manager with this capability keeps declarations, and accepts `declared` in an `up`. */

@@ -1,7 +1,7 @@
 /** The changes of a declaration. They are pure functions. */
 import { withoutCheckout } from "@flotilla/internal/compose";
-import { isDataPath } from "../../../state/local-data.js";
-import { byMatchingOrder, isOpenRedirect, routeFor } from "../../../state/route-matching.js";
+import { isDataPath } from "../../../state/data/local-data.js";
+import { byMatchingOrder, isOpenRedirect, routeFor } from "../../../state/units/route-matching.js";
 import type { ImportedData, ImportedService } from "./from-units.js";
 import {
   type DataEntry,

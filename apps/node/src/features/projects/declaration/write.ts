@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { liveManagers } from "../../../api/auth/managers.js";
-import type { GuardedWrite } from "../../../state/guarded-writes.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
+import type { GuardedWrite } from "../../../state/writes/guarded-writes.js";
+import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import { withOlderSettings } from "./older-records.js";
 import { type ImportSource, loadDeclaration, type Reading } from "./read.js";

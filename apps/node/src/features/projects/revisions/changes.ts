@@ -7,7 +7,7 @@ import {
 import { isOneOf } from "@flotilla/internal";
 import { parseUnitFile, splitWords } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import type { UnitGroup } from "./deployed-state.js";
 import type { StoredRevision } from "./revision-log.js";
 

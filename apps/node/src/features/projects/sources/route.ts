@@ -3,7 +3,7 @@ import { sendJson } from "../../../api/http-errors.js";
 import { numberOption } from "../../../api/query.js";
 import type { Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { RevisionLog, StoredRevision } from "../revisions/revision-log.js";
 import { nameOf } from "../routes.js";
 import { sourceInfoOf } from "./records.js";

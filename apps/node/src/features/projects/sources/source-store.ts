@@ -1,6 +1,6 @@
 import type { SourceFile } from "@flotilla/client";
 import { textOf } from "../../../state/records.js";
-import { noneUnder } from "../../../state/registry.js";
+import { noneUnder } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Sealer } from "../../secrets/index.js";
 import type { RevisionLog } from "../revisions/revision-log.js";

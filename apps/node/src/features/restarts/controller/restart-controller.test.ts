@@ -1,8 +1,8 @@
 import { pino } from "pino";
 import { expect, it } from "vitest";
-import { ClusterView } from "../../../state/cluster-view.js";
 import { registryKeys } from "../../../state/keys.js";
-import { UnitModels } from "../../../state/unit-models.js";
+import { UnitModels } from "../../../state/units/unit-models.js";
+import { ClusterView } from "../../../state/view/cluster-view.js";
 import { RESTART_KINDS } from "../records.js";
 import { RestartController } from "./restart-controller.js";
 

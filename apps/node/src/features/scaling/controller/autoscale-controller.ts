@@ -4,7 +4,7 @@ import { backgroundTask } from "../../../background-task.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { RegistryKeys } from "../../../state/keys.js";
-import { deleteOp, noneUnder, unchanged } from "../../../state/registry.js";
+import { deleteOp, noneUnder, unchanged } from "../../../state/writes/registry.js";
 import { fileOf } from "../instances.js";
 import type { ServiceLoop, ServiceLoopOptions } from "./service-loop.js";
 

@@ -1,7 +1,7 @@
 import type { AutoscalePolicy } from "@flotilla/client";
 import type { InstanceObservation } from "@flotilla/cloud/service-scaling";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import type { UnitModels } from "../../../state/unit-models.js";
+import type { UnitModels } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { progressOf } from "../instances.js";
 import { baseOf } from "../policy.js";
 import type { UsageSample, UsageSource } from "../usage.js";

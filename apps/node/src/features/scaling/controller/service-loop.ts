@@ -3,7 +3,7 @@ import { decideService, type ScalerState } from "@flotilla/cloud/service-scaling
 import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { NodeError } from "../../../errors.js";
-import { isActive } from "../../../state/rollout-history.js";
+import { isActive } from "../../../state/rollouts/rollout-history.js";
 import {
   countOf,
   type NumberedInstance,

@@ -12,7 +12,7 @@ import { sendJson } from "../../../api/http-errors.js";
 import type { Peers } from "../../../api/peers.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import { unknownUnit } from "../../../state/registry.js";
+import { unknownUnit } from "../../../state/writes/registry.js";
 import { countOf, numberedInstances, planCount, progressOf } from "../instances.js";
 import { baseOf, checkPolicy, policyText, withDefaults } from "../policy.js";
 import type { ScaleChange } from "../scaler.js";

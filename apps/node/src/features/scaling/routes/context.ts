@@ -1,7 +1,7 @@
 import type { Call } from "../../../api/router.js";
 import { unitName } from "../../../api/unit-routes.js";
 import { NodeError } from "../../../errors.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { Policies } from "../policy.js";
 import type { ScaleChange, Scaler } from "../scaler.js";
 

@@ -1,6 +1,6 @@
 import { splitPins, withPins } from "@flotilla/client";
 import type { RolloutRecord } from "../../../state/records.js";
-import { isActive } from "../../../state/rollout-history.js";
+import { isActive } from "../../../state/rollouts/rollout-history.js";
 import { secretPins } from "../usage.js";
 
 /** A template with its instances, or a unit that has no template. */

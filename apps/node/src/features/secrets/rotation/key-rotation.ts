@@ -1,9 +1,9 @@
 import type { KeyRotation as Status } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
 import { PassLoop } from "../../../pass-loop.js";
-import { machineName } from "../../../state/member-view.js";
+import { machineName } from "../../../state/membership/member-view.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { putOp, unchanged } from "../../../state/registry.js";
+import { putOp, unchanged } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import type { KeyRing } from "../key-ring.js";
 import { CURRENT_KEY, keyHolders, managersOf } from "../managers.js";

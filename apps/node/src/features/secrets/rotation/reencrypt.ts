@@ -1,8 +1,8 @@
 import type { KeyValue } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
-import { storesPrefix } from "../../../state/container-stores.js";
 import type { RegistryKeys } from "../../../state/keys.js";
-import { noneUnder, unchanged } from "../../../state/registry.js";
+import { storesPrefix } from "../../../state/units/container-stores.js";
+import { noneUnder, unchanged } from "../../../state/writes/registry.js";
 import { keyIdOf } from "../cluster-key.js";
 import type { Sealer } from "../sealer.js";
 

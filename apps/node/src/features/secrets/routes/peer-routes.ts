@@ -5,7 +5,7 @@ import { sendJson } from "../../../api/http-errors.js";
 import type { Peers } from "../../../api/peers.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { limited } from "../../../limited.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { Delivery } from "../delivery.js";
 import type { KeyRing } from "../key-ring.js";
 import type { AskManager } from "../managers.js";

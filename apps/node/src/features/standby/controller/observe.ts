@@ -1,7 +1,7 @@
 import { messageOf } from "@flotilla/internal";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { nameOfMachine, wasRemoved } from "../../../state/roster.js";
-import { delaysDrain } from "../../../state/running-jobs.js";
+import { nameOfMachine, wasRemoved } from "../../../state/membership/roster.js";
+import { delaysDrain } from "../../../state/runs/running-jobs.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { isRestoredBetween } from "../../../store/restore-store.js";
 import { awaitsPrecopy, checkTarget, SNAPSHOT_CAPABILITY, timeOfId } from "../../volumes/index.js";
 import type { StandbyContext } from "../context.js";

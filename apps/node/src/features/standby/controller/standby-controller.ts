@@ -3,11 +3,11 @@ import type { Compare, RequestOp } from "@flotilla/kv";
 import { backgroundTask } from "../../../background-task.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import { claimFence } from "../../../state/claims.js";
+import { claimFence } from "../../../state/data/claims.js";
+import { modelOf } from "../../../state/placement/ties.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { putOp, unchanged } from "../../../state/registry.js";
-import { modelOf } from "../../../state/ties.js";
-import { TrackedNames } from "../../../state/tracked-names.js";
+import { TrackedNames } from "../../../state/view/tracked-names.js";
+import { putOp, unchanged } from "../../../state/writes/registry.js";
 import {
   clearMoves,
   moveBlockers,

@@ -1,8 +1,8 @@
 import type { PreparationHook, PreparationRequest } from "@flotilla/supervisor";
 import type { UnitModel } from "@flotilla/units";
 import type { MachineUnits } from "../../../agent/machine-units.js";
-import { modelOf, volumesOf } from "../../../state/ties.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { modelOf, volumesOf } from "../../../state/placement/ties.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { policiesOf, waitUntil } from "../../volumes/index.js";
 import type { StandbyContext } from "../context.js";
 import { steadyNow } from "../state.js";

@@ -4,7 +4,7 @@ import { backgroundTask } from "../../../background-task.js";
 import { withLimit } from "../../../limited.js";
 import { RetryDelay } from "../../../retry-delay.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, isThere, putOp } from "../../../state/registry.js";
+import { deleteOp, isThere, putOp } from "../../../state/writes/registry.js";
 import { LeaseTtl, type TtlBounds } from "../../../store/lease-ttl.js";
 import type { ResizableLease } from "../../../store/resizable-lease.js";
 import type { ResizableLeases } from "../../../store/resizable-leases.js";

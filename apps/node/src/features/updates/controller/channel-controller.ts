@@ -7,7 +7,7 @@ import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { limited } from "../../../limited.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { putOp, unchanged } from "../../../state/registry.js";
+import { putOp, unchanged } from "../../../state/writes/registry.js";
 import { VERSION } from "../../../version.js";
 import { changeUpdate, isInProgress, start } from "../commands.js";
 import { latestUpdate, type UpdateContext } from "../context.js";

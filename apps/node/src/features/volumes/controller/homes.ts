@@ -1,7 +1,7 @@
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import type { Scheduler } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../../state/cluster-view.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { connectedGroup, type DataGroup, usersByVolume } from "../placement.js";
 import { withHostPathSharers } from "./host-path-sharers.js";
 

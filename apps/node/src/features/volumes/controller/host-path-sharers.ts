@@ -1,8 +1,8 @@
 import { parseUnitFile, readComposeSection, type UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { isDataPath, isWithin } from "../../../state/local-data.js";
-import { isSticky, volumesOf } from "../../../state/ties.js";
-import { isFromCompose } from "../../../state/unit-models.js";
+import { isDataPath, isWithin } from "../../../state/data/local-data.js";
+import { isSticky, volumesOf } from "../../../state/placement/ties.js";
+import { isFromCompose } from "../../../state/units/unit-models.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { connectedGroup, type DataGroup } from "../placement.js";
 
 /** A sticky Compose service with the machine's paths that it mounts. */

@@ -1,11 +1,11 @@
 import type { RequestOp } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
+import { downMachines } from "../../../state/membership/roster.js";
+import { modelOf, volumesOf } from "../../../state/placement/ties.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
-import { downMachines } from "../../../state/roster.js";
-import { holdsNothing, runOf } from "../../../state/run.js";
-import { modelOf, volumesOf } from "../../../state/ties.js";
+import { holdsNothing, runOf } from "../../../state/runs/run.js";
+import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
 import { isPrecopied, isWarmingConversion } from "../conversion.js";
 import { copyKey } from "../copies.js";
 import type { VolumeMove } from "../placement.js";

@@ -1,11 +1,11 @@
 import type { PostMove } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
-import { hostDataOf } from "../../../state/local-data.js";
-import { requireUpdated } from "../../../state/require-updated.js";
-import { nameOfMachine } from "../../../state/roster.js";
-import { workersAmong } from "../../../state/stop-order.js";
-import { isSticky, modelOf } from "../../../state/ties.js";
+import { requireUpdated } from "../../../state/capabilities/require-updated.js";
+import { hostDataOf } from "../../../state/data/local-data.js";
+import { nameOfMachine } from "../../../state/membership/roster.js";
+import { workersAmong } from "../../../state/ordering/stop-order.js";
+import { isSticky, modelOf } from "../../../state/placement/ties.js";
 import { allModels } from "../catalog.js";
 import { attempt, conflict } from "../context.js";
 import { convertedBy } from "../conversion.js";

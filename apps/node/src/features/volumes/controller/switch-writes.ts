@@ -1,7 +1,7 @@
 import type { RequestOp } from "@flotilla/kv";
+import { isSticky, modelOf } from "../../../state/placement/ties.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { putOp } from "../../../state/registry.js";
-import { isSticky, modelOf } from "../../../state/ties.js";
+import { putOp } from "../../../state/writes/registry.js";
 import type { VolumeContext } from "../context.js";
 import { type CopyName, copyKey } from "../copies.js";
 import type { VolumeMove } from "../placement.js";

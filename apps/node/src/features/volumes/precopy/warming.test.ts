@@ -1,7 +1,7 @@
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import { startBackupState } from "../../../../test/support/backup-state.js";
-import { modelOf, tieOf } from "../../../state/ties.js";
+import { modelOf, tieOf } from "../../../state/placement/ties.js";
 import { MoveController } from "../controller/move-controller.js";
 import { planMove } from "../controller/plan-move.js";
 import { wouldStayBehind } from "./warming.js";

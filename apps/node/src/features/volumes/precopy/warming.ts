@@ -1,7 +1,7 @@
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { launchOf } from "../../../state/launch.js";
-import { downMachines } from "../../../state/roster.js";
-import { holdsNothing, runOf } from "../../../state/run.js";
+import { downMachines } from "../../../state/membership/roster.js";
+import { launchOf } from "../../../state/runs/launch.js";
+import { holdsNothing, runOf } from "../../../state/runs/run.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { copyKey } from "../copies.js";
 import { activeMove, type DataGroup, type VolumeMove } from "../placement.js";
 

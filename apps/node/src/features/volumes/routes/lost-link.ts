@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import type { MachinePath, PostMove } from "@flotilla/client";
-import { isTrial } from "../../../state/trial.js";
+import { isTrial } from "../../../state/membership/trial.js";
 import { keptCopies } from "../copies.js";
 import { linkOf } from "../links.js";
 import { identifyOn, LINK_CAPABILITY, type LinkContext } from "./link-routes.js";

@@ -4,7 +4,7 @@ import { streamJob } from "../../../api/job-stream.js";
 import { numberOption } from "../../../api/query.js";
 import type { Call, Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import { nameOfMachine } from "../../../state/roster.js";
+import { nameOfMachine } from "../../../state/membership/roster.js";
 import { allModels, findVolume, unknownVolume } from "../catalog.js";
 import { conflict } from "../context.js";
 import { type CopyName, isCopyName, timeOfId } from "../copies.js";

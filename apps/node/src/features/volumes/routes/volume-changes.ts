@@ -8,14 +8,20 @@ import type {
 } from "@flotilla/client";
 import type { Compare, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
-import { claimFence, claimsOn } from "../../../state/claims.js";
+import { claimFence, claimsOn } from "../../../state/data/claims.js";
+import { nameOfMachine } from "../../../state/membership/roster.js";
+import { hasHome, modelOf, volumesOf } from "../../../state/placement/ties.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, noneUnder, putOp, unchanged, unknownUnit } from "../../../state/registry.js";
-import { nameOfMachine } from "../../../state/roster.js";
-import { isCompletedJob, runOf } from "../../../state/run.js";
-import { hasHome, modelOf, volumesOf } from "../../../state/ties.js";
-import { isFromCompose } from "../../../state/unit-models.js";
-import { readOrRefuse } from "../../../state/unreadable.js";
+import { isCompletedJob, runOf } from "../../../state/runs/run.js";
+import { isFromCompose } from "../../../state/units/unit-models.js";
+import { readOrRefuse } from "../../../state/view/unreadable.js";
+import {
+  deleteOp,
+  noneUnder,
+  putOp,
+  unchanged,
+  unknownUnit,
+} from "../../../state/writes/registry.js";
 import {
   findMachine,
   findVolume,

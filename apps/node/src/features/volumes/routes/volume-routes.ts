@@ -6,7 +6,7 @@ import { bodyOf, streamJob } from "../../../api/job-stream.js";
 import { type Call, type Router, readJson } from "../../../api/router.js";
 import { unitName } from "../../../api/unit-routes.js";
 import { NodeError } from "../../../errors.js";
-import { modelOf } from "../../../state/ties.js";
+import { modelOf } from "../../../state/placement/ties.js";
 import { allModels, findMachine, findVolume, listVolumes, unknownVolume } from "../catalog.js";
 import { conflict } from "../context.js";
 import { chooseHome } from "../controller/homes.js";

@@ -1,6 +1,6 @@
 import type { FindingCode, KnownFinding } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
-import { nameOfMachine } from "../../../state/roster.js";
+import { nameOfMachine } from "../../../state/membership/roster.js";
 import type { VolumeContext } from "../context.js";
 import { keptCopies } from "../copies.js";
 import { activeMove } from "../placement.js";

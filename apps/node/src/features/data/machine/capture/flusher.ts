@@ -1,6 +1,6 @@
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { withOutput } from "../../../../agent/health/check-output.js";
-import { unitStatus } from "../../../../agent/unit-status.js";
+import { unitStatus } from "../../../../agent/host/unit-status.js";
 import { NodeError } from "../../../../errors.js";
 import { withLimit } from "../../../../limited.js";
 import type { BeforeCommand } from "../../records.js";

@@ -1,7 +1,7 @@
 import { constants, lstat, open, realpath } from "node:fs/promises";
 import { join, posix } from "node:path";
 import { NodeError } from "../../../../errors.js";
-import { DOCKER_ENGINE } from "../../../../state/docker-engine.js";
+import { DOCKER_ENGINE } from "../../../../state/capabilities/docker-engine.js";
 import type { FeatureContext } from "../../../feature.js";
 import type { CapturedData } from "../../capture-choice.js";
 import { DataMap, type Overlap } from "../../map.js";

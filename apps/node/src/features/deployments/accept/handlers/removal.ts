@@ -1,7 +1,7 @@
 import type { DeploymentPlan, DownRequest, RemoveRequest } from "@flotilla/client";
 import type { Caller } from "../../../../api/auth/caller.js";
 import { encodeRecord } from "../../../../state/records.js";
-import { deleteOp, putOp } from "../../../../state/registry.js";
+import { deleteOp, putOp } from "../../../../state/writes/registry.js";
 import { lastFilesKey, listData, loadDeclaration, ownedVolumes } from "../../../projects/index.js";
 import { withData } from "../../checkpoints/plan/index.js";
 import { planCopy, saveCopy } from "../../copies/plan-copy.js";

@@ -1,5 +1,5 @@
-import { desireOp, unchanged } from "../../../../state/registry.js";
-import { isFinished, runOf } from "../../../../state/run.js";
+import { isFinished, runOf } from "../../../../state/runs/run.js";
+import { desireOp, unchanged } from "../../../../state/writes/registry.js";
 import {
   changesDeclaration,
   checkDefinitions,

@@ -1,6 +1,6 @@
 import type { VolumeInfo } from "@flotilla/client";
 import { NodeError } from "../../../../errors.js";
-import { downMachines, nameOfMachine } from "../../../../state/roster.js";
+import { downMachines, nameOfMachine } from "../../../../state/membership/roster.js";
 import {
   below,
   type Checkpoint,

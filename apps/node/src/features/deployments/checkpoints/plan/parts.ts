@@ -1,7 +1,7 @@
 import type { CheckpointData, VolumeInfo } from "@flotilla/client";
 import { NodeError } from "../../../../errors.js";
-import { requireUpdated } from "../../../../state/require-updated.js";
-import { nameOfMachine } from "../../../../state/roster.js";
+import { requireUpdated } from "../../../../state/capabilities/require-updated.js";
+import { nameOfMachine } from "../../../../state/membership/roster.js";
 import { canFreeze, DataMap, type Entry, type Part, planPause } from "../../../data/index.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
 import type { PlanOptions } from "./select-data.js";

@@ -1,7 +1,7 @@
 import type { OmittedData } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../../errors.js";
-import { workersAmong } from "../../../../state/stop-order.js";
+import { workersAmong } from "../../../../state/ordering/stop-order.js";
 import { type Checkpoint, checkpointsOf, DataMap, type Part } from "../../../data/index.js";
 import { retainedBy, type StoredRevision } from "../../../projects/index.js";
 import type { DataJob, Program, Step } from "../../plan/program.js";

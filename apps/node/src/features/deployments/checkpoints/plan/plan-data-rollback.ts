@@ -1,7 +1,7 @@
 import type { DeploymentPlan, LeaveOutOffer, OmittedData, ServicePlan } from "@flotilla/client";
 import { NodeError } from "../../../../errors.js";
-import { isCompletedJob, runOf } from "../../../../state/run.js";
-import { volumesOf } from "../../../../state/ties.js";
+import { volumesOf } from "../../../../state/placement/ties.js";
+import { isCompletedJob, runOf } from "../../../../state/runs/run.js";
 import {
   type Checkpoint,
   checkpointsOf,

@@ -1,9 +1,9 @@
 import type { UnitModel } from "@flotilla/units";
-import { isBatch, launchOf } from "../../../../state/launch.js";
-import { withContainers } from "../../../../state/pods.js";
 import type { Desired } from "../../../../state/records.js";
-import { holdsNothing, isFinished, runOf } from "../../../../state/run.js";
-import { parseUnit } from "../../../../state/unit-models.js";
+import { isBatch, launchOf } from "../../../../state/runs/launch.js";
+import { holdsNothing, isFinished, runOf } from "../../../../state/runs/run.js";
+import { withContainers } from "../../../../state/units/pods.js";
+import { parseUnit } from "../../../../state/units/unit-models.js";
 import type { Checkpoint } from "../../../data/index.js";
 import type { StoredRevision } from "../../../projects/index.js";
 import { templateOf } from "../../plan/names.js";

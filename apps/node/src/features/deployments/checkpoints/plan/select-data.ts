@@ -1,7 +1,7 @@
 import type { OmittedData } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
-import { withContainers } from "../../../../state/pods.js";
-import { parseUnit } from "../../../../state/unit-models.js";
+import { withContainers } from "../../../../state/units/pods.js";
+import { parseUnit } from "../../../../state/units/unit-models.js";
 import {
   beforeCommands,
   below,

@@ -1,0 +1,296 @@
+import { messageOf } from "@flotilla/internal";
+import type { JobResult, LocalSupervisor, Supervisor } from "@flotilla/supervisor";
+import type { Logger } from "pino";
+import { unitStatus } from "../host/unit-status.js";
+import type { Exit } from "../runs/run-recorder.js";
+
+/** The desired state of one unit on this machine. */
+export interface UnitTarget {
+  readonly hash: string;
+  readonly content: string;
+  /** The desired launch. Undefined if the unit should only be loaded. */
+  readonly launch: string | undefined;
+  /** Whether that launch has ended permanently, here or on another machine. */
+  readonly finished: boolean;
+  /** How it has ended, if that is known. */
+  readonly exit?: Exit;
+}
+
+/** The local state of a loaded unit. */
+export interface LoadedUnit {
+  readonly hash: string;
+  /** The launch that the unit was started for, whatever the outcome. */
+  readonly launch: string | undefined;
+  /** The result of that start. Undefined while it is in progress. */
+  readonly started?: JobResult | undefined;
+  /** When that start ended or, while it is in progress, began. Milliseconds since the epoch. */
+  readonly startedAt?: number | undefined;
+}
+
+/** What the next flotillad must know about a launched unit. */
+export type Launched = Omit<LoadedUnit, "hash"> & { readonly launch: string };
+
+export interface UnitWorkerOptions {
+  readonly name: string;
+  readonly supervisor: Supervisor & Pick<LocalSupervisor, "pendingStart" | "content">;
+  readonly log: Logger;
+  /** Called when {@link UnitWorker.loaded} changes. */
+  readonly onLoaded: (name: string) => void;
+  /** The unit's state, if it was adopted from an earlier flotillad. */
+  readonly adopted?: LoadedUnit | undefined;
+  /** Called and awaited before the unit is stopped. */
+  readonly beforeStop: (name: string) => Promise<void>;
+  /** Called when a start begins and when it ends, and with undefined when the unit is stopped. */
+  readonly onLaunched: (name: string, launched: Launched | undefined) => void;
+  /** Called in place of a start, for a launch that has ended before. */
+  readonly onRestored?: (name: string, launch: string, exit: Exit) => void;
+  /** Called when a background operation ends, so that the agent reconciles again. */
+  readonly onSettled: () => void;
+}
+
+/**
+ * Reconciles one unit on this machine with its desired state. Loading and starting are separate
+ * steps, so that all units are loaded before any that may require another is started. A unit is
+ * started once per launch; after that its Restart= policy applies.
+ *
+ * Starts and stops are not awaited: each may last as long as the unit's own timeouts, and must not
+ * delay other units.
+ */
+export class UnitWorker {
+  readonly #name: string;
+  readonly #supervisor: UnitWorkerOptions["supervisor"];
+  readonly #log: Logger;
+  readonly #onLoaded: (name: string) => void;
+  readonly #onSettled: () => void;
+  readonly #onLaunched: UnitWorkerOptions["onLaunched"];
+  readonly #onRestored: UnitWorkerOptions["onRestored"];
+  readonly #beforeStop: UnitWorkerOptions["beforeStop"];
+  #loaded: string | undefined;
+  #launched: string | undefined;
+  #unloading = false;
+  /** A temporary stop is in progress. The next launch after it starts the unit again. */
+  #pausing = false;
+  /** The number of starts in progress. They may be waiting for other units. */
+  #starts = 0;
+  /** The machine's load count when a start was refused for a missing dependency. */
+  #refusedAt: number | undefined;
+  /** The result of the last start. */
+  #started: JobResult | undefined;
+  #startedAt: number | undefined;
+
+  constructor(options: UnitWorkerOptions) {
+    this.#name = options.name;
+    this.#supervisor = options.supervisor;
+    this.#log = options.log.child({ unit: options.name });
+    this.#onLoaded = options.onLoaded;
+    this.#onSettled = options.onSettled;
+    this.#onLaunched = options.onLaunched;
+    this.#onRestored = options.onRestored;
+    this.#beforeStop = options.beforeStop;
+    const { adopted } = options;
+    this.#loaded = adopted?.hash;
+    this.#launched = adopted?.launch;
+    this.#started = adopted?.started;
+    this.#startedAt = adopted?.startedAt;
+    if (this.#launched === undefined || this.#started !== undefined) return;
+    // The earlier flotillad did not see the end of the start. If its job is gone, so is the result.
+    const job = options.supervisor.pendingStart?.(this.#name);
+    if (job !== undefined) this.#followStart(this.#launched, job);
+    else this.#started = this.#isUp() ? "done" : "canceled";
+  }
+
+  #setLaunched(launch: string | undefined): void {
+    if (launch === undefined && this.#launched === undefined) return;
+    this.#launched = launch;
+    const start = { started: this.#started, startedAt: this.#startedAt };
+    this.#onLaunched(this.#name, launch === undefined ? undefined : { launch, ...start });
+  }
+
+  get loaded(): LoadedUnit | undefined {
+    const hash = this.#loaded;
+    if (hash === undefined) return undefined;
+    return { hash, launch: this.#launched, started: this.#started, startedAt: this.#startedAt };
+  }
+
+  /** Whether the unit is being paused or unloaded. */
+  get isLeaving(): boolean {
+    return this.#pausing || this.#unloading;
+  }
+
+  /**
+   * Loads, replaces or unloads. A replaced unit is unloaded first, and loaded by a later call.
+   * Resolves to true when the unit was loaded.
+   */
+  async prepare(target: UnitTarget | undefined): Promise<boolean> {
+    if (this.#unloading) return false;
+    if (target !== undefined && this.#loaded === target.hash) {
+      // A file with the same hash changes only how the unit is managed. Loading it restarts nothing.
+      const isChanged = this.#supervisor.content(this.#name) !== target.content;
+      if (isChanged) await this.#supervisor.load(this.#name, target.content);
+      return false;
+    }
+    if (this.#loaded !== undefined) {
+      this.#unload();
+      return false;
+    }
+    if (target === undefined) return false;
+    this.#log.info({ hash: target.hash.slice(0, 7) }, "loading");
+    await this.#supervisor.load(this.#name, target.content);
+    this.#loaded = target.hash;
+    this.#onLoaded(this.#name);
+    return true;
+  }
+
+  /**
+   * Starts or stops the unit. `loads` counts the units loaded on this machine so far, plus the
+   * dependencies on other machines. A start that was refused for a missing dependency is retried
+   * when that count grows.
+   */
+  launch(target: UnitTarget | undefined, loads: number): void {
+    if (target === undefined || this.#unloading || this.#loaded !== target.hash) return;
+    if (this.#pausing) return;
+    const { launch, finished, exit } = target;
+    if (launch === undefined) {
+      if (this.#refusedAt !== undefined) this.#forgetRefusal();
+      if (this.#launched !== undefined) this.#stop();
+    } else if (this.#launched === launch) return;
+    else if (finished) {
+      this.#started = exit?.failed ? "failed" : "done";
+      this.#setLaunched(launch);
+      if (exit !== undefined) this.#onRestored?.(this.#name, launch, exit);
+      this.#onLoaded(this.#name);
+    } else if (this.#refusedAt !== loads) this.#start(launch, loads);
+  }
+
+  #forgetRefusal(): void {
+    this.#refusedAt = undefined;
+    this.#started = undefined;
+    this.#onLoaded(this.#name);
+  }
+
+  #start(launch: string, loads: number): void {
+    // An earlier failure must not block this launch, or be reported as its result while it waits.
+    // A unit that was stopped between two restarts is inactive, but may have used up its start limit.
+    const { active, restarts = 0 } = unitStatus(this.#supervisor, this.#name) ?? {};
+    const hasFailed = active === "failed" || (active === "inactive" && restarts > 0);
+    if (this.#launched !== undefined || hasFailed) this.#supervisor.resetFailed(this.#name);
+    this.#refusedAt = undefined;
+    this.#started = undefined;
+    this.#startedAt = Date.now();
+    this.#setLaunched(launch);
+    this.#log.info("starting");
+    // Notify now: a unit that is already up, or cannot be started at all, causes no state change.
+    this.#onLoaded(this.#name);
+    this.#followStart(launch, this.#supervisor.start(this.#name), loads);
+  }
+
+  #followStart(launch: string, job: Promise<JobResult>, loads?: number): void {
+    this.#starts++;
+    const started = job.finally(() => this.#starts--);
+    this.#follow("start", started, (result) => {
+      if (this.#launched !== launch) return;
+      this.#started = result;
+      this.#startedAt = Date.now();
+      const isRefused = result === "missing" || result === "refused";
+      this.#setLaunched(isRefused ? undefined : launch);
+      if (result === "missing") this.#refusedAt = loads;
+      if (isRefused) this.#onSettled();
+      this.#onLoaded(this.#name);
+    });
+  }
+
+  /**
+   * Stops the unit immediately, without withdrawing it first, because the machine is partitioned.
+   * The next `launch` starts it again, unless it had already exited: that launch is over and may
+   * have completed its work.
+   */
+  letGo(): void {
+    if (this.#isUp()) this.#stop(Promise.resolve());
+  }
+
+  /**
+   * Stops the unit gracefully, so that the next `launch` or its trigger starts it again, as after
+   * `letGo`. That launch also starts a unit that is down because a dependency failed or, if
+   * `isBound`, because it stopped with one.
+   */
+  pause(isBound: boolean): void {
+    if (this.#pausing) return;
+    const isDown = this.#launched !== undefined && (this.#started === "dependency" || isBound);
+    if (!this.#isUp() && !isDown) return;
+    this.#pausing = true;
+    this.#stop(this.#beforeStop(this.#name), () => {
+      this.#pausing = false;
+      this.#onSettled();
+    });
+  }
+
+  /** Lets the next `launch` start it again if it has ended. */
+  relaunch(): void {
+    if (this.#launched === undefined || this.#isUp()) return;
+    this.#supervisor.resetFailed(this.#name);
+    this.#setLaunched(undefined);
+    this.#onLoaded(this.#name);
+  }
+
+  /** Like `relaunch`, but first stops a unit that is still up, such as an unhealthy one. */
+  retry(): void {
+    if (this.#isUp()) this.pause(false);
+    else this.relaunch();
+  }
+
+  #isUp(): boolean {
+    const { active } = unitStatus(this.#supervisor, this.#name) ?? {};
+    const isUp = active !== undefined && active !== "inactive" && active !== "failed";
+    return isUp || this.#starts > 0;
+  }
+
+  #stop(before = this.#beforeStop(this.#name), then: () => void = () => undefined): void {
+    this.#setLaunched(undefined);
+    this.#log.info("stopping");
+    this.#onLoaded(this.#name);
+    const stopped = before.then(() => {
+      // If the unit was launched again meanwhile, leave it running.
+      return this.#launched === undefined ? this.#supervisor.stop(this.#name) : this.#stay();
+    });
+    this.#follow("stop", stopped, then);
+  }
+
+  #stay(): JobResult {
+    this.#onLoaded(this.#name);
+    return "canceled";
+  }
+
+  #unload(): void {
+    this.#unloading = true;
+    this.#setLaunched(undefined);
+    this.#refusedAt = undefined;
+    this.#log.info("unloading");
+    const unloaded = this.#beforeStop(this.#name).then(() => this.#supervisor.unload(this.#name));
+    unloaded.then(
+      () => {
+        this.#unloading = false;
+        this.#loaded = undefined;
+        this.#onLoaded(this.#name);
+        this.#onSettled();
+      },
+      (error: unknown) => {
+        // Retried at the next reconcile, not immediately.
+        this.#unloading = false;
+        this.#log.warn({ reason: messageOf(error) }, "unload failed");
+      },
+    );
+  }
+
+  #follow(what: string, job: Promise<JobResult>, then: (result: JobResult) => void): void {
+    job.then(
+      (result) => {
+        this.#log.info({ result }, `${what} finished`);
+        then(result);
+      },
+      (error: unknown) => {
+        this.#log.warn({ reason: messageOf(error) }, `${what} failed`);
+        then("failed");
+      },
+    );
+  }
+}

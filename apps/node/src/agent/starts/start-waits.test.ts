@@ -1,0 +1,115 @@
+import { pino } from "pino";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { registryKeys } from "../../state/keys.js";
+import { UnitModels } from "../../state/units/unit-models.js";
+import { ClusterView } from "../../state/view/cluster-view.js";
+import { StartWaits } from "./start-waits.js";
+
+const keys = registryKeys("/flotilla");
+const FILES = {
+  "first.service": "[Container]\nImage=localhost/app\n",
+  "second.service":
+    "[Container]\nImage=localhost/app\n[X-Flotilla]\nWaitFor=first.service healthy\n",
+  "sidekick.service": "[Unit]\nBindsTo=first.service\n[Service]\nExecStart=/bin/announce\n",
+};
+
+/** After a boot, `name` depends on `first`, which is not healthy. Returns whether it waits at a time. */
+function afterBoot({
+  hasRun = true,
+  first = "launched",
+  hasQuorum = true,
+  name = "second.service",
+  newest = "",
+  view = new ClusterView({ store: undefined, keys }),
+  moreRecords = [],
+}) {
+  const records = Object.entries(FILES).flatMap(([name, content]) => [
+    { key: keys.unit(name), value: { content, hash: name } },
+    {
+      key: keys.desired(name),
+      value: { state: name === "first.service" ? first : "launched", run: "run" },
+    },
+    { key: keys.schedule(name), value: { machine: "m", reason: "" } },
+  ]);
+  const revisionOf = (key) => (key === keys.desired(newest) ? 2 : 1);
+  view.showSaved(
+    [...records, ...moreRecords].map((one) => ({
+      createRevision: 1,
+      modRevision: revisionOf(one.key),
+      ...one,
+    })),
+  );
+  vi.spyOn(view, "isSaved", "get").mockReturnValue(!hasQuorum);
+  const now = vi.spyOn(performance, "now").mockReturnValue(1_000_000);
+  onTestFinished(() => now.mockRestore());
+  const waits = new StartWaits(
+    {
+      view,
+      models: new UnitModels(),
+      machineId: "m",
+      ttlSeconds: 3,
+      runs: { hasRun: () => hasRun },
+      log: pino({ level: "silent" }),
+    },
+    new Map(),
+    undefined,
+  );
+  waits.noteRegistration();
+  waits.awaitable = ["first.service"];
+  const targets = new Map([[name, { content: FILES[name], hash: name, launch: "launch" }]]);
+  targets.set("first.service", { content: FILES["first.service"], hash: "first.service" });
+  return (seconds: number): boolean => {
+    now.mockReturnValue(1_000_000 + seconds * 1_000);
+    return waits.awaitsOthers(name, { loaded: {} }, targets);
+  };
+}
+
+it.for([true, false])("holds a container that ran before for 60 s (quorum: %s)", (hasQuorum) => {
+  expect([0, 59, 60].map(afterBoot({ hasQuorum }))).toEqual([true, true, false]);
+});
+
+it("starts it at once if its dependency is stopped", () => {
+  expect(afterBoot({ first: "loaded" })(0)).toBe(false);
+});
+
+it("holds the first start of a container without a limit", () => {
+  expect([0, 3_600].map(afterBoot({ hasRun: false }))).toEqual([true, true]);
+});
+
+it("holds a sidekick whose service was stopped after its launch, because it would start that", () => {
+  const waits = (newest) => afterBoot({ name: "sidekick.service", first: "loaded", newest })(0);
+  expect(["first.service", "sidekick.service"].map(waits)).toEqual([true, false]);
+});
+
+/** Machine m registers at revision 10. Machine `writer` has reported `first` as healthy. */
+function withHealthyState(modRevision: number, ttls: Record<string, number>) {
+  const facts = { ip: "", metadata: {}, api: "", version: "", directoryId: "", bootId: "" };
+  const machines = Object.entries(ttls).map(([id, ttlSeconds]) => ({
+    key: keys.machine(id),
+    value: { ...facts, id, name: id, schedulable: true, ttlSeconds },
+    modRevision: id === "m" ? 10 : 1,
+  }));
+  const running = { load: "loaded", active: "active", sub: "running", mainPid: 1, restarts: 0 };
+  const value = { ...running, hash: "first.service", launched: true, changedAt: 0 };
+  const state = { key: keys.state("first.service", "writer"), value, modRevision };
+
+  const view = new ClusterView({ store: undefined, keys });
+  return { view, waitsAt: afterBoot({ hasRun: false, view, moreRecords: [...machines, state] }) };
+}
+
+it("distrusts a state from before its registration for the TTL of the state's machine", () => {
+  const { waitsAt } = withHealthyState(5, { m: 3, writer: 6, slow: 48 });
+  expect([0, 6, 7].map(waitsAt)).toEqual([true, true, false]);
+});
+
+it("assumes the longest TTL for a machine that it does not follow", () => {
+  const { waitsAt } = withHealthyState(5, { m: 3, slow: 48 });
+  expect([48, 49].map(waitsAt)).toEqual([true, false]);
+});
+
+it("still trusts a newer state after its own record is rewritten", () => {
+  const { view, waitsAt } = withHealthyState(11, { m: 3, writer: 3 });
+  expect(waitsAt(0)).toBe(false);
+  view.machines.get("m").modRevision = 12;
+  expect(waitsAt(1)).toBe(false);
+});

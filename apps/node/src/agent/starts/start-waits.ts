@@ -1,0 +1,163 @@
+import { NEEDS, namedBy, type UnitModel } from "@flotilla/units";
+import type { Logger } from "pino";
+import { longestTtlSeconds } from "../../state/membership/cluster-size.js";
+import { awaitedElsewhere, isElsewhere } from "../../state/ordering/dependencies.js";
+import { isHopeless, unmetConditions } from "../../state/ordering/start-conditions.js";
+import { stoppedDependency } from "../../state/ordering/stopped-dependency.js";
+import { fileOn } from "../../state/rollouts/file-on.js";
+import { recordedRunOf } from "../../state/runs/run.js";
+import { unitStatus } from "../host/unit-status.js";
+import { awaitedOffline } from "../offline/offline-plan.js";
+import type { ConnectionTemplates } from "../reconcile/connection-templates.js";
+import type { TargetSources } from "../reconcile/unit-targets.js";
+import type { UnitTarget, UnitWorker } from "../reconcile/unit-worker.js";
+import type { HostUnits } from "./host-units.js";
+
+/** The parts of the daemon that {@link StartWaits} uses. */
+export interface StartWaitsOptions extends Omit<TargetSources, "planner"> {
+  /** The host's own systemd units. Without it, none of them counts. */
+  readonly hostUnits?: HostUnits;
+  /** `--machine-ttl`, which is assumed for machines that do not record their TTL. */
+  readonly ttlSeconds: number;
+  readonly log: Logger;
+}
+
+/** Maximum wait for an ordering-only dependency on another machine, in milliseconds. */
+const EARLIER_MS = 90_000;
+/** Maximum wait of a container that ran before for its WaitFor= conditions, in milliseconds. */
+const RETURN_MS = 60_000;
+
+/** Decides whether a loaded unit must wait for other units before it starts. */
+export class StartWaits {
+  /** The units whose WaitFor= conditions count without a quorum. */
+  awaitable: readonly string[] = [];
+  /** The machine's last registration. The record's own revision also rises when the TTL changes. */
+  #registration = { atMs: 0, revision: 0 };
+  readonly #options: StartWaitsOptions;
+  readonly #workers: ReadonlyMap<string, UnitWorker>;
+  readonly #templates: ConnectionTemplates;
+  /** The time at which each unit began waiting for dependencies on other machines. */
+  readonly #heldSince = new Map<string, number>();
+  /** The time at which each unit that ran before began waiting for its WaitFor= conditions. */
+  readonly #returningSince = new Map<string, number>();
+
+  constructor(
+    options: StartWaitsOptions,
+    workers: ReadonlyMap<string, UnitWorker>,
+    templates: ConnectionTemplates,
+  ) {
+    this.#options = options;
+    this.#workers = workers;
+    this.#templates = templates;
+  }
+
+  /** Call this once the view shows the machine's new registration. */
+  noteRegistration(): void {
+    const { view, machineId } = this.#options;
+    const revision = view.machines.get(machineId)?.modRevision ?? 0;
+    this.#registration = { atMs: performance.now(), revision };
+  }
+
+  /** Forgets the waits of units that this machine no longer has. */
+  keepOnly(targets: ReadonlyMap<string, UnitTarget>): void {
+    for (const since of [this.#heldSince, this.#returningSince]) {
+      for (const name of since.keys()) if (!targets.has(name)) since.delete(name);
+    }
+  }
+
+  /** Counts the dependencies of an unstarted unit that belong to other machines. */
+  neededElsewhere(name: string, { loaded }: UnitWorker): number {
+    const { view, models, machineId } = this.#options;
+    const file = loaded?.launch === undefined ? fileOn(view, name, machineId) : undefined;
+    const model = file && models.get(name, file).model;
+    const needed = model === undefined ? [] : namedBy(model, NEEDS);
+    return needed.filter((other) => isElsewhere(other, machineId, view)).length;
+  }
+
+  /**
+   * Whether an unstarted unit must wait for units on other machines that it requires or is ordered
+   * after. A socket also waits for its service to stop, because a running service cannot be passed
+   * the socket.
+   */
+  awaitsOthers(
+    name: string,
+    { loaded }: UnitWorker,
+    targets: ReadonlyMap<string, UnitTarget>,
+  ): boolean {
+    const { view, models, machineId, log } = this.#options;
+    const target = targets.get(name);
+    const starts = target?.launch !== undefined && !target.finished;
+    const isNext = starts && loaded !== undefined && loaded.launch === undefined;
+    const model = isNext ? models.get(name, target).model : undefined;
+    if (model === undefined) {
+      this.#heldSince.delete(name);
+      this.#returningSince.delete(name);
+      return false;
+    }
+    // Otherwise BindsTo= would start a pod that is stopped or has conditions of its own.
+    const pod = model.container?.pod?.unit;
+    if (pod !== undefined && !this.#isRunning(pod)) return true;
+    if (stoppedDependency(name, view, models)) return true;
+    if (this.#awaitsConditions(model, target?.launch ?? "")) return true;
+    const holder = model.socket?.service;
+    const isLeaving = (one: string): boolean =>
+      this.#workers.get(one)?.isLeaving ?? this.#templates.isLeaving(one);
+    if (holder !== undefined && isLeaving(holder)) return true;
+    const isSettled = (other: string): boolean => view.isSaved || targets.has(other);
+    const { needed, earlier } = awaitedElsewhere(model, machineId, view, isSettled);
+    const onHost = this.#options.hostUnits?.starting(model) ?? [];
+    if (needed.length + earlier.length + onHost.length === 0) return false;
+    const since = this.#heldSince.get(name);
+    const now = performance.now();
+    if (since === undefined) {
+      this.#heldSince.set(name, now);
+      log.info({ unit: name, needed, earlier, onHost }, "waiting for dependencies");
+    }
+    return needed.length > 0 || now - (since ?? now) < EARLIER_MS;
+  }
+
+  /**
+   * The first start of a Compose container waits for its conditions. A later one only keeps the order:
+   * the members of a database cluster may need each other, and a job may have been stopped since.
+   */
+  #awaitsConditions(model: UnitModel, launch: string): boolean {
+    const { view, runs, log } = this.#options;
+    const { name } = model.name;
+    const recorded = recordedRunOf(view, name);
+    if (recorded?.launch === launch && recorded.skipsWaits) return false;
+
+    const unmet = view.isSaved
+      ? awaitedOffline(model, view, this.awaitable)
+      : unmetConditions(model, view, (writer) => this.#trustedRevision(writer));
+    if (unmet.length === 0 || !runs?.hasRun(name, launch)) return unmet.length > 0;
+    const now = performance.now();
+    const since = this.#returningSince.get(name) ?? now;
+    this.#returningSince.set(name, since);
+    if (now - since < RETURN_MS && !unmet.every((one) => isHopeless(one, view))) return true;
+    log.warn({ unit: name, unmet }, "starting a unit that ran before, without its dependencies");
+    return false;
+  }
+
+  #isRunning(unit: string): boolean {
+    if (this.#workers.get(unit)?.loaded?.launch === undefined) return false;
+    return unitStatus(this.#options.supervisor, unit)?.active === "active";
+  }
+
+  /**
+   * After a power loss the store still has the states from before it, until their leases expire. So
+   * for one TTL of their writer, only states that are newer than this machine's registration satisfy WaitFor=.
+   */
+  #trustedRevision(writer: string): number {
+    const { atMs, revision } = this.#registration;
+    const isRecent = performance.now() - atMs < (this.#ttlSecondsOf(writer) + 1) * 1_000;
+    return isRecent ? revision : 0;
+  }
+
+  #ttlSecondsOf(machine: string): number {
+    const { view, ttlSeconds } = this.#options;
+    const record = view.machines.get(machine)?.value;
+    // A worker follows only the records of its peers.
+    if (record === undefined) return longestTtlSeconds(view, ttlSeconds);
+    return record.ttlSeconds ?? ttlSeconds;
+  }
+}

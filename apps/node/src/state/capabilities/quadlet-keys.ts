@@ -1,0 +1,28 @@
+import { parseUnitFile } from "@flotilla/units";
+import { mayHaveContainers } from "../units/unit-models.js";
+
+/** The capability of a machine that loads the lines below. Release 0.5.0 refuses a file with one. */
+export const QUADLET_KEYS = "quadlet-keys";
+
+const NEWER_LINES: readonly RegExp[] = [
+  /^(?:Annotation|AutoUpdate|CgroupsMode|EnvironmentHost|ExposeHostPort|GlobalArgs|HttpProxy)=./,
+  /^(?:IP|LogOpt|PodmanArgs|Reload\w+|Retry\w*|ServiceName|Timezone)=./,
+  /^(?:Health(?:Log|Max|Startup)\w+|SecurityLabel(?:Nested|Type))=./,
+  /^AddDevice=(?:.*\s)?["']?-/,
+  /^GroupAdd=keep-groups$/,
+  /^LogDriver=(?!"?(?:journald|passthrough)"?$)./,
+  /^Mount=(?:.*,)?(?:U|chown|idmap|rw)\b/,
+  /^UserNS="?(?:keep-id|auto:)/,
+  /^Volume=.*:.*:(?:.*,)?(?:U|idmap|rslave)(?:,|$)/,
+  /^(?!(?:Exec|Entrypoint|Environment|HealthCmd|Label)=).*\$[\w{]/,
+];
+
+/** Whether a container or pod needs a machine with {@link QUADLET_KEYS}. */
+export function needsQuadletKeys(content: string): boolean {
+  if (!mayHaveContainers(content)) return false;
+  return parseUnitFile(content).assignments.some(
+    ({ section, key, value }) =>
+      (section === "Container" || section === "Pod") &&
+      NEWER_LINES.some((pattern) => pattern.test(`${key}=${value}`)),
+  );
+}

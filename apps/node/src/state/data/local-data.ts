@@ -1,0 +1,82 @@
+import { parseUnitFile, type UnitModel } from "@flotilla/units";
+import { staysPut } from "../placement/ties.js";
+import { isFromCompose } from "../units/unit-models.js";
+
+/**
+ * Paths below these hold no lasting data, and /etc is mounted for its configuration. Compose
+ * unpacks its uploads into the cache directory, %C, before each start.
+ */
+const NOT_DATA = /^(?:\/(?:dev|etc|proc|run|sys|tmp|var\/run|var\/tmp)|%[tTCEV])(?:\/|$)/;
+
+/** Containers share sockets and scratch files in volumes at these paths. */
+const TEMPORARY = /^(?:\/var)?\/(?:run|tmp)(?:\/|$)/;
+
+/** Tells whether `path` is `outer` or lies in it. An empty `outer` is the root of relative paths. */
+export function isWithin(path: string, outer: string): boolean {
+  if (outer === "") return !path.startsWith("/");
+  if (!path.startsWith(outer)) return false;
+  return path.length === outer.length || outer.endsWith("/") || path[outer.length] === "/";
+}
+
+/** Tells whether a path of the host may hold lasting data. */
+export function isDataPath(path: string): boolean {
+  return !NOT_DATA.test(path);
+}
+
+/** Tells whether a container's path holds only sockets and scratch files. */
+export function isTemporaryPath(path: string): boolean {
+  return TEMPORARY.test(path);
+}
+
+/** Returns the advice for a unit that would leave its data behind, in the terms of its source file. */
+export function stickyHint(content: string): string {
+  return isFromCompose(content)
+    ? "mount a named volume under the service's volumes, or set its x-flotilla.sticky to true to wait for the machine, or to false to accept this"
+    : "add Sticky=yes to [X-Flotilla] to wait for the machine, or Sticky=no to accept this";
+}
+
+/** Describes the directories of the host that a unit keeps data in. Flotilla never copies them. */
+export function hostDataOf(model: UnitModel, content: string): string[] {
+  const given = content.includes("StateDirectory")
+    ? parseUnitFile(content).values("Service", "StateDirectory")
+    : [];
+  const state = given.slice(given.lastIndexOf("") + 1).map((value) => `StateDirectory=${value}`);
+  const binds = ((model.pod ?? model.container)?.binds ?? [])
+    .filter(({ source, readOnly }) => !readOnly && isDataPath(source))
+    .map(({ source }) => source);
+  return [...state, ...binds];
+}
+
+/**
+ * Returns a warning if a unit has data on its machine and can be moved away from it.
+ * `imageVolumes` are the VOLUME paths of its image, if they are known.
+ */
+export function dataLossWarning(
+  model: UnitModel,
+  content: string,
+  imageVolumes: readonly string[] = [],
+): string | undefined {
+  if (model.flotilla.sticky !== undefined || staysPut(model)) return undefined;
+  const declared = ((model.pod ?? model.container)?.volumes ?? []).map(
+    ({ destination }) => destination,
+  );
+  const anonymous = [...new Set([...declared, ...imageVolumes])].filter(
+    (path) => !isTemporaryPath(path),
+  );
+  const places = [
+    ...hostDataOf(model, content),
+    ...anonymous.map((path) => `an anonymous volume at ${path}`),
+  ];
+  if (places.length === 0) return undefined;
+  const printable = places.join(", ").replaceAll(/\p{Cc}/gu, "?");
+  return `it keeps data on its machine (${printable}) and would start without it on another`;
+}
+
+/** States what the failover of a unit's standby volumes can lose. Compose's plan has its own line. */
+export function standbyWarnings({ name, flotilla }: UnitModel, content: string): string[] {
+  return (flotilla.volumePolicies ?? []).flatMap(({ volume, standby }) =>
+    standby === undefined || isFromCompose(content)
+      ? []
+      : `${name.name}: note: a failover of volume ${volume} can lose up to ${standby.maxLossMs / 1_000} s of writes`,
+  );
+}

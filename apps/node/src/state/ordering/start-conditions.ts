@@ -1,0 +1,110 @@
+import type { StartCondition, UnitModel } from "@flotilla/units";
+import type { StateRecord } from "../records.js";
+import { launchOf } from "../runs/launch.js";
+import { hasEarlierResult, isClosed, isCompletedJob, runOf } from "../runs/run.js";
+import { withContainers } from "../units/pods.js";
+import type { ClusterView } from "../view/cluster-view.js";
+
+/**
+ * Returns the WaitFor= conditions of a unit that are not met. A machine's states are disregarded if
+ * they were written before its `sinceRevision`.
+ */
+export function unmetConditions(
+  { flotilla }: UnitModel,
+  view: ClusterView,
+  sinceRevision: (machine: string) => number = () => 0,
+): readonly StartCondition[] {
+  return (flotilla.waitFor ?? []).filter((condition) => !isMet(condition, view, sinceRevision));
+}
+
+/** Returns the conditions for which a machine is holding back the start of a launched unit. */
+export function holdingConditions(
+  model: UnitModel | undefined,
+  machine: string,
+  view: ClusterView,
+): readonly StartCondition[] {
+  if (model === undefined) return [];
+  const isStarted = view.states.get(model.name.name)?.get(machine)?.value.launched;
+  return isStarted ? [] : unmetConditions(model, view);
+}
+
+/** Returns the start conditions of a unit and of its pod's containers. */
+export function conditionsOf(model: UnitModel | undefined): StartCondition[] {
+  return (model ? withContainers(model) : []).flatMap(({ flotilla }) => flotilla.waitFor ?? []);
+}
+
+/** Tells whether an unmet condition stays so until a command starts its unit. */
+export function isHopeless({ unit, state }: StartCondition, view: ClusterView): boolean {
+  const launched = namesOf(unit, view).filter((name) => launchOf(view, name) !== undefined);
+  const isOver = (name: string): boolean => {
+    const run = runOf(view, name);
+    return isClosed(run) || (run.type === "failed" && run.repeats === "if-moved");
+  };
+  return launched.every(isOver) || (state === "completed" && launched.some(isOver));
+}
+
+/** Describes conditions, as in "db@.service to be healthy". */
+export function describeConditions(conditions: readonly StartCondition[]): string {
+  const verbs = { started: "start", healthy: "be healthy", completed: "complete" };
+  return conditions.map(({ unit, state }) => `${unit} to ${verbs[state]}`).join(", ");
+}
+
+function isMet(
+  { unit, state, optional }: StartCondition,
+  view: ClusterView,
+  sinceRevision: (machine: string) => number,
+): boolean {
+  const names = namesOf(unit, view);
+  const launched = names.filter((name) => launchOf(view, name) !== undefined);
+  const statesOf = (name: string): StateRecord[] =>
+    [...(view.states.get(name) ?? [])]
+      .filter(([machine, { modRevision }]) => modRevision >= sinceRevision(machine))
+      .map(([, { value }]) => value);
+  const isLost = (name: string): boolean =>
+    isClosed(runOf(view, name)) || statesOf(name).some(isFailing);
+  if (optional && launched.every(isLost)) return true;
+  if (state === "completed") {
+    // A deployment whose job fails leaves the dependants as they were, and they must still scale and restart.
+    const isDone = (name: string): boolean =>
+      isCompletedJob(runOf(view, name)) ||
+      hasEarlierResult(view, name) ||
+      statesOf(name).some(({ done, ended }) => done === true && ended === launchOf(view, name));
+    return launched.length > 0 && launched.every(isDone);
+  }
+  if (state === "healthy") return launched.some((name) => statesOf(name).some(isHealthy));
+  return launched.some((name) => {
+    const run = runOf(view, name);
+    return isCompletedJob(run) || isClosed(run) || statesOf(name).some(hasStarted);
+  });
+}
+
+/**
+ * Returns the unit, or the instances if it is a template. This runs at every change of the cluster
+ * while a unit waits, so it parses no names.
+ */
+export function namesOf(unit: string, view: ClusterView): readonly string[] {
+  const [prefix, type] = unit.split("@.");
+  if (type === undefined) return [unit];
+  return [...view.units.keys()].filter(
+    (name) => name.startsWith(`${prefix}@`) && name.endsWith(`.${type}`),
+  );
+}
+
+function isHealthy({ active, health = "healthy" }: StateRecord): boolean {
+  return (active === "active" || active === "reloading") && health === "healthy";
+}
+
+/** As in Docker, a unit that started and then exited still counts. */
+function hasStarted({ active, sub, mainPid, ended, notStarted, container }: StateRecord): boolean {
+  if (active === "active" || (sub === "start" && mainPid > 0)) return true;
+
+  // A container that cannot be prepared, as for lack of a port, is restarted too.
+  const hasNeverRun =
+    container && container.startedAt === undefined && container.exitCode === undefined;
+  if (hasNeverRun) return false;
+  return sub === "auto-restart" || (ended !== undefined && notStarted === undefined);
+}
+
+function isFailing({ active, health, ended }: StateRecord): boolean {
+  return active === "failed" || health === "unhealthy" || ended !== undefined;
+}

@@ -1,0 +1,193 @@
+import { MACHINE_FACT_PREFIX } from "@flotilla/client";
+import { type ClusterState, type Machine, requestsOf, type UnitJob } from "@flotilla/scheduler";
+import { isValidUnitName, parseUnitName, type UnitModel } from "@flotilla/units";
+import { initFacts, withInitNeed } from "../capabilities/container-init.js";
+import { engineFacts, withEngineNeeds } from "../capabilities/docker-engine.js";
+import { withFacts } from "../capabilities/machine-facts.js";
+import type { Desired, MachineRecord } from "../records.js";
+import { isClusterTimer, launchOf, triggeredBy } from "../runs/launch.js";
+import { holdsNothing, isStoppedAfterExit, runOf, staysFinished } from "../runs/run.js";
+import { portClaimsOf } from "../units/port-claims.js";
+import type { ParsedUnit, UnitModels } from "../units/unit-models.js";
+import type { ClusterView } from "../view/cluster-view.js";
+import { tieOf } from "./ties.js";
+import { rulingTimer, withTimerRules } from "./timer-rules.js";
+
+/** The scheduler sees Machine= as a requirement on this metadata key. */
+const NAME_FACT = "flotilla.name";
+/** Spread= with this key distributes instances over machines. Rebalance=yes implies it. */
+const MACHINE_FACT = "flotilla.machine";
+
+/**
+ * Converts the view to the scheduler's input. Templates and units that do not parse are left out.
+ */
+export function clusterState(view: ClusterView, models: UnitModels): ClusterState {
+  const machines = [...view.machines.values()].map(({ value }) => machineOf(value));
+  const units: UnitJob[] = [];
+  for (const name of view.units.keys()) {
+    const job = jobOf(name, view, models);
+    if (job !== undefined) units.push(job);
+  }
+  const placements = new Map<string, string>();
+  for (const [name, { value }] of view.schedule) placements.set(name, value.machine);
+  models.keepOnly(view.units);
+  return { machines, units, placements };
+}
+
+/** Converts a machine's record to the scheduler's input. */
+export function machineOf(record: MachineRecord): Machine {
+  const metadata = {
+    ...withFacts(record),
+    ...engineFacts(record.capabilities),
+    ...initFacts(record.capabilities),
+    [MACHINE_FACT]: record.id,
+    [NAME_FACT]: record.name,
+  };
+  const { id, schedulable, capacity, availability: asked = "active" } = record;
+  const availability = schedulable ? asked : "leaving";
+  const avoided = record.disk === "full" && { avoided: true };
+  return { id, metadata, availability, ...(capacity && { capacity }), ...avoided };
+}
+
+/** Returns the model of a unit that a machine can run. It is much cheaper than {@link jobOf}. */
+export function runnableModel(
+  name: string,
+  view: ClusterView,
+  models: UnitModels,
+): UnitModel | undefined {
+  const unit = view.units.get(name)?.value;
+  // A foreign key, or one from a newer version, must not stop the engine.
+  if (unit === undefined || !isValidUnitName(name) || parseUnitName(name).isTemplate) {
+    return undefined;
+  }
+  const { model } = models.get(name, unit);
+  return model === undefined || isClusterTimer(model) ? undefined : model;
+}
+
+/**
+ * Converts a unit to the scheduler's input. Returns undefined if no machine can run it. Pass `timer`
+ * for a run that this timer is about to launch.
+ */
+export function jobOf(
+  name: string,
+  view: ClusterView,
+  models: UnitModels,
+  timer?: string,
+): UnitJob | undefined {
+  const unit = view.units.get(name)?.value;
+  if (unit === undefined || runnableModel(name, view, models) === undefined) return undefined;
+  const desired = view.desired.get(name)?.value.state ?? "inactive";
+  const parsed = models.get(name, unit);
+  const own = jobFrom(name, desired, parsed, view);
+  if (own === undefined || parsed.model === undefined) return undefined;
+  const job = underTimer(own, timer ?? rulingTimer(parsed.model, view, models), view, models);
+  const failure = view.failures.get(name)?.value;
+  const failedOn = failure?.launch === launchOf(view, name) ? (failure?.on ?? []) : [];
+  const run = runOf(view, name);
+  const finished = holdsNothing(run);
+  const hasExited = staysFinished(run) || isStoppedAfterExit(view, name);
+  const isOver = timer === undefined && !finished && hasExited;
+  // With `max_replicas_per_node: 1`, a replica's room is its machine.
+  const excludesSiblings = parsed.compose !== undefined && job.fleet.conflicts.length > 0;
+  const pod = parsed.model.container?.pod?.unit;
+  const podFile = pod && view.units.get(pod)?.value;
+  const priority = podFile ? models.get(pod, podFile).placement.priority : undefined;
+  return {
+    ...(isOver ? withoutReservations(job) : withRequestTime(job, excludesSiblings, view)),
+    ...(isOver && excludesSiblings && { exited: true }),
+    ...(priority === undefined ? {} : { priority }),
+    ...(failedOn.length === 0 ? {} : { failedOn }),
+    ...(finished ? { finished } : {}),
+  };
+}
+
+/**
+ * Dates a job's requests by the last change of its file or desired state. A finished container that
+ * starts again then yields to the units that have taken its room.
+ */
+function withRequestTime(
+  job: UnitJob,
+  excludesSiblings: boolean,
+  { units, desired }: ClusterView,
+): UnitJob {
+  const { name, requests = {} } = job;
+  if (Object.keys(requests).length === 0 && !excludesSiblings) return job;
+  const revisions = [units, desired].map((records) => records.get(name)?.modRevision ?? 0);
+  return { ...job, requestedAt: Math.max(...revisions) };
+}
+
+/** Frees the CPU, memory and ports of a finished container that keeps its machine. */
+function withoutReservations(job: UnitJob): UnitJob {
+  const ports = (job.ports ?? []).map((claim) => ({ ...claim, released: true }));
+  return { ...job, requests: {}, ports };
+}
+
+/**
+ * Like {@link jobOf}, for a unit file that need not be in the cluster. The unit counts as never
+ * started.
+ */
+export function jobFrom(
+  name: string,
+  desired: Desired,
+  { model, placement }: ParsedUnit,
+  view?: ClusterView,
+): UnitJob | undefined {
+  if (model === undefined || isClusterTimer(model)) return undefined;
+  // A pod makes the requests of its containers.
+  const requests = model.container?.pod ? {} : requestsOf(model, placement);
+  const ports = portClaimsOf(model);
+  const tie = view && tieOf(model, view);
+  const fleet = onNamedMachines(
+    withInitNeed(withEngineNeeds(besideTriggered(model), model), model),
+    model.flotilla.machines,
+  );
+  return {
+    name,
+    desired,
+    fleet: view ? onCapableMachines(fleet, model, view) : fleet,
+    ...placement,
+    ...(model.flotilla.rebalance && !placement.spread?.length && { spread: [MACHINE_FACT] }),
+    requests,
+    ...(ports.length > 0 && { ports }),
+    ...(tie && { tie }),
+  };
+}
+
+function underTimer(
+  job: UnitJob,
+  name: string | undefined,
+  view: ClusterView,
+  models: UnitModels,
+): UnitJob {
+  if (name === undefined) return job;
+  const file = view.units.get(name)?.value;
+  const { model, placement } = (file && models.get(name, file)) ?? {};
+  if (model === undefined || placement === undefined) return job;
+  const fleet = onNamedMachines(model.fleet, model.flotilla.machines);
+  return withTimerRules(job, { ...placement, name, fleet });
+}
+
+function onCapableMachines(
+  fleet: UnitModel["fleet"],
+  model: UnitModel,
+  view: ClusterView,
+): UnitModel["fleet"] {
+  const needed = view.constraints.flatMap((rule) => rule.capabilities?.(model, view) ?? []);
+  if (needed.length === 0) return fleet;
+  const machineMetadata = new Map(fleet.machineMetadata);
+  for (const name of needed) machineMetadata.set(`${MACHINE_FACT_PREFIX}${name}`, ["yes"]);
+  return { ...fleet, machineMetadata };
+}
+
+function onNamedMachines(fleet: UnitModel["fleet"], names?: readonly string[]): UnitModel["fleet"] {
+  if (names === undefined) return fleet;
+  return { ...fleet, machineMetadata: new Map([...fleet.machineMetadata, [NAME_FACT, names]]) };
+}
+
+/** Places a socket, path or automount with the unit that it activates, as MachineOf= would. */
+function besideTriggered(model: UnitModel): UnitModel["fleet"] {
+  const { fleet } = model;
+  const triggered = triggeredBy(model);
+  if (triggered === undefined || fleet.global || fleet.machineOf.includes(triggered)) return fleet;
+  return { ...fleet, machineOf: [...fleet.machineOf, triggered] };
+}

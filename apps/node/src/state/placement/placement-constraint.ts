@@ -1,0 +1,42 @@
+import type { Tie } from "@flotilla/scheduler";
+import type { UnitModel } from "@flotilla/units";
+import type { ClaimSource } from "../data/claims.js";
+import type { ClusterView } from "../view/cluster-view.js";
+
+/** Data that a feature keeps on one machine. */
+export interface StoredData {
+  readonly machine: string;
+  /** Such as "volume shop_data". */
+  readonly what: string;
+  /** It is a copy of a volume, and units use another. */
+  readonly isUnused?: boolean;
+  /** The unit that would start without this data on another machine. */
+  readonly unit?: string | undefined;
+  /** A drain copies it to another machine. */
+  readonly followsDrain?: boolean;
+  /** How to delete it, if neither a drain nor a move can take it off the machine. */
+  readonly hint?: string;
+}
+
+/**
+ * A feature's rule about where units may run. It may depend only on the unit's file and on records
+ * whose kind has `replans`. It also carries the feature's data and claims, which the core asks for.
+ */
+export interface PlacementConstraint extends ClaimSource {
+  /** Returns the machine that the unit must wait for, or the reason why it can run nowhere now. */
+  tie?(model: UnitModel, view: ClusterView): Tie | undefined;
+  /** Tells whether the feature itself moves the unit and its data off a drained machine. */
+  movesOnDrain?(model: UnitModel, view: ClusterView): boolean;
+  /** Tells whether a template is `start-first`. Undefined if the feature does not know it. */
+  startsFirst?(template: string, view: ClusterView): boolean | undefined;
+  /** Returns the units that may be tied although their files declare no data. */
+  tiedUnits?(view: ClusterView): Iterable<string>;
+  /** Tells whether the feature has yet to install an anonymous volume that it has filled for the unit. */
+  hasStagedData?(unit: string, view: ClusterView): boolean;
+  /** Tells whether a machine that loses its lease may kill the units that use this volume. */
+  fencesVolume?(name: string, view: ClusterView): boolean;
+  /** Lists the data that would be lost with its machine. */
+  storedData?(view: ClusterView): readonly StoredData[];
+  /** Returns the capabilities that the unit's machine needs, besides those that its pins name. */
+  capabilities?(model: UnitModel, view: ClusterView): readonly string[];
+}

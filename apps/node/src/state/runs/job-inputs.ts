@@ -1,0 +1,58 @@
+// A job is complete for the files and the data that it ran on. They are recorded with its result.
+import type { JobInputs } from "@flotilla/client";
+import type { RequestOp } from "@flotilla/kv";
+import type { UnitModel } from "@flotilla/units";
+import type { RegistryKeys } from "../keys.js";
+import { conditionsOf, namesOf } from "../ordering/start-conditions.js";
+import { modelOf } from "../placement/ties.js";
+import { encodeRecord } from "../records.js";
+import type { UnitModels } from "../units/unit-models.js";
+import type { ClusterView } from "../view/cluster-view.js";
+import { putOp } from "../writes/registry.js";
+import { timedRunOf } from "./launch.js";
+import { isCompletedJob, runOf } from "./run.js";
+
+/**
+ * Returns a job and the containers that it waits for, directly or not. It may change their data over the
+ * network. `named` returns the containers that a start condition refers to.
+ */
+export function reachOf(
+  job: UnitModel,
+  named: (unit: string) => readonly UnitModel[],
+): UnitModel[] {
+  const reach = new Set([job]);
+  // The loop also visits the containers that it adds.
+  for (const model of reach) {
+    for (const other of conditionsOf(model).flatMap(({ unit }) => named(unit))) reach.add(other);
+  }
+  return [...reach];
+}
+
+/** Returns the write that adds to the inputs of a completed job. */
+export function inputsOps(
+  { view, keys }: { readonly view: ClusterView; readonly keys: RegistryKeys },
+  job: string,
+  added: JobInputs,
+): RequestOp[] {
+  const known = view.finished.get(job)?.value;
+  if (known === undefined) return [];
+  const record = { ...known, inputs: { ...known.inputs, ...added } };
+  return [putOp(keys.finished(job), encodeRecord("finished", record))];
+}
+
+/** Returns the completed Compose jobs that can have changed the data of these units. Scheduled ones do not count. */
+export function jobsOnDataOf(
+  units: readonly string[],
+  { view, models }: { readonly view: ClusterView; readonly models: UnitModels },
+): { readonly unit: string; readonly project: string; readonly service: string }[] {
+  const named = (unit: string): UnitModel[] =>
+    namesOf(unit, view).flatMap((name) => modelOf(name, view, models) ?? []);
+  return [...view.finished.keys()].flatMap((unit) => {
+    const file = view.units.get(unit)?.value;
+    const { model, compose } = file ? models.get(unit, file) : {};
+    if (!model || !compose || !isCompletedJob(runOf(view, unit)) || timedRunOf(view, unit))
+      return [];
+    const isAffected = reachOf(model, named).some(({ name }) => units.includes(name.name));
+    return isAffected ? { unit, project: compose.project, service: compose.service } : [];
+  });
+}

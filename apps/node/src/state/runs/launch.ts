@@ -1,0 +1,73 @@
+import type { UnitModel } from "@flotilla/units";
+import type { Records } from "../records.js";
+import type { ClusterView } from "../view/cluster-view.js";
+
+export { ONE_OFF_LABEL } from "@flotilla/internal/compose";
+
+/**
+ * Returns the ID of a unit's current launch, made of its file's hash and its run, or undefined if
+ * it should not be launched. A recorded start, completion or failure applies to one launch only.
+ * Pass `hash` if a machine has a different file.
+ */
+export function launchOf(
+  view: ClusterView,
+  unit: string,
+  hash: string | undefined = view.units.get(unit)?.value.hash,
+): string | undefined {
+  const { state, run } = view.desired.get(unit)?.value ?? {};
+  if (hash === undefined || state !== "launched") return undefined;
+  return run === undefined ? hash : `${hash}/${run}`;
+}
+
+/** Returns the hash of a launch's unit file. */
+export function hashOfLaunch(launch: string): string {
+  return launch.split("/", 1)[0] ?? "";
+}
+
+/** Returns the ID of a launch's run. The first release names no runs. */
+export function runOfLaunch(launch: string): string | undefined {
+  return launch.slice(hashOfLaunch(launch).length + 1) || undefined;
+}
+
+/** Whether two launches follow from one request to start, even if the unit's file changed since. */
+export function isSameRun(a: string, b: string): boolean {
+  const run = a.slice(hashOfLaunch(a).length);
+  return a === b || (run !== "" && run === b.slice(hashOfLaunch(b).length));
+}
+
+/**
+ * Whether a unit is a batch job, which runs once per cluster and not again on each machine that it
+ * moves to. A unit that leaves state for others (RemainAfterExit=) or follows others (MachineOf=)
+ * runs wherever it is placed.
+ */
+export function isBatch({ service, fleet }: UnitModel): boolean {
+  const once = service?.type === "oneshot" && !service.remainAfterExit;
+  return once && !fleet.global && fleet.machineOf.length === 0;
+}
+
+/** Whether a timer elapses once for the whole cluster. With Global=, each machine has its own. */
+export function isClusterTimer({ timer, fleet }: UnitModel): boolean {
+  return timer !== undefined && !fleet.global;
+}
+
+/**
+ * Returns the mark of a unit's current run, if that is one run of a timer's job. Its end is then recorded,
+ * whatever the outcome, and no reboot, move or new file repeats it.
+ */
+export function timedRunOf(view: ClusterView, unit: string): Records["desired"]["timed"] {
+  const { state, run = "", timed } = view.desired.get(unit)?.value ?? {};
+  return state === "launched" && timed?.run === run ? timed : undefined;
+}
+
+/**
+ * Returns the unit that a socket, path or automount activates. Both must be on the same machine.
+ */
+export function triggeredBy({ name, socket, path, automount }: UnitModel): string | undefined {
+  if (automount) return name.name.replace(/automount$/, "mount");
+  return socket?.accept ? undefined : (socket?.service ?? path?.unit);
+}
+
+/** Returns the template that an Accept=yes socket instantiates for each connection. */
+export function servedBy({ socket }: UnitModel): string | undefined {
+  return socket?.accept ? socket.service : undefined;
+}

@@ -1,0 +1,136 @@
+import { type Pins, type RevokedUse, splitPins, withPins } from "@flotilla/client";
+import { attachmentOf, type UnitModel } from "@flotilla/units";
+import { NodeError } from "../../errors.js";
+import { needsQuadletKeys } from "../capabilities/quadlet-keys.js";
+import type { Fence, Fencing } from "../writes/registry.js";
+import { parseUnit } from "./unit-models.js";
+
+/** The facts about a caller that resolvers need. */
+export interface Submitter {
+  /** The project that the caller is limited to. */
+  readonly project?: string | undefined;
+  /** The next files of the units and templates that the same deployment changes; undefined if it removes one. */
+  readonly alongside?: ReadonlyMap<string, UnitModel | undefined>;
+  /** The source project, if that deployment is of a copy. Its record may not say so yet. */
+  readonly copyOf?: string | undefined;
+  /** Returns the digest that the deployment was planned with for an image reference. */
+  readonly digestOf?: ((reference: string) => string | undefined) | undefined;
+}
+
+/** A unit or template, and a file for it. */
+export interface NamedFile {
+  readonly name: string;
+  readonly content: string;
+}
+
+/** Checks a limited caller's file. `resolve` pins it, and the result is the file to store. */
+export type UnitAdmission = (
+  unit: { readonly project: string; readonly name: string; readonly content: string },
+  resolve: () => Promise<string>,
+) => Promise<string>;
+
+/** A unit or template that is being submitted or deployed. */
+export interface ResolveRequest extends Submitter {
+  readonly name: string;
+  readonly model: UnitModel;
+  /** The unit file as it was submitted. */
+  readonly content: string;
+  /** Pins that the file already has, as when an instance is made from a stored template. Keep them. */
+  readonly pins: Pins;
+  /** Reports a problem that does not refuse the unit, if the caller can show it. */
+  readonly warn?: ((line: string) => void) | undefined;
+}
+
+/** Resolves a unit's references to exact versions. Throws NodeError to refuse the unit. */
+export interface UnitResolver {
+  (request: ResolveRequest): Promise<Pins>;
+  /** One resolver has it. No resolver sees a limited caller's file before it has passed. */
+  readonly admit?: UnitAdmission;
+  /** Changes a file before it is checked. A deployment has done so already, to plan with the result. */
+  readonly rewrite?: (name: string, content: string, submitter: Submitter) => string;
+  /** Describes each protection that would end or be replaced if units had these files. */
+  readonly changedProtection?: (files: readonly NamedFile[]) => string[];
+  /** See {@link fenceFor}. All resolvers return the same fence, if any, so one stands for all. */
+  readonly fence?: (files: readonly NamedFile[], submitter: Submitter) => Fence | undefined;
+  /** The one with `admit` has it. See {@link revokedIn}. */
+  readonly revokedIn?: (name: string, content: string) => Pick<RevokedUse, "kind" | "name">[];
+}
+
+/** Returns the resources that a limited caller's stored file names, and its project may no longer use. */
+export function revokedIn(
+  resolvers: readonly UnitResolver[],
+  name: string,
+  content: string,
+): Pick<RevokedUse, "kind" | "name">[] {
+  return resolvers.flatMap((resolver) => resolver.revokedIn?.(name, content) ?? []);
+}
+
+/** Returns the check that keeps the write of these files from taking what another unit has or is about to get. */
+export function fenceFor(
+  resolvers: readonly UnitResolver[],
+  files: readonly NamedFile[],
+  submitter: Submitter = {},
+): Fencing {
+  return () => resolvers.flatMap(({ fence }) => fence?.(files, submitter) ?? [])[0];
+}
+
+/** Returns the unit file with the pins of all resolvers. A file that does not parse is returned unchanged. */
+export async function resolveUnit(
+  resolvers: readonly UnitResolver[],
+  name: string,
+  given: string,
+  warn?: ResolveRequest["warn"],
+  submitter: Submitter = {},
+): Promise<string> {
+  const rewrite = submitter.alongside ? undefined : resolvers.find((one) => one.rewrite)?.rewrite;
+  const content = rewrite?.(name, given, submitter) ?? given;
+  const { project } = submitter;
+  const resolve = (): Promise<string> => pinUnit(resolvers, name, content, { ...submitter, warn });
+  if (project === undefined) return resolve();
+  const admit = resolvers.find((resolver) => resolver.admit)?.admit;
+  if (admit === undefined) throw new NodeError("not-allowed", `cannot confine ${name} here`);
+  return admit({ project, name, content }, resolve);
+}
+
+async function pinUnit(
+  resolvers: readonly UnitResolver[],
+  name: string,
+  content: string,
+  caller: Pick<ResolveRequest, keyof Submitter | "warn">,
+): Promise<string> {
+  const { model } = parseUnit(name, content);
+  if (model === undefined) return content;
+  const { pins } = splitPins(content);
+  // A pod has the pins of all its containers, so it goes only where all of them can run.
+  const parts = [{ model, content }, ...(model.pod?.containers ?? [])];
+  const resolved = await Promise.all(
+    parts.flatMap(({ model, content }) =>
+      resolvers.map((resolve) =>
+        resolve({ ...caller, name: model.name.name, model, content, pins }),
+      ),
+    ),
+  );
+  const network = attachmentOf(model)?.requiresNetwork ? { "network:container": "required" } : {};
+  const waitFor = parts.some((part) => part.model.flotilla.waitFor) && {
+    "wait-for:units": "required",
+  };
+  const keys = parts.some((part) => needsQuadletKeys(part.content)) && {
+    "quadlet:keys": "required",
+  };
+  const all: Pins = Object.assign(network, waitFor, keys, ...resolved);
+  return withPins(content, model.pod ? podPins(name, all) : all);
+}
+
+/** A unit may run on any architecture that one of its pins lists, so a pod's list only the common ones. */
+function podPins(name: string, pins: Pins): Pins {
+  const keys = Object.keys(pins).filter((key) => key.startsWith("architectures:"));
+  const [first = [], ...others] = keys.map((key) => pins[key]!.split(","));
+  const common = first.filter((one) => others.every((list) => list.includes(one))).join(",");
+  if (keys.length > 0 && common === "") {
+    throw new NodeError("bad-unit", `${name}: its images have no architecture in common`, {
+      hint: "a pod runs on one machine; flotilla image ls lists the platforms of images",
+    });
+  }
+  const narrowed = Object.fromEntries(keys.map((key) => [key, common]));
+  return { ...pins, ...narrowed, "pods:namespaces": "required" };
+}
