@@ -1,18 +1,19 @@
 import { defineConfig } from "tsup";
 import { esm } from "../../tsup.base.js";
+import { bundle } from "./tsup.bundle.js";
 
-export default defineConfig(
-  esm({
-    index: "src/index.ts",
-    main: "src/daemon/main.ts",
-    "image-service": "src/features/images/service/main.ts",
-    "acme-worker": "src/features/ingress/certificates/acme/main.ts",
-    "name-server": "src/features/names/main.ts",
-    "store-proxy": "src/features/container-store/main.ts",
-    "docker-relay": "src/features/docker-api/sockets/main.ts",
-    "volume-digest": "src/features/volumes/digest/main.ts",
-    "live-copy": "src/features/volumes/live-copy/main.ts",
-    precopy: "src/features/volumes/precopy/main.ts",
-    "etcd/main": "src/etcd/main.ts",
-  }),
-);
+const modules = esm({
+  index: "src/index.ts",
+  launch: "src/daemon/launch.ts",
+  "image-service": "src/features/images/service/main.ts",
+  "acme-worker": "src/features/ingress/certificates/acme/main.ts",
+  "name-server": "src/features/names/main.ts",
+  "store-proxy": "src/features/container-store/main.ts",
+  "docker-relay": "src/features/docker-api/sockets/main.ts",
+  "volume-digest": "src/features/volumes/digest/main.ts",
+  "live-copy": "src/features/volumes/live-copy/main.ts",
+  precopy: "src/features/volumes/precopy/main.ts",
+  "etcd/main": "src/etcd/main.ts",
+});
+
+export default defineConfig([{ ...modules, clean: ["!**/*.d.ts", "!bundle.cjs"] }, bundle]);

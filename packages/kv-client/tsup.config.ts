@@ -8,7 +8,7 @@ import { esm } from "../../tsup.base.js";
 // Its licence is this package's, except for the one file that has Google's at its top.
 const wire = createRequire(import.meta.url).resolve("@bufbuild/protobuf/wire");
 const varint = readFileSync(join(wire, "../varint.js"), "utf8");
-const NOTICE = [
+export const PROTOBUF_NOTICE = [
   "// This package includes Protobuf-ES, Copyright Buf Technologies, Inc., Apache License 2.0. Its varint code is:",
   ...(varint.match(/^\/\/.*/gm) ?? []),
 ].join("\n");
@@ -19,5 +19,5 @@ export default defineConfig({
     "recipes/index": "src/recipes/index.ts",
     internal: "src/internal.ts",
   }),
-  banner: { js: NOTICE },
+  banner: { js: PROTOBUF_NOTICE },
 });

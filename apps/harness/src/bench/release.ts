@@ -26,7 +26,7 @@ export async function findRelease(release: string): Promise<string> {
   }
   // npm runs a script in its workspace, and records the user's directory in INIT_CWD.
   const root = resolve(process.env["INIT_CWD"] ?? ".", release);
-  if (["node", "cli"].every((app) => existsSync(join(root, "apps", app, "dist/main.js")))) {
+  if (["node", "cli"].every((app) => existsSync(join(root, "apps", app, "dist/index.js")))) {
     return root;
   }
   throw new Error(

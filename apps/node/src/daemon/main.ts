@@ -26,9 +26,13 @@ const EXIT_REMOVED = 78;
 
 /**
  * Runs flotillad until it is told to stop. Resolves to the exit code: 0 clean, 1 failed, 2 bad options,
- * 78 removed from the cluster.
+ * 78 removed from the cluster. `onStarted` is called once this process runs a daemon that is up.
  */
-export async function main(argv: readonly string[], environment: Environment): Promise<number> {
+export async function main(
+  argv: readonly string[],
+  environment: Environment,
+  onStarted: () => void,
+): Promise<number> {
   const delegated = await runCurrentRelease(argv, environment);
   if (delegated !== undefined) return delegated;
   let invocation: Invocation;
@@ -44,7 +48,12 @@ export async function main(argv: readonly string[], environment: Environment): P
     return 0;
   }
   const { host, setup } = invocation;
-  if (host === undefined && setup === undefined) return await start(invocation, environment);
+  if (host === undefined && setup === undefined) {
+    return await start(invocation, environment, (node) => {
+      if (invocation.dev) showDev(node);
+      onStarted();
+    });
+  }
   try {
     if (host?.type === "uninstall") {
       await (await import("./uninstall/uninstall.js")).uninstall(host, invocation, environment);
@@ -59,7 +68,10 @@ export async function main(argv: readonly string[], environment: Environment): P
     if (daemon.run !== undefined) return await daemon.run();
     // The other flags were saved.
     const flags = { "data-dir": daemon.dataDirectory };
-    return await start({ ...invocation, flags, file: undefined }, environment, daemon.onUp);
+    return await start({ ...invocation, flags, file: undefined }, environment, () => {
+      daemon.onUp?.();
+      onStarted();
+    });
   } catch (error) {
     return failure(error, NodeError.is(error) && error.code === "bad-option" ? 2 : 1);
   }
@@ -68,7 +80,7 @@ export async function main(argv: readonly string[], environment: Environment): P
 async function start(
   invocation: Invocation,
   environment: Environment,
-  onUp?: () => void,
+  onUp: (node: FlotillaNode) => void,
 ): Promise<number> {
   let source: ConfigSource;
   let config: Config;
@@ -83,7 +95,7 @@ async function start(
     return 0;
   }
   if (invocation.restore !== undefined) return await restore(config, source, invocation.restore);
-  const options = { unknown: unknownVariables(environment), onUp: invocation.dev ? showDev : onUp };
+  const options = { unknown: unknownVariables(environment), onUp };
   if (config["data-dir"] !== DEV_DEFAULTS["data-dir"]) return await run(config, source, options);
   // Only the temporary directory created here is removed, never one that the user gave.
   const temporary = mkdtempSync(join(tmpdir(), "flotilla-dev-"));
@@ -130,7 +142,7 @@ async function run(
   options: {
     /** `FLOTILLA_` variables that match no option. */
     readonly unknown: readonly string[];
-    readonly onUp: ((node: FlotillaNode) => void) | undefined;
+    readonly onUp: (node: FlotillaNode) => void;
   },
 ): Promise<number> {
   const { unknown, onUp } = options;
@@ -170,7 +182,7 @@ async function run(
     return failure(error, 1);
   }
   void notifyReady(log, notifySocket);
-  onUp?.(node);
+  onUp(node);
   compactHeapSoon();
   raiseCpuPriority().catch((error: unknown) =>
     log.debug({ reason: messageOf(error) }, "cannot raise the daemon's CPU priority"),

@@ -1,0 +1,54 @@
+// What bin/flotillad.js runs: it tunes V8 for the start, and loads the daemon from its bundle.
+import { statSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { setFlagsFromString } from "node:v8";
+import { crc32 } from "node:zlib";
+import { loadBundle } from "@flotilla/internal/code-cache";
+import type { Environment } from "./arguments.js";
+import type { main } from "./main.js";
+
+// Start-up would grow V8's young generation by 16 MB, which an idle daemon never gives back.
+// The limit is not permanent, and --optimize-for-size, --no-opt and --no-sparkplug are not set: each
+// saves at most a few more MB, and slows the store's writes by between 6% and 160%.
+const START_UP_MS = 3_000;
+const GROWTH_AT_START = "--semi-space-growth-factor=1";
+const USUAL_GROWTH = "--semi-space-growth-factor=2";
+
+/** Runs flotillad, and returns its exit code. The first daemon that comes up saves the code cache. */
+export async function launch(argv: readonly string[], environment: Environment): Promise<number> {
+  let growth = GROWTH_AT_START;
+  setFlagsFromString(growth);
+  // Most of a daemon's code runs too rarely to repay optimization. Optimizing later saves CPU time
+  // while units start. Only Node 20 has this flag.
+  if (process.versions.node.startsWith("20.")) setFlagsFromString("--interrupt-budget=1000000");
+
+  const filename = join(import.meta.dirname, "bundle.cjs");
+  const bundle = loadBundle<{ main: typeof main }>({
+    filename,
+    require: createRequire(filename),
+    cacheFile: cacheFileIn(import.meta.dirname),
+    checksum: crc32,
+  });
+  setTimeout(() => {
+    growth = USUAL_GROWTH;
+    setFlagsFromString(growth);
+  }, START_UP_MS).unref();
+
+  function saveCache(): void {
+    // V8 accepts a cache only under the flags that it was saved with.
+    setFlagsFromString(GROWTH_AT_START);
+    bundle.saveCache();
+    setFlagsFromString(growth);
+  }
+  return await bundle.exports.main(argv, environment, saveCache);
+}
+
+/**
+ * The cache is beside the bundle, so it is removed with the installation or the update slot. Returns
+ * nothing if the directory is another user's, who could then not delete it.
+ */
+function cacheFileIn(directory: string): string | undefined {
+  const isOwn = statSync(directory).uid === process.getuid?.();
+  return isOwn ? join(directory, ".code-cache/flotillad") : undefined;
+}

@@ -1,0 +1,83 @@
+// Builds dist/bundle.cjs: the daemon, its workspaces and the libraries of every start, as one script that
+// V8 can cache. Names and lines are kept, and a comment names each source file, so stack traces stay readable.
+import { readdirSync, readFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import type { Options } from "tsup";
+import { PROTOBUF_NOTICE } from "../../packages/kv-client/tsup.config.js";
+import { TEXT_LOADERS, toAscii } from "../../tsup.base.js";
+
+type Plugin = NonNullable<Options["esbuildPlugins"]>[number];
+
+const PACKAGES = join(import.meta.dirname, "../../packages");
+/** What is bundled, with its own dependencies. The script stays in memory, so rarer libraries are not. */
+const BUNDLED =
+  /^(@flotilla\/(?!dashboard)[\w-]+|@bufbuild\/protobuf|@grpc\/grpc-js|commander|dns-packet|pino|semver|valibot)(\/|$)/;
+/** grpc-js needs this only for its debugging services. */
+const UNUSED = "@grpc/proto-loader";
+/** The name of a package, as opposed to a path or a built-in module. */
+const PACKAGE_NAME = /^(@[\w-]+\/)?\w[\w.-]*(\/|$)/;
+
+/** Returns the code for the path of a source file's published package, if that is a library workspace. */
+function codeForEntryOf(file: string): string | undefined {
+  const [folder] = relative(PACKAGES, file).split("/");
+  if (folder === ".." || folder === "internal") return undefined;
+  return `require.resolve("@flotilla/${folder}")`;
+}
+
+/** Lets bundled workspaces find their files and their other dependencies from where they are installed. */
+const installedPlaces: Plugin = {
+  name: "installed-places",
+  setup(build) {
+    build.onResolve({ filter: PACKAGE_NAME }, ({ path, importer, kind }) => {
+      if (kind === "require-resolve" || path === UNUSED) return { path, external: true };
+      const isForLibrary = importer.includes("/node_modules/");
+      if (kind === "entry-point" || isForLibrary || BUNDLED.test(path)) return undefined;
+      const entry = codeForEntryOf(importer);
+      if (entry === undefined) return { path, external: true, sideEffects: false };
+      return { path, namespace: "installed", pluginData: entry, sideEffects: false };
+    });
+    build.onLoad({ filter: /./, namespace: "installed" }, ({ path, pluginData: entry }) => ({
+      contents: `module.exports = require("node:module").createRequire(${entry})("${path}");`,
+    }));
+    build.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+      const url = `require("node:url").pathToFileURL(${codeForEntryOf(path) ?? "__filename"}).href`;
+      const contents = readFileSync(path, "utf8").replaceAll("import.meta.url", url);
+      return { loader: "ts", contents };
+    });
+  },
+};
+
+/** Returns the licence of each library that esbuild's comments name. */
+function licencesIn(code: string): string[] {
+  const comments = code.matchAll(/^\/\/ (\S*node_modules\/((?:@[\w-]+\/)?[\w.-]+))\//gm);
+  const names = new Map([...comments].map(([, folder = "", name]) => [folder, name]));
+  return [...names].map(([folder, name]) => {
+    if (name === "@bufbuild/protobuf") return PROTOBUF_NOTICE;
+    const directory = join(import.meta.dirname, folder);
+    const file = readdirSync(directory).find((one) => /^licen[sc]e/i.test(one));
+    if (file === undefined) throw new Error(`cannot bundle ${name}: it has no licence file`);
+    return `/*! ${name}\n${readFileSync(join(directory, file), "utf8")}*/`;
+  });
+}
+
+export const bundle: Options = {
+  entry: { bundle: "src/daemon/main.ts" },
+  format: "cjs",
+  target: "node20",
+  loader: TEXT_LOADERS,
+  noExternal: [/./],
+  removeNodeProtocol: false,
+  minifySyntax: true,
+  esbuildPlugins: [installedPlaces],
+  plugins: [
+    {
+      name: "licences",
+      renderChunk: (code) => ({ code: toAscii([code, ...licencesIn(code)].join("\n")) }),
+    },
+  ],
+  esbuildOptions(options) {
+    options.conditions = ["@flotilla/source"];
+    // A cached script cannot call import().
+    options.supported = { "dynamic-import": false };
+  },
+};

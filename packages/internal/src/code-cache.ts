@@ -1,0 +1,91 @@
+// Runs a CommonJS bundle from V8's code cache. Node's own compile cache needs Node 22, and leaves the cost
+// of finding and loading hundreds of modules.
+import { createRequire } from "node:module";
+
+// An import of a built-in module evaluates all its lazy exports, which takes milliseconds.
+const require = createRequire(import.meta.url);
+const fs: typeof import("node:fs") = require("node:fs");
+const { dirname }: typeof import("node:path") = require("node:path");
+const { Script }: typeof import("node:vm") = require("node:vm");
+
+export interface BundleOptions {
+  /** The bundle's path. It must not call `import()`, which a cached script cannot do. */
+  readonly filename: string;
+  /** The `require` that the bundle gets. */
+  readonly require: (name: string) => unknown;
+  /** The path of the cache. Without one, the bundle is compiled at each start. */
+  readonly cacheFile: string | undefined;
+  /** Detects a cache that the disk has damaged. V8 does not, and may crash on it. */
+  readonly checksum?: (code: Buffer) => number;
+}
+
+export interface LoadedBundle<Exports> {
+  readonly exports: Exports;
+  /**
+   * Saves the functions that have run so far, unless the cache was used. It never throws: a read-only or
+   * full disk only makes the next start slower. V8 refuses a cache that was saved under other flags.
+   */
+  readonly saveCache: () => void;
+}
+
+/** Runs a bundle, from its cache if that was made for this file by this user and this Node. */
+export function loadBundle<Exports>(options: BundleOptions): LoadedBundle<Exports> {
+  const { filename, cacheFile, checksum } = options;
+  const { ino, size, ctimeMs } = fs.statSync(filename);
+  // V8 compares only the length of the source.
+  const headerOf = (code: Buffer): string =>
+    `${process.version} ${ino} ${size} ${ctimeMs} ${checksum?.(code) ?? 0}\n`;
+  const cachedData = cacheFile === undefined ? undefined : readCache(cacheFile, headerOf);
+  const source = `(function (module, require, __filename) {${fs.readFileSync(filename, "utf8")}\n})`;
+  const script = new Script(source, { filename, cachedData });
+  const module = { exports: {} as Exports };
+  script.runInThisContext()(module, options.require, filename);
+
+  function saveCache(): void {
+    if (cacheFile === undefined || script.cachedDataRejected === false) return;
+    writeCache(cacheFile, () => {
+      const code = script.createCachedData();
+      return Buffer.concat([Buffer.from(headerOf(code)), code]);
+    });
+  }
+  return { exports: module.exports, saveCache };
+}
+
+/** The file is executed, so it counts only if no other user can have written it. */
+function readCache(file: string, headerOf: (code: Buffer) => string): Buffer | undefined {
+  try {
+    const descriptor = fs.openSync(file, "r");
+    try {
+      const { uid, mode } = fs.fstatSync(descriptor);
+      if (uid !== process.getuid?.() || (mode & 0o077) !== 0) return undefined;
+      const data = fs.readFileSync(descriptor);
+      const codeStart = data.indexOf("\n") + 1;
+      const code = data.subarray(codeStart);
+      return data.toString("latin1", 0, codeStart) === headerOf(code) ? code : undefined;
+    } finally {
+      fs.closeSync(descriptor);
+    }
+  } catch {
+    return undefined;
+  }
+}
+
+/** The file is synced before it gets its name. Its content is made only once it can be written. */
+function writeCache(file: string, makeContent: () => Buffer): void {
+  // Processes in different PID namespaces can share the directory.
+  const unfinished = `${file}.${process.pid}.${process.hrtime.bigint()}`;
+  try {
+    fs.mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+    const descriptor = fs.openSync(unfinished, "wx", 0o600);
+    try {
+      fs.writeFileSync(descriptor, makeContent());
+      fs.fsyncSync(descriptor);
+      fs.renameSync(unfinished, file);
+    } finally {
+      fs.closeSync(descriptor);
+      fs.rmSync(unfinished, { force: true });
+    }
+  } catch {
+    // The next start is only slower.
+  }
+}
