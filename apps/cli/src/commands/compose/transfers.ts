@@ -7,11 +7,11 @@ import {
 } from "@flotilla/compose/convert";
 import { tryParseReference } from "@flotilla/image/reference";
 import { Exit, errorText } from "../../errors.js";
+import { transfer } from "../../images/manage.js";
 import { assignments, toCliError } from "../../images/shared.js";
 import { printable } from "../../output/printable.js";
 import { type Invocation, loadWithSelection } from "../../projects/invocation.js";
 import { digestOf, fetchImages } from "../../projects/up/images.js";
-import { transfer } from "../images/manage.js";
 
 /** The options that `pull`, `build` and `push` share. */
 interface TransferOptions {

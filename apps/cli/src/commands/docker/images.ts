@@ -2,13 +2,13 @@ import { type Client, ClientError, type ImageDetail, type ImageRemoval } from "@
 import { inspectImage, isDanglingImage, referencePattern, splitTag } from "@flotilla/client/docker";
 import { isOneOf } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
+import { type BuildOptions, build as buildImage } from "../../images/build.js";
+import { type LoginOptions, login as logIn } from "../../images/login.js";
+import { transfer } from "../../images/manage.js";
 import { printable } from "../../output/printable.js";
 import { ago } from "../../output/times.js";
 import { confirm } from "../../projects/confirm.js";
 import { muted } from "../../projects/muted.js";
-import { type BuildOptions, build as buildImage } from "../images/build.js";
-import { type LoginOptions, login as logIn } from "../images/login.js";
-import { transfer } from "../images/manage.js";
 import { type Listing, type ListOptions, printList } from "./listing.js";
 import { dockerSize, forEach, type Verb } from "./shared.js";
 

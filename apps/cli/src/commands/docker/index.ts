@@ -2,11 +2,11 @@ import { ClientError } from "@flotilla/client";
 import { type Command, Option } from "commander";
 import type { ContextOf } from "../../command-context.js";
 import { CliError, Exit } from "../../errors.js";
+import { withBuildOptions } from "../../images/build-options.js";
 import { collect } from "../../images/shared.js";
 import { refuseDockerOptions } from "../../options/docker-options.js";
 import type { Environment } from "../../options/global-options.js";
 import { type VerbAction, verbAction } from "../../projects/verb-action.js";
-import { withBuildOptions } from "../images/build-options.js";
 import { LACKING, VERBS } from "./verbs.js";
 
 /** Docker's exit code for a wrong option. Other usage errors have the code 1. */

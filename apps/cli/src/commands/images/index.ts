@@ -1,17 +1,17 @@
 import { type Command, Option } from "commander";
 import type { Context, ContextOf } from "../../command-context.js";
+import { build, buildSettings } from "../../images/build.js";
+import { networkOption, withBuildOptions } from "../../images/build-options.js";
+import { login, logout } from "../../images/login.js";
+import { pruneImages, removeImages, transfer } from "../../images/manage.js";
 import { collect, escapingErrors } from "../../images/shared.js";
 import { RUN_REPLACEMENTS, refuseDockerOptions } from "../../options/docker-options.js";
 import type { Environment } from "../../options/global-options.js";
 import { withFormat } from "../../output/format-option.js";
 import { loadImages, saveImages } from "./archives.js";
 import { autoUpdate } from "./auto-update.js";
-import { build, buildSettings } from "./build.js";
-import { networkOption, withBuildOptions } from "./build-options.js";
 import { commit, diff } from "./containers.js";
 import { inspectImages, listImages, showHistory } from "./list.js";
-import { login, logout } from "./login.js";
-import { pruneImages, removeImages, transfer } from "./manage.js";
 import { run } from "./run.js";
 
 /** Makes a command's action from a function of its context, then its arguments and options. */

@@ -3,12 +3,12 @@ import { text } from "node:stream/consumers";
 import type { BuildSettings } from "@flotilla/client";
 import type { LocalContextOptions } from "@flotilla/image/build/context";
 import { messageOf } from "@flotilla/internal";
-import type { Context } from "../../command-context.js";
-import { CliError } from "../../errors.js";
-import { implicitBuildArgs, sentContexts } from "../../images/build-inputs.js";
-import { assignments, credentialsFor, showImages } from "../../images/shared.js";
-import type { Environment } from "../../options/global-options.js";
-import { TransferProgress } from "../../output/transfer-progress.js";
+import type { Context } from "../command-context.js";
+import { CliError } from "../errors.js";
+import type { Environment } from "../options/global-options.js";
+import { TransferProgress } from "../output/transfer-progress.js";
+import { implicitBuildArgs, sentContexts } from "./build-inputs.js";
+import { assignments, credentialsFor, showImages } from "./shared.js";
 
 /** Options of `image build`. */
 export interface BuildOptions {
@@ -61,7 +61,7 @@ export async function build(
   using progress = new TransferProgress(process.stderr, { quiet });
   const { api } = context;
   const built = source
-    ? (await import("../../images/send-build.js")).sendBuild(api, {
+    ? (await import("./send-build.js")).sendBuild(api, {
         body,
         source,
         environment,

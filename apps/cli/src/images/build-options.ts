@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import { collect } from "../../images/shared.js";
+import { collect } from "./shared.js";
 
 /** Creates the option that selects the network of a build. */
 export function networkOption(help: string, ...more: string[]): Option {

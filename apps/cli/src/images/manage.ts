@@ -1,10 +1,10 @@
 import { ClientError, type ImageRemoval } from "@flotilla/client";
-import type { Context } from "../../command-context.js";
-import { Exit, errorText } from "../../errors.js";
-import { credentialsFor, familiar, showImages, toCliError } from "../../images/shared.js";
-import type { Environment } from "../../options/global-options.js";
-import { bytes } from "../../output/times.js";
-import { TransferProgress } from "../../output/transfer-progress.js";
+import type { Context } from "../command-context.js";
+import { Exit, errorText } from "../errors.js";
+import type { Environment } from "../options/global-options.js";
+import { bytes } from "../output/times.js";
+import { TransferProgress } from "../output/transfer-progress.js";
+import { credentialsFor, familiar, showImages, toCliError } from "./shared.js";
 
 /** `flotilla image pull` and `flotilla image push`. */
 export async function transfer(

@@ -2,9 +2,9 @@ import { readFile } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 import { DOCKER_HUB, parseServer } from "@flotilla/image/reference";
 import { messageOf } from "@flotilla/internal";
-import type { Context } from "../../command-context.js";
-import { CliError } from "../../errors.js";
-import { prompt } from "../../input/prompt.js";
+import type { Context } from "../command-context.js";
+import { CliError } from "../errors.js";
+import { prompt } from "../input/prompt.js";
 
 /** Options of `image login`. */
 export interface LoginOptions {
