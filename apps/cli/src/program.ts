@@ -27,7 +27,7 @@ import { addLists } from "./commands/lists.js";
 import { addMember } from "./commands/member.js";
 import { addAvailability, addRebalance } from "./commands/membership/availability.js";
 import { addMembership } from "./commands/membership/index.js";
-import { addMigrate } from "./commands/migrate.js";
+import { addMigrate } from "./commands/migrate/index.js";
 import { addNetwork } from "./commands/network.js";
 import { addPlan } from "./commands/plan.js";
 import { addPools } from "./commands/pool/index.js";

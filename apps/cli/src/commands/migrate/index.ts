@@ -1,8 +1,8 @@
 import type { Command } from "commander";
-import type { ContextOf } from "../command-context.js";
-import type { Environment } from "../options/global-options.js";
-import { formatOption } from "../output/format-option.js";
-import { verbAction } from "../projects/verb-action.js";
+import type { ContextOf } from "../../command-context.js";
+import type { Environment } from "../../options/global-options.js";
+import { formatOption } from "../../output/format-option.js";
+import { verbAction } from "../../projects/verb-action.js";
 
 /** Adds `flotilla migrate`. Its commands are loaded only when they run. */
 export function addMigrate(program: Command, context: ContextOf, environment: Environment): void {
@@ -19,9 +19,9 @@ export function addMigrate(program: Command, context: ContextOf, environment: En
       .addOption(formatOption());
 
   add("from-docker", "move projects from Docker, with their images and data (default: all)").action(
-    action(async () => (await import("../migrate/command.js")).fromDocker),
+    action(async () => (await import("../../migrate/move-projects.js")).fromDocker),
   );
   add("to-docker", "hand projects back with their present data (default: all that moved)").action(
-    action(async () => (await import("../migrate/command.js")).toDocker),
+    action(async () => (await import("../../migrate/move-projects.js")).toDocker),
   );
 }
