@@ -1,8 +1,7 @@
-// The course of both commands: continue an interrupted switch, or else plan, confirm and run a move.
+// The course of both directions: continue an interrupted switch, or else plan, confirm and run a move.
 import { VOLUME_IMPORT_CAPABILITY } from "@flotilla/client";
 import { CliError } from "../errors.js";
 import { onInterrupt } from "../local-process/on-interrupt.js";
-import { confirm } from "../projects/confirm.js";
 import type { Invocation } from "../projects/invocation.js";
 import { migrateDirectory } from "../projects/remembered.js";
 import { keepsSources } from "../projects/source/recorded.js";
@@ -12,64 +11,41 @@ import { planArrival } from "./from-docker/plan.js";
 import { isSuperseded, resumeArrival, runArrival, undoArrival } from "./from-docker/run.js";
 import { lockDirectory } from "./journal/lock.js";
 import { isSwitching, type Move } from "./journal/records.js";
-import { type Plan, type Row, refusedIn, rowsText } from "./plan/rows.js";
+import { type Plan, type Row, refusedIn } from "./plan/rows.js";
 import { openSession, type Session } from "./session.js";
 import type { Direction } from "./sides.js";
 import { planDeparture } from "./to-docker/plan.js";
 import { resumeDeparture, runDeparture } from "./to-docker/run.js";
 
-/** Options of both commands. */
-export interface MigrateOptions {
-  readonly dryRun?: boolean;
-  readonly yes?: boolean;
+/** A move that the user has asked for, and the two points at which it involves the user. */
+export interface MoveRequest {
+  readonly direction: Direction;
+  /** The projects to move. None means all that can. */
+  readonly names: readonly string[];
+  readonly dryRun: boolean;
+  readonly showPlan: (rows: readonly Row[]) => Promise<void>;
+  /** Called before the first change. Throws to refuse it. */
+  readonly requireConsent: () => Promise<void>;
 }
 
 /** One direction's way to plan and to move. */
 interface Way<P extends Plan> {
-  readonly direction: Direction;
   readonly plan: (session: Session, names: readonly string[]) => Promise<P>;
   readonly run: (session: Session, plan: P) => Promise<void>;
 }
 
-interface Result {
+/** The projects that have moved, or would in a dry run, and the plan. A resumed move has no rows. */
+export interface MoveResult {
   readonly projects: readonly string[];
   readonly rows: readonly Row[];
 }
 
-/** `flotilla migrate from-docker`. */
-export function fromDocker(
+/** Moves Compose projects from this server's Docker to the cluster, or back. */
+export async function moveProjects(
   invocation: Invocation,
-  names: readonly string[],
-  options: MigrateOptions,
-): Promise<void> {
-  return migrate(invocation, names, options, {
-    direction: "from-docker",
-    plan: planArrival,
-    run: runArrival,
-  });
-}
-
-/** `flotilla migrate to-docker`. */
-export function toDocker(
-  invocation: Invocation,
-  names: readonly string[],
-  options: MigrateOptions,
-): Promise<void> {
-  return migrate(invocation, names, options, {
-    direction: "to-docker",
-    plan: planDeparture,
-    run: runDeparture,
-  });
-}
-
-async function migrate<P extends Plan>(
-  invocation: Invocation,
-  names: readonly string[],
-  options: MigrateOptions,
-  way: Way<P>,
-): Promise<void> {
-  const { direction } = way;
-  const { dryRun = false } = options;
+  request: MoveRequest,
+): Promise<MoveResult> {
+  const { direction, dryRun } = request;
   if (process.getuid?.() !== 0) {
     throw new CliError("cannot move projects: only root can copy their data", {
       hint: "run the command with sudo on Docker's server",
@@ -86,27 +62,21 @@ async function migrate<P extends Plan>(
   });
 
   const unfinished = await unfinishedSwitch(session, dryRun);
-  const { projects, rows } = unfinished
-    ? await resume(session, unfinished, direction, names, options)
-    : await planAndRun(session, names, options, way);
-
-  // The terminal may be gone by now.
-  const text = dryRun ? "Dry run: nothing was changed.\n" : "";
-  await session.context.output
-    .show({ direction, dryRun, projects, rows }, () => text)
-    .catch(() => undefined);
+  if (unfinished) return await resume(session, unfinished, request);
+  return direction === "from-docker"
+    ? await planAndRun(session, request, { plan: planArrival, run: runArrival })
+    : await planAndRun(session, request, { plan: planDeparture, run: runDeparture });
 }
 
 async function planAndRun<P extends Plan>(
   session: Session,
-  names: readonly string[],
-  options: MigrateOptions,
+  { names, dryRun, showPlan, requireConsent }: MoveRequest,
   way: Way<P>,
-): Promise<Result> {
+): Promise<MoveResult> {
   const { context, journal, say } = session;
   await requireCapable(session);
   const plan = await way.plan(session, names);
-  if (plan.rows.length > 0) await context.output.say(`Plan:\n${rowsText(plan.rows)}`);
+  if (plan.rows.length > 0) await showPlan(plan.rows);
 
   const refused = [...refusedIn(plan.rows)];
   if (refused.length > 0 && (names.length > 0 || plan.projects.length === 0)) {
@@ -122,9 +92,9 @@ async function planAndRun<P extends Plan>(
     return plan;
   }
   if (!plan.space.fits) throw noRoomError(plan.space);
-  if (options.dryRun) return plan;
+  if (dryRun) return plan;
 
-  await requireConsent(options);
+  await requireConsent();
   await journal.reserveSpace();
   await way.run(session, plan);
   if (refused.length > 0)
@@ -148,10 +118,8 @@ async function unfinishedSwitch(session: Session, dryRun: boolean): Promise<Move
 async function resume(
   session: Session,
   move: Move,
-  direction: Direction,
-  names: readonly string[],
-  options: MigrateOptions,
-): Promise<Result> {
+  { direction, names, dryRun, requireConsent }: MoveRequest,
+): Promise<MoveResult> {
   const projects = move.projects.map(({ name }) => name);
   const state = `migrate ${move.direction} of ${projects.join(", ")} was interrupted at the step ${move.step}`;
   const isOpposed =
@@ -162,13 +130,13 @@ async function resume(
 
   const turnsAround = direction === "to-docker" && move.direction === "from-docker";
   session.say(`The last ${state}. This command ${turnsAround ? "undoes" : "continues"} it.`);
-  if (options.dryRun) return { projects, rows: [] };
+  if (dryRun) return { projects, rows: [] };
 
   await noteDeployments(session, move);
   if (move.direction === "to-docker") await resumeDeparture(session, move);
   else if (!turnsAround) await resumeArrival(session, move);
   else {
-    await requireConsent(options);
+    await requireConsent();
     await undoArrival(session, move);
   }
   return { projects, rows: [] };
@@ -180,13 +148,6 @@ async function noteDeployments({ api }: Session, move: Move): Promise<void> {
   if (arrival === undefined || arrival.hasCreated) return;
   const deployed = (await api.units()).map(projectOfUnit);
   arrival.hasCreated = move.projects.some(({ name }) => deployed.includes(name));
-}
-
-async function requireConsent({ yes }: MigrateOptions): Promise<void> {
-  if (yes || (await confirm())) return;
-  throw new CliError("the move was not confirmed; nothing was changed", {
-    hint: "answer y, or add --yes",
-  });
 }
 
 async function requireCapable({ api, machine }: Session): Promise<void> {

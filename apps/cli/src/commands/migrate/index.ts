@@ -19,9 +19,9 @@ export function addMigrate(program: Command, context: ContextOf, environment: En
       .addOption(formatOption());
 
   add("from-docker", "move projects from Docker, with their images and data (default: all)").action(
-    action(async () => (await import("../../migrate/move-projects.js")).fromDocker),
+    action(async () => (await import("./actions.js")).fromDocker),
   );
   add("to-docker", "hand projects back with their present data (default: all that moved)").action(
-    action(async () => (await import("../../migrate/move-projects.js")).toDocker),
+    action(async () => (await import("./actions.js")).toDocker),
   );
 }
