@@ -58,7 +58,15 @@ it("acts for a container under its name, and within its credential's project", a
   expect((await ask("guest-tool", "POST units/guest-tool.service/exec")).project).toBe("guest");
 });
 
+it("lets a container wait in the queue of a project that it may restart", async () => {
+  for (const method of ["PUT", "DELETE"]) {
+    await expect(ask("shop-tool", `${method} deployments/shop/1/turn`)).resolves.toBeDefined();
+  }
+});
+
 it.each([
+  ["a reader's place in the queue", "shop-reader", "PUT deployments/shop/1/turn"],
+  ["a place in another project's queue", "guest-tool", "PUT deployments/shop/1/turn"],
   ["a reader's change", "shop-reader", "POST units/shop-web.service/signal"],
   [
     "another kind of deployment",

@@ -21,6 +21,8 @@ const ALLOWED: Readonly<Record<string, DockerClient["access"]>> = {
   "PUT units/*/stop-timeout": "control",
   "PUT units/*": "control",
   "PUT deployments/*/*": "control",
+  "PUT deployments/*/*/turn": "control",
+  "DELETE deployments/*/*/turn": "control",
   "GET deployments/*/*/progress": "control",
 };
 

@@ -1,15 +1,12 @@
 // These use the operation of `flotilla docker`, so the same rules and audit entries apply. As in Docker, a
 // change goes on if its client disconnects, as one that restarts itself does.
 
-import { randomUUID } from "node:crypto";
 import { constants } from "node:os";
-import { setTimeout as sleep } from "node:timers/promises";
-import { type Client, ClientError } from "@flotilla/client";
+import { QueueTicket } from "@flotilla/client";
 import {
   type ContainerChange,
   ContainerLifecycle,
   hasEnded,
-  type LaunchRequest,
   refusalOf,
 } from "@flotilla/client/docker";
 import { apiFor } from "../access/deputy.js";
@@ -28,8 +25,6 @@ const QUEUE_MS = 300_000;
 const DEPLOYMENT_MS = 900_000;
 /** The time for a change to reach this machine's view. */
 const SEEN_MS = 5_000;
-/** The delay before a project that has another deployment is tried again. */
-const TURN_MS = 2_000;
 const TIMEOUT_MS_MAX = 2 ** 30;
 
 /** `POST /containers/ID/start`. */
@@ -109,23 +104,13 @@ function lifecycleOf({ client, backend, catalog }: DockerCall, entry: Entry): Co
       if (stopTimeoutMs !== undefined && state?.mainPid) {
         await api.containers.setStopTimeout(unit.name, stopTimeoutMs, { machine: state.machine });
       }
-      await deployInTurn(api, project, request);
+
+      await using ticket = new QueueTicket(api, project);
+      await ticket.submitInTurn({ request }, QUEUE_MS);
+      const signal = AbortSignal.timeout(DEPLOYMENT_MS);
+      await api.deployments.wait(project, ticket.id, { signal });
     },
   });
-}
-
-async function deployInTurn(api: Client, project: string, request: LaunchRequest): Promise<void> {
-  const id = randomUUID();
-  for (const deadline = performance.now() + QUEUE_MS; ; await sleep(TURN_MS)) {
-    try {
-      await api.deployments.submit(project, id, { request });
-      break;
-    } catch (error) {
-      const isBusy = ClientError.is(error) && error.code === "deployment-in-progress";
-      if (!isBusy || performance.now() > deadline) throw error;
-    }
-  }
-  await api.deployments.wait(project, id, { signal: AbortSignal.timeout(DEPLOYMENT_MS) });
 }
 
 /** The change is done. Clients expect their next inspection to show it, so this waits briefly for that. */
