@@ -70,6 +70,7 @@ export const PROXY_OPTIONS: KnownOptions<ProxyOptions> = {
   namespace: true,
   advertiseClientUrl: true,
   resolver: true,
+  onTaskOutcome: true,
   maxConcurrentStreams: true,
   clientKeepAlive: true,
   maxRequestBytes: true,

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "@flotilla/internal";
 import type { MemberOptions, StoreMember } from "@flotilla/kv";
 import { API_VERSION, KvError, startMember, startProxy } from "@flotilla/kv";
 import type { Logger } from "pino";
@@ -112,7 +113,10 @@ async function runProxy(argv: readonly string[], command: string): Promise<numbe
   warnOfIgnored(ignored, log);
   const signalled = firstSignal();
   const endpoints = srv === undefined ? options.endpoints : await clientUrls(srv);
-  const proxy = await startProxy({ ...options, endpoints });
+  const onTaskOutcome = (description: string, error: unknown): void => {
+    if (error !== undefined) log.warn({ error: messageOf(error) }, `cannot ${description}`);
+  };
+  const proxy = await startProxy({ ...options, endpoints, onTaskOutcome });
   log.info({ address: proxy.url, endpoints }, "started gRPC proxy");
   void notifyReady(log);
   log.info({ signal: await signalled }, "received signal; shutting down");

@@ -1,20 +1,26 @@
-import { setTimeout as sleep } from "node:timers/promises";
-import { anySignal } from "@flotilla/internal";
-import type { KeyValue } from "@flotilla/kv-client";
+import { anySignal, sleep } from "@flotilla/internal";
+import { type KeyValue, KvError } from "@flotilla/kv-client";
 import { openSession } from "@flotilla/kv-client/recipes";
 import { recordOf } from "./member-list.js";
+import type { ProxyOptions } from "./types.js";
 
 const RETRY_MS = 1000;
+/** A refusal lasts until someone changes the cluster, so its pause doubles up to this. */
+const REFUSED_RETRY_MS_MAX = 30_000;
+
+/** The address that a proxy registers, and the receiver of each attempt's outcome. */
+interface Place extends Pick<ProxyOptions, "onTaskOutcome"> {
+  readonly prefix: string;
+  readonly ttlSeconds: number;
+  readonly address: string;
+}
 
 /** Keeps the proxy's address registered under a prefix, and registers again after lease loss. */
 export class Registration {
   readonly #closing = new AbortController();
   readonly #done: Promise<void>;
 
-  constructor(
-    kv: KeyValue,
-    place: { readonly prefix: string; readonly ttlSeconds: number; readonly address: string },
-  ) {
+  constructor(kv: KeyValue, place: Place) {
     this.#done = this.#run(kv, place);
   }
 
@@ -24,20 +30,24 @@ export class Registration {
     await this.#done;
   }
 
-  async #run(
-    kv: KeyValue,
-    place: { readonly prefix: string; readonly ttlSeconds: number; readonly address: string },
-  ): Promise<void> {
+  async #run(kv: KeyValue, place: Place): Promise<void> {
     const { signal } = this.#closing;
+    const description = `register the proxy under ${place.prefix}`;
+    let pauseMs = RETRY_MS;
     while (!signal.aborted) {
       try {
         await using session = await openSession(kv, { ttl: place.ttlSeconds, signal });
         const record = recordOf(place.address);
         await kv.put(`${place.prefix}/${place.address}`, record, { lease: session.lease, signal });
+        place.onTaskOutcome?.(description, undefined);
+        pauseMs = RETRY_MS;
         await untilAborted(anySignal([signal, session.lost]));
-      } catch {
-        // The cluster is unreachable. Keep retrying.
-        await sleep(RETRY_MS, undefined, { signal }).catch(() => {});
+      } catch (error) {
+        if (signal.aborted) return;
+        place.onTaskOutcome?.(description, error);
+        const isRefused = KvError.is(error) && error.status !== "Unavailable";
+        pauseMs = isRefused ? Math.min(pauseMs * 2, REFUSED_RETRY_MS_MAX) : RETRY_MS;
+        await sleep(pauseMs, signal);
       }
     }
   }

@@ -56,7 +56,7 @@ const TIMEOUT_MS = 10_000;
  */
 export async function startProxy(options: ProxyOptions): Promise<StoreProxy> {
   warnOfUnknownOptions("startProxy", options, PROXY_OPTIONS);
-  const { endpoints, tls, namespace = "", resolver } = options;
+  const { endpoints, tls, namespace = "", resolver, onTaskOutcome } = options;
   if (tls?.certFile !== undefined) checkNameless(tls.certFile);
   const limits = {
     ...DEFAULT_LIMITS,
@@ -101,7 +101,7 @@ export async function startProxy(options: ProxyOptions): Promise<StoreProxy> {
     status.serve(routes);
     const address = options.advertiseClientUrl ?? url;
     const registration =
-      resolver === undefined ? null : new Registration(kv, { ...resolver, address });
+      resolver === undefined ? null : new Registration(kv, { ...resolver, address, onTaskOutcome });
     const { syncMembersMs } = options;
     // If no member responds, the current endpoints are kept.
     const sync = (): void => void kv.syncMembers().catch(() => {});

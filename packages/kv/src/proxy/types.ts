@@ -35,6 +35,11 @@ export interface ProxyOptions {
    * Registers the proxy under a lease, and reports all registered proxies to clients as members.
    */
   readonly resolver?: { readonly prefix: string; readonly ttlSeconds: number };
+  /**
+   * Called after each attempt to register, with its error if it has failed. The proxy keeps trying.
+   * It registers without credentials, so a cluster with authentication refuses it.
+   */
+  readonly onTaskOutcome?: ((description: string, error: unknown) => void) | undefined;
   /** Maximum number of concurrent calls and streams per connection. Unlimited by default. */
   readonly maxConcurrentStreams?: number;
   /** Detects dead clients and disconnects those that ping too often. */
