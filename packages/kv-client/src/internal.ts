@@ -32,7 +32,6 @@ export * from "./codec/index.js";
 export { readPairFields, writePairFields } from "./codec/pair.js";
 export { DEPTH_MAX } from "./codec/reader.js";
 export type { Writer } from "./codec/writer.js";
-export { renameSynced } from "./files/rename-synced.js";
 export {
   CALL_OPTIONS,
   DELETE_OPTIONS,

@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from "node:crypto";
-import { readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { readdir, readFile, rm, stat } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { type Client, ClientError, type ImageInfo, type PostBuild } from "@flotilla/client";
@@ -8,7 +8,7 @@ import {
   packChanges,
   type UploadedContext,
 } from "@flotilla/image/build/context";
-import { makeDirectories } from "@flotilla/internal/node";
+import { replaceFile } from "@flotilla/internal/node";
 import type { Environment } from "../options/global-options.js";
 import type { TransferProgress } from "../output/transfer-progress.js";
 import { requireUpdated } from "../require-updated.js";
@@ -83,9 +83,8 @@ async function readRecord(file: string): Promise<UploadedContext | undefined> {
 async function writeRecord(file: string, record: UploadedContext): Promise<void> {
   const directory = dirname(file);
   const temporary = join(directory, randomUUID());
-  await makeDirectories(directory, 0o700);
-  await writeFile(temporary, JSON.stringify(record));
-  await rename(temporary, file);
+  const options = { mode: 0o666, directoryMode: 0o700, temporary, isDurable: false };
+  await replaceFile(file, JSON.stringify(record), options);
   for (const name of await readdir(directory)) {
     const { mtimeMs } = await stat(join(directory, name));
     if (Date.now() - mtimeMs > UNUSED_MS_MAX) await rm(join(directory, name));

@@ -1,9 +1,10 @@
 // Docker gives a new network no subnet that has a route of the scope link. flotillad keeps such routes for
 // its networks, but it starts after Docker. A small service therefore adds them earlier in each boot.
+
 import { existsSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
+import { replaceFile } from "@flotilla/internal/node";
 import { run } from "@flotilla/internal/tree-copy";
-import { replaceFile } from "./journal/files.js";
 import type { SavedNetwork } from "./journal/records.js";
 
 const UNIT = "flotilla-subnets.service";
@@ -22,7 +23,7 @@ export async function reserveAtBoot(networks: readonly SavedNetwork[]): Promise<
 
   if (subnets.length > 0) {
     const text = unitText(subnets);
-    if (text !== installed) await replaceFile(UNIT_FILE, text, { mode: 0o644 });
+    if (text !== installed) await replaceFile(UNIT_FILE, text, { exactMode: 0o644 });
     await run(["systemctl", "enable", "--quiet", UNIT]);
   } else if (installed !== undefined) {
     await run(["systemctl", "disable", "--quiet", UNIT]);

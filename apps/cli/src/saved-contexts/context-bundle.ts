@@ -1,19 +1,17 @@
 import { createHash } from "node:crypto";
-import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { ContextBundle, NamedContext } from "@flotilla/client/context";
 import type { Environment } from "../options/global-options.js";
-import { certificatesDirectory } from "./contexts-file.js";
+import { certificatesDirectory, writePrivateFile } from "./contexts-file.js";
 
 /** Writes a bundle's certificates and key beside the contexts file, and returns its context. */
 export function storeBundle(environment: Environment, bundle: ContextBundle): NamedContext {
   const id = createHash("sha256").update(bundle.certificate).digest("hex").slice(0, 16);
   const directory = join(certificatesDirectory(environment), id);
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
   const write = (name: string, text: string): string => {
     const path = join(directory, name);
-    writeFileSync(`${path}.${process.pid}`, text, { mode: 0o600 });
-    renameSync(`${path}.${process.pid}`, path);
+    writePrivateFile(path, text);
     return path;
   };
   return {

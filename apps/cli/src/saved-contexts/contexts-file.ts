@@ -1,6 +1,6 @@
-import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type Contexts, contextsPath } from "@flotilla/client/context";
+import { replaceFileSync } from "@flotilla/internal/node";
 import type { Environment } from "../options/global-options.js";
 
 /** The directory beside the contexts file that has a folder for each stored certificate. */
@@ -8,11 +8,12 @@ export function certificatesDirectory(environment: Environment): string {
   return join(dirname(contextsPath(environment)), "certificates");
 }
 
-/** Replaces the file atomically. Only its owner can read it, because it may contain tokens. */
+/** Saves the contexts, which may contain tokens. */
 export function writeContexts(environment: Environment, contexts: Contexts): void {
-  const path = contextsPath(environment);
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  const next = `${path}.${process.pid}`;
-  writeFileSync(next, `${JSON.stringify(contexts, null, 2)}\n`, { mode: 0o600 });
-  renameSync(next, path);
+  writePrivateFile(contextsPath(environment), `${JSON.stringify(contexts, null, 2)}\n`);
+}
+
+/** Replaces a file of the user's configuration durably. Only its owner can read it. */
+export function writePrivateFile(path: string, text: string): void {
+  replaceFileSync(path, text, { directoryMode: 0o700, temporary: `${path}.${process.pid}` });
 }

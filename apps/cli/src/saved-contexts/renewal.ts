@@ -1,8 +1,9 @@
 import { createPrivateKey, createPublicKey, sign, X509Certificate } from "node:crypto";
-import { readFileSync, realpathSync, renameSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { type Client, caGeneration, RENEWAL_STATEMENT } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
+import { replaceFileSync } from "@flotilla/internal/node";
 import { CliError } from "../errors.js";
 import type { CredentialFiles, Environment } from "../options/global-options.js";
 import { certificatesDirectory } from "./contexts-file.js";
@@ -74,8 +75,7 @@ function rewrite(file: string, change: (text: string) => string): void {
     const old = readFileSync(path, "utf8");
     const text = change(old);
     if (text === old) return;
-    writeFileSync(`${path}.${process.pid}`, text, { mode: statSync(path).mode, flush: true });
-    renameSync(`${path}.${process.pid}`, path);
+    replaceFileSync(path, text, { mode: statSync(path).mode, temporary: `${path}.${process.pid}` });
   } catch (cause) {
     throw new CliError(`cannot update ${file}: ${messageOf(cause)}`, {
       hint: "make the file and its directory writable, then run flotilla context renew",

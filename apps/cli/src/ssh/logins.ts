@@ -1,8 +1,9 @@
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { contextsPath } from "@flotilla/client/context";
 import type { SshOptions } from "@flotilla/client/ssh";
 import type { Environment } from "../options/global-options.js";
+import { writePrivateFile } from "../saved-contexts/contexts-file.js";
 
 /** The way in which this computer logged in to a machine to set it up. */
 export interface Login extends Pick<SshOptions, "username" | "tunnel"> {
@@ -57,7 +58,5 @@ export function otherGates(
 export function saveLogin(environment: Environment, machineId: string, login: Login): void {
   const path = loginsPath(environment);
   const logins = { ...readLogins(environment), [machineId]: login };
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  writeFileSync(`${path}.${process.pid}`, `${JSON.stringify(logins, null, 2)}\n`, { mode: 0o600 });
-  renameSync(`${path}.${process.pid}`, path);
+  writePrivateFile(path, `${JSON.stringify(logins, null, 2)}\n`);
 }

@@ -1,39 +1,16 @@
-import {
-  closeSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { dirname } from "node:path";
+import { readFileSync } from "node:fs";
 import { messageOf } from "@flotilla/internal";
+import { replaceFileSync } from "@flotilla/internal/node";
 import * as v from "valibot";
 import { NodeError } from "../errors.js";
 
 /** Replaces a file atomically and durably. Only its owner can read it, unless `mode` says otherwise. */
 export function writeDurably(path: string, text: string, mode = 0o600): void {
-  const next = `${path}.${process.pid}.tmp`;
+  const temporary = `${path}.${process.pid}.tmp`;
   try {
-    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    writeFileSync(next, text, { mode });
-    sync(next);
-    renameSync(next, path);
-    sync(dirname(path));
+    replaceFileSync(path, text, { mode, directoryMode: 0o700, temporary });
   } catch (cause) {
-    rmSync(next, { force: true });
     throw new NodeError("failed", `cannot write ${path}: ${messageOf(cause)}`, { cause });
-  }
-}
-
-function sync(path: string): void {
-  const file = openSync(path, "r");
-  try {
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
   }
 }
 

@@ -1,7 +1,7 @@
 import { lookup } from "node:dns/promises";
 import { readFileSync } from "node:fs";
-import { rename, writeFile } from "node:fs/promises";
 import { sleep } from "@flotilla/internal";
+import { replaceFile } from "@flotilla/internal/node";
 import { KvError, type StoreMemberInfo } from "@flotilla/kv";
 import type { KeyValueClient } from "@flotilla/kv/client";
 import type { Logger } from "pino";
@@ -111,8 +111,7 @@ export class MemberFollower {
     const endpoints = [...new Set([...current, ...(usable.every(Boolean) ? [] : known)])].sort();
     if (current.length === 0 || endpoints.join() === this.#saved) return;
     this.client.setEndpoints(endpoints);
-    await writeFile(`${file}.new`, JSON.stringify({ configured, endpoints }), { flush: true });
-    await rename(`${file}.new`, file);
+    await replaceFile(file, JSON.stringify({ configured, endpoints }), { mode: 0o666 });
     this.#saved = endpoints.join();
     log.info({ endpoints }, "the store's endpoints changed");
   }

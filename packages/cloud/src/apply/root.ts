@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
-import { unlinkIfPresent } from "@flotilla/internal/node";
+import { replaceFileSync, syncPathSync, unlinkIfPresent } from "@flotilla/internal/node";
 
 /** As in Linux. */
 const SYMLINKS_MAX = 40;
@@ -63,15 +63,8 @@ export class Root {
       (owner === undefined || (old.uid === owner.uid && old.gid === owner.gid)) &&
       fs.readFileSync(real).equals(bytes);
     if (isCurrent) return false;
-    replace(real, (temporary) =>
-      withFile(temporary, "wx", (file) => {
-        fs.writeFileSync(file, bytes);
-        // chown clears the set-user-ID bit, so it comes first.
-        if (owner !== undefined) fs.fchownSync(file, owner.uid, owner.gid);
-        fs.fchmodSync(file, mode);
-        fs.fsyncSync(file);
-      }),
-    );
+    const temporary = temporaryBeside(real);
+    replaceFileSync(real, bytes, { exactMode: mode, owner, directoryMode: 0o755, temporary });
     return true;
   }
 
@@ -79,7 +72,7 @@ export class Root {
   link(path: string, target: string): boolean {
     const real = this.resolve(path);
     if (this.stat(path)?.isSymbolicLink() && fs.readlinkSync(real) === target) return false;
-    replace(real, (temporary) => fs.symlinkSync(target, temporary));
+    replaceLink(real, target);
     return true;
   }
 
@@ -93,24 +86,19 @@ export class Root {
   }
 }
 
-function replace(real: string, create: (temporary: string) => void): void {
+function temporaryBeside(real: string): string {
+  return join(dirname(real), `.cloud-config-${randomUUID()}`);
+}
+
+function replaceLink(real: string, target: string): void {
   const directory = dirname(real);
-  const temporary = join(directory, `.cloud-config-${randomUUID()}`);
+  const temporary = temporaryBeside(real);
   fs.mkdirSync(directory, { recursive: true, mode: 0o755 });
   try {
-    create(temporary);
+    fs.symlinkSync(target, temporary);
     fs.renameSync(temporary, real);
   } finally {
     unlinkIfPresent(temporary);
   }
-  withFile(directory, "r", fs.fsyncSync);
-}
-
-function withFile(path: string, flags: string, use: (file: number) => void): void {
-  const file = fs.openSync(path, flags, 0o600);
-  try {
-    use(file);
-  } finally {
-    fs.closeSync(file);
-  }
+  syncPathSync(directory);
 }

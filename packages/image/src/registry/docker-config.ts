@@ -1,8 +1,8 @@
 import { randomUUID } from "node:crypto";
-import { open, readFile, realpath, rename, rm } from "node:fs/promises";
+import { readFile, realpath } from "node:fs/promises";
 import { homedir } from "node:os";
-import { dirname, join } from "node:path";
-import { makeDirectories } from "@flotilla/internal/node";
+import { join } from "node:path";
+import { replaceFile } from "@flotilla/internal/node";
 import * as v from "valibot";
 import { ImageError } from "../errors.js";
 import {
@@ -70,20 +70,8 @@ async function readConfig(path: string): Promise<DockerConfig> {
 
 async function writeConfig(link: string, config: DockerConfig): Promise<void> {
   const path = await realpath(link).catch(() => link);
-  await makeDirectories(dirname(path), 0o700);
-  const temporary = `${path}.${randomUUID()}`;
-  try {
-    const file = await open(temporary, "wx", 0o600);
-    try {
-      await file.writeFile(`${JSON.stringify(config, undefined, "\t")}\n`);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(temporary, path);
-  } finally {
-    await rm(temporary, { force: true });
-  }
+  const text = `${JSON.stringify(config, undefined, "\t")}\n`;
+  await replaceFile(path, text, { directoryMode: 0o700, temporary: `${path}.${randomUUID()}` });
 }
 
 /** Docker files Docker Hub under the address of its first API. */

@@ -1,11 +1,12 @@
 import { createReadStream } from "node:fs";
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { replaceFile } from "@flotilla/internal/node";
 import { ImageError } from "../errors.js";
 import { digestOf, splitDigest } from "../oci/digest.js";
 import type { Descriptor, Digest } from "../oci/types.js";
 import { ignoreMissing } from "../system/failures.js";
-import { CHUNK_BYTES, publish, temporaryPath, writeAtomically } from "../system/files.js";
+import { CHUNK_BYTES, publish, temporaryPath } from "../system/files.js";
 import type { Layout } from "./layout.js";
 
 /** The error for content that differs from its descriptor. */
@@ -63,7 +64,8 @@ export class ContentStore {
   /** Stores a verified manifest or configuration, unless a sound copy is present. */
   async writeDocument(digest: Digest, bytes: Uint8Array): Promise<void> {
     if (await this.readDocument(digest, bytes.length)) return;
-    await writeAtomically(this.path(digest), bytes, temporaryPath(this.#layout.temporary));
+    const temporary = temporaryPath(this.#layout.temporary);
+    await replaceFile(this.path(digest), bytes, { temporary });
   }
 
   /** Moves a verified and synced file into the store. */

@@ -1,8 +1,8 @@
 import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { syncPath } from "@flotilla/internal/node";
+import { replaceFile, syncPath } from "@flotilla/internal/node";
 import { digestOf } from "../oci/digest.js";
-import { temporaryPath, writeAtomically } from "../system/files.js";
+import { temporaryPath } from "../system/files.js";
 import { createPrivateDirectory, type Layout } from "./layout.js";
 
 /**
@@ -40,7 +40,7 @@ export class Records<T> {
   async set(key: string, value: T): Promise<void> {
     const json = JSON.stringify({ key, value });
     if (json === JSON.stringify({ key, value: this.#entries.get(key) })) return;
-    await writeAtomically(this.#path(key), json, temporaryPath(this.#temporary));
+    await replaceFile(this.#path(key), json, { temporary: temporaryPath(this.#temporary) });
     this.#entries.set(key, value);
   }
 

@@ -1,4 +1,5 @@
 import { dirname } from "node:path";
+import { replaceFile } from "@flotilla/internal/node";
 import type { Layer, UnpackedImage } from "../api/image.js";
 import type { ImageStore } from "../api/image-store.js";
 import type { ChangesOptions, LeaseOptions } from "../api/options.js";
@@ -8,7 +9,7 @@ import { save } from "../archive/save.js";
 import type { UpperOptions } from "../layer/upper-directory.js";
 import { splitDigest } from "../oci/digest.js";
 import { errorCode, toImageError } from "../system/failures.js";
-import { temporaryPath, writeAtomically } from "../system/files.js";
+import { temporaryPath } from "../system/files.js";
 import { Progress } from "../transfer/progress.js";
 import { pull } from "../transfer/pull.js";
 import { push } from "../transfer/push.js";
@@ -103,9 +104,11 @@ export function createStore(context: StoreContext, unlock: () => Promise<void>):
     save: (images, { signal } = {}) => operations.stream(signal, (op) => save(op, images)),
     saveToFile: (images, path, { signal } = {}) =>
       run(signal, (op) =>
-        writeAtomically(path, save(op, images), temporaryPath(dirname(path))).catch((error) => {
-          throw toImageError(error, `cannot save to ${path}`);
-        }),
+        replaceFile(path, save(op, images), { temporary: temporaryPath(dirname(path)) }).catch(
+          (error) => {
+            throw toImageError(error, `cannot save to ${path}`);
+          },
+        ),
       ),
 
     unpack: (image, options = {}) => run(options.signal, (op) => unpack(op, image, options)),

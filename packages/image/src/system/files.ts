@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { readSync, writeSync } from "node:fs";
-import { open, rename, rm } from "node:fs/promises";
+import { rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { syncPath } from "@flotilla/internal/node";
 
@@ -16,26 +16,6 @@ export function temporaryPath(directory: string): string {
 export async function publish(from: string, to: string): Promise<void> {
   await rename(from, to);
   await syncPath(dirname(to));
-}
-
-/** Creates or replaces `path` atomically and durably, by way of `temporary`. */
-export async function writeAtomically(
-  path: string,
-  content: string | Uint8Array | AsyncIterable<Uint8Array>,
-  temporary: string,
-): Promise<void> {
-  const file = await open(temporary, "wx", 0o600);
-  try {
-    const isWhole = typeof content === "string" || content instanceof Uint8Array;
-    for await (const chunk of isWhole ? [content] : content) await file.writeFile(chunk);
-    await file.sync();
-    await publish(temporary, path);
-  } catch (error) {
-    await rm(temporary, { force: true });
-    throw error;
-  } finally {
-    await file.close();
-  }
 }
 
 /** Writes a whole chunk. A single write is short when the disk fills up. */

@@ -1,9 +1,8 @@
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
-import { type FileHandle, open, rm } from "node:fs/promises";
 import { fromBinary } from "@bufbuild/protobuf";
+import { replaceFile } from "@flotilla/internal/node";
 import { KvError } from "../api/errors.js";
-import { renameSynced } from "../files/rename-synced.js";
 import * as pb from "../gen/etcdserverpb/rpc_pb.js";
 import type { Caller } from "./caller.js";
 
@@ -27,42 +26,26 @@ export async function saveSnapshot(
   file: string,
   signal: AbortSignal | undefined,
 ): Promise<SavedSnapshot> {
-  const part = `${file}.part`;
-  const handle = await open(part, "w", 0o600);
-  try {
-    const saved = await receive(caller.streamAt(endpoint, PATH, Buffer.alloc(0), signal), handle);
-    await handle.sync();
-    await handle.close();
-    await renameSynced(part, file);
-    return { file, ...saved };
-  } catch (error) {
-    await handle.close().catch(() => {});
-    await rm(part, { force: true });
-    throw error;
+  const saved = { file, bytes: 0, version: "" };
+  async function* verified(): AsyncGenerator<Uint8Array> {
+    const hash = createHash("sha256");
+    // The last bytes may be the digest, so they are not hashed until more data arrives.
+    let tail = Buffer.alloc(0);
+    for await (const message of caller.streamAt(endpoint, PATH, Buffer.alloc(0), signal)) {
+      const { blob, version } = fromBinary(pb.SnapshotResponseSchema, message);
+      if (version !== "") saved.version = version;
+      yield blob;
+      saved.bytes += blob.length;
+      tail = Buffer.concat([tail, blob]);
+      const hashable = Math.max(0, tail.length - DIGEST_BYTES);
+      hash.update(tail.subarray(0, hashable));
+      tail = tail.subarray(hashable);
+    }
+    if (!hash.digest().equals(tail)) {
+      throw new KvError("corrupt", `snapshot checksum mismatch after ${saved.bytes} bytes`);
+    }
   }
-}
 
-async function receive(
-  messages: AsyncIterable<Buffer>,
-  handle: FileHandle,
-): Promise<{ readonly bytes: number; readonly version: string }> {
-  const hash = createHash("sha256");
-  let bytes = 0;
-  let version = "";
-  // The last bytes may be the digest, so they are not hashed until more data arrives.
-  let tail = Buffer.alloc(0);
-  for await (const message of messages) {
-    const { blob, version: reported } = fromBinary(pb.SnapshotResponseSchema, message);
-    version = reported === "" ? version : reported;
-    await handle.writeFile(blob);
-    bytes += blob.length;
-    tail = Buffer.concat([tail, blob]);
-    const hashable = Math.max(0, tail.length - DIGEST_BYTES);
-    hash.update(tail.subarray(0, hashable));
-    tail = tail.subarray(hashable);
-  }
-  if (!hash.digest().equals(tail)) {
-    throw new KvError("corrupt", `snapshot checksum mismatch after ${bytes} bytes`);
-  }
-  return { bytes, version };
+  await replaceFile(file, verified(), { temporary: `${file}.part` });
+  return saved;
 }

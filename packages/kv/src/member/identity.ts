@@ -1,10 +1,9 @@
 import { randomUUID } from "node:crypto";
-import { open, readFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import { makeDirectories } from "@flotilla/internal/node";
+import { replaceFile } from "@flotilla/internal/node";
 import { KvError } from "@flotilla/kv-client";
-import { renameSynced } from "@flotilla/kv-client/internal";
 import { clusterIdOf, initialMemberId } from "../server/member-record.js";
 import type { MemberSettings } from "./options.js";
 
@@ -142,15 +141,7 @@ export async function saveIdentity(directory: string, identity: Identity): Promi
   const exact = (_: string, value: unknown) => (typeof value === "bigint" ? `${value}` : value);
   const text = JSON.stringify({ version: VERSION, ...identity }, exact, 2);
   try {
-    await makeDirectories(directory, 0o700);
-    const handle = await open(`${file}.tmp`, "w", 0o600);
-    try {
-      await handle.writeFile(`${text}\n`);
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
-    await renameSynced(`${file}.tmp`, file);
+    await replaceFile(file, `${text}\n`, { directoryMode: 0o700 });
   } catch (error) {
     throw new KvError("unavailable", `cannot write ${file}: ${messageOf(error)}`, { cause: error });
   }

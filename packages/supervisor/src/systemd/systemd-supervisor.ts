@@ -1,7 +1,7 @@
-import { readdir, readFile, readlink, rename, rm, symlink, writeFile } from "node:fs/promises";
+import { readdir, readFile, readlink, rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { abortable } from "@flotilla/internal";
-import { makeDirectories } from "@flotilla/internal/node";
+import { makeDirectories, replaceFile } from "@flotilla/internal/node";
 import type { MachineSpecifiers } from "@flotilla/units";
 import { SupervisorError, stillInUse } from "../errors.js";
 import { inverseOf, type Relation, STOPPED_WITH } from "../jobs/relations.js";
@@ -115,8 +115,8 @@ class SystemdSupervisor implements LocalSupervisor {
     await makeDirectories(this.#file(""));
     await this.#link(name);
     // systemd ignores dotfiles, so it never sees a partial file.
-    await writeFile(this.#file(`.${name}`), content);
-    await rename(this.#file(`.${name}`), this.#file(name));
+    const temporary = this.#file(`.${name}`);
+    await replaceFile(this.#file(name), content, { mode: 0o666, temporary, isDurable: false });
     await this.#reload();
     return this.#status(await this.#register(name, content));
   }

@@ -11,10 +11,9 @@ import { existsSync, writeFileSync } from "node:fs";
 import * as fs from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import { makeDirectories, syncPath } from "@flotilla/internal/node";
+import { makeDirectories, replaceFile, syncPath } from "@flotilla/internal/node";
 import { UpdateError } from "../errors.js";
 import type { OpenRelease } from "../releases/release-file.js";
-import { replaceFile } from "../replace-file.js";
 import { checkUsable, clearSlot, releaseIn } from "../slots/slot-state.js";
 import type { SlotRelease, SlotStatus, Slots, TrialLimits } from "../slots/slots.js";
 import { unpack } from "../slots/unpack.js";
@@ -144,7 +143,9 @@ export class OsSlots implements Slots {
     await makeDirectories(runtime);
     await fs.writeFile(this.#runtime("activated"), "");
     await this.#removePassiveEntries();
-    await replaceFile(entryPath(boot, entry, BOOT_ATTEMPTS), entryText({ ...entry, options }));
+    await replaceFile(entryPath(boot, entry, BOOT_ATTEMPTS), entryText({ ...entry, options }), {
+      mode: 0o644,
+    });
   }
 
   apply(): Promise<void> {
@@ -170,7 +171,9 @@ export class OsSlots implements Slots {
     await syncPath(dirname(path));
     // Later boots have no time limit: a file system check may take long.
     const options = await optionsIn(slotDirectory(boot, slot));
-    await replaceFile(path, entryText({ ...trial, version: release.version, options }));
+    await replaceFile(path, entryText({ ...trial, version: release.version, options }), {
+      mode: 0o644,
+    });
   }
 
   async rollBack(reason: string): Promise<void> {
@@ -186,7 +189,7 @@ export class OsSlots implements Slots {
   }
 
   async #fail(trial: BootEntry, { id }: SlotRelease, reason: string): Promise<void> {
-    await replaceFile(join(this.#options.boot, "flotilla/failed", id), reason);
+    await replaceFile(join(this.#options.boot, "flotilla/failed", id), reason, { mode: 0o644 });
     await removeEntry(trial);
   }
 

@@ -5,8 +5,7 @@ import * as fs from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { messageOf } from "@flotilla/internal";
-import { makeDirectories, syncPath } from "@flotilla/internal/node";
-import { replaceFile } from "../replace-file.js";
+import { makeDirectories, replaceFile, syncPath } from "@flotilla/internal/node";
 import type { SlotRelease } from "../slots/slots.js";
 import { entryPath, entryText, type SlotName } from "./boot-entries.js";
 
@@ -57,7 +56,9 @@ export async function writeBootFiles(
     await fs.writeFile(join(directory, name), await fs.readFile(join(payload, name)));
     await syncPath(join(directory, name));
   }
-  await replaceFile(join(directory, "release.json"), JSON.stringify({ id, version, format }));
+  await replaceFile(join(directory, "release.json"), JSON.stringify({ id, version, format }), {
+    mode: 0o644,
+  });
 }
 
 /** Returns the kernel options that a slot's release asks for. */
@@ -80,7 +81,7 @@ export async function installFirstSlot(
     await makeDirectories(join(boot, directory));
   }
   const options = await optionsIn(payload);
-  await replaceFile(entryPath(boot, entry), entryText({ ...entry, options }));
+  await replaceFile(entryPath(boot, entry), entryText({ ...entry, options }), { mode: 0o644 });
 }
 
 async function bytesAt(path: string, position: number, length: number): Promise<Buffer> {

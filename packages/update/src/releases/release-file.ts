@@ -1,8 +1,6 @@
 import { createHash, randomUUID } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { rename, rm, writeFile } from "node:fs/promises";
-import { dirname } from "node:path";
-import { syncPath } from "@flotilla/internal/node";
+import { replaceFile } from "@flotilla/internal/node";
 import { UpdateError } from "../errors.js";
 import type { PublicKey } from "./keys.js";
 import {
@@ -123,13 +121,5 @@ async function save(
     yield Buffer.from(`${envelope}\n`);
     yield* payload;
   }
-  const partial = `${path}.${randomUUID()}.partial`;
-  try {
-    await writeFile(partial, content());
-    await syncPath(partial);
-    await rename(partial, path);
-    await syncPath(dirname(path));
-  } finally {
-    await rm(partial, { force: true });
-  }
+  await replaceFile(path, content(), { mode: 0o666, temporary: `${path}.${randomUUID()}.partial` });
 }

@@ -13,10 +13,9 @@ import * as fs from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import { makeDirectories, syncPath } from "@flotilla/internal/node";
+import { makeDirectories, replaceFile, syncPath } from "@flotilla/internal/node";
 import { UpdateError } from "../errors.js";
 import type { OpenRelease } from "../releases/release-file.js";
-import { replaceFile } from "../replace-file.js";
 import { checkUsable, clearSlot, releaseIn } from "./slot-state.js";
 import type { SlotRelease, SlotStatus, Slots, TrialLimits } from "./slots.js";
 import { unpack } from "./unpack.js";
@@ -164,7 +163,9 @@ export async function installLauncher(
   }
   const home = dirname(createRequire(import.meta.url).resolve("@flotilla/update/package.json"));
   const launcher = join(directory, "launcher");
-  await replaceFile(launcher, await fs.readFile(join(home, "launcher/launcher"), "utf8"), 0o755);
+  await replaceFile(launcher, await fs.readFile(join(home, "launcher/launcher"), "utf8"), {
+    mode: 0o755,
+  });
   return launcher;
 }
 
@@ -173,7 +174,9 @@ async function hasLostInstallation(slot: string): Promise<boolean> {
 }
 
 function describe(slot: string, { id, version, format }: SlotRelease): Promise<void> {
-  return replaceFile(join(slot, "release.json"), JSON.stringify({ id, version, format }));
+  return replaceFile(join(slot, "release.json"), JSON.stringify({ id, version, format }), {
+    mode: 0o644,
+  });
 }
 
 function isTrial(name: string): boolean {

@@ -1,8 +1,9 @@
 import { createWriteStream } from "node:fs";
-import { type FileHandle, lstat, open, rename, rm } from "node:fs/promises";
+import { type FileHandle, lstat, open } from "node:fs/promises";
 import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
+import { replaceFile } from "@flotilla/internal/node";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { showImages } from "../../images/shared.js";
@@ -84,14 +85,12 @@ export async function writeArchive(
   const archive = progress.count("saving", response);
   // Renaming over a device, FIFO or symbolic link would replace it.
   const isSpecial = file === "-" || (await lstat(file).catch(() => undefined))?.isFile() === false;
-  const path = isSpecial ? file : `${file}.${process.pid}.partial`;
   try {
     if (file === "-") await pipeline(archive, process.stdout, { end: false });
-    else await pipeline(archive, createWriteStream(path, { flush: !isSpecial, mode }));
-    if (!isSpecial) await rename(path, file);
+    else if (isSpecial) await pipeline(archive, createWriteStream(file, { mode }));
+    else await replaceFile(file, archive, { mode, temporary: `${file}.${process.pid}.partial` });
   } catch (error) {
     response.destroy();
-    if (!isSpecial) await rm(path, { force: true });
     throw new CliError(`cannot save the archive: ${messageOf(error)}`, { cause: error });
   }
 }

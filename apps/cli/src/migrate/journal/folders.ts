@@ -1,7 +1,9 @@
 // Writes the options that `flotilla compose` reads in the folder of a moved project.
+
 import { randomBytes } from "node:crypto";
 import { rm, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { replaceFile } from "@flotilla/internal/node";
 import type { Environment } from "../../options/global-options.js";
 import {
   envFilesOf,
@@ -11,7 +13,6 @@ import {
   readFolderRecord,
   realPathOf,
 } from "../../projects/remembered.js";
-import { replaceFile } from "./files.js";
 import type { MovedProject, ProjectOptions } from "./records.js";
 
 /** The settings that a project's own files lack. */
@@ -33,7 +34,7 @@ export async function writeAdditions(
   const { uid } = await stat(project.directory);
   async function write(extension: string, text: string): Promise<string> {
     const path = join(directory, `${project.name}-${randomBytes(4).toString("hex")}.${extension}`);
-    await replaceFile(path, text, { uid });
+    await replaceFile(path, text, { exactMode: 0o600, owner: { uid, gid: -1 } });
     return path;
   }
 
@@ -87,5 +88,5 @@ async function replaceEntry(
   const path = folderRecordPath(environment, realPathOf(directory));
   const projects = [...readFolderRecord(path).filter((other) => other.name !== name), ...entries];
   if (projects.length === 0) return rm(path, { force: true });
-  await replaceFile(path, `${JSON.stringify({ projects }, undefined, 2)}\n`, { mode: 0o644 });
+  await replaceFile(path, `${JSON.stringify({ projects }, undefined, 2)}\n`, { exactMode: 0o644 });
 }

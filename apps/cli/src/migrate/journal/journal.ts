@@ -2,8 +2,8 @@ import { randomBytes } from "node:crypto";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
+import { replaceFile } from "@flotilla/internal/node";
 import { CliError } from "../../errors.js";
-import { replaceFile } from "./files.js";
 import { JOURNAL_VERSION, type JournalState } from "./records.js";
 
 /** The space that is set aside, so that a move can be undone on a full disk. */

@@ -131,6 +131,7 @@ function systemCalls(slot: Slot) {
     },
     chown: exists,
     lchown: exists,
+    fchown() {},
     utimes: exists,
     fsync() {},
     fdatasync() {},

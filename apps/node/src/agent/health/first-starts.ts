@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { readdir, rename, rm, stat, writeFile } from "node:fs/promises";
+import { readdir, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { isUploadSource } from "@flotilla/internal/compose";
-import { makeDirectories } from "@flotilla/internal/node";
+import { replaceFile } from "@flotilla/internal/node";
 import type { PreparationHook, PreparationRequest, PreparedImage } from "@flotilla/supervisor";
 import { type ContainerSection, healthTestCommand, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
@@ -160,13 +160,12 @@ export class FirstStarts implements PreparationHook {
 
   /** The file is not synced: without it, the next start counts as a first one, which is safe. */
   #update(unit: string, change: (memory: Memory) => Promise<Memory>): Promise<void> {
-    const { directory, log } = this.#options;
+    const { log } = this.#options;
     const path = this.#pathOf(unit);
     const write = async (): Promise<void> => {
       const memory = await change(this.#read(unit));
-      await makeDirectories(directory, 0o700);
-      await writeFile(`${path}.new`, JSON.stringify(memory));
-      await rename(`${path}.new`, path);
+      const options = { mode: 0o666, directoryMode: 0o700, isDurable: false };
+      await replaceFile(path, JSON.stringify(memory), options);
       await this.#prune();
     };
     const task = backgroundTask(log, "record the start of a container");

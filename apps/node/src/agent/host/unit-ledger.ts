@@ -1,7 +1,7 @@
-import { readFile, rename, writeFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import { syncPath } from "@flotilla/internal/node";
+import { replaceFile } from "@flotilla/internal/node";
 import type { Logger } from "pino";
 import * as v from "valibot";
 import { backgroundTask } from "../../background-task.js";
@@ -89,9 +89,7 @@ export class UnitLedger<Entry> {
     });
     const task = backgroundTask(this.#place.log, `save ${file}`);
     try {
-      await writeFile(`${file}.new`, text, { mode: 0o600, flush: true });
-      await rename(`${file}.new`, file);
-      await syncPath(this.#place.directory);
+      await replaceFile(file, text);
       task.succeeded();
     } catch (error) {
       task.failed(error);

@@ -1,7 +1,7 @@
-import { readFile, rename, rm, writeFile } from "node:fs/promises";
+import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import { syncPath } from "@flotilla/internal/node";
+import { replaceFile, syncPath } from "@flotilla/internal/node";
 import type { Logger } from "pino";
 import * as v from "valibot";
 import { backgroundTask } from "../../background-task.js";
@@ -105,21 +105,18 @@ export class LastStateWriter {
     // A machine whose lease has expired still runs the units of the last file.
     if (!view.listed || !view.machines.has(machineId)) return;
     const file = join(dataDirectory, FILE);
-    const draft = `${file}.new`;
     const task = backgroundTask(log, "save the state");
     try {
       const text = JSON.stringify({ format: 1, records: recordsToSave(this.#options) });
       if (text === this.#written) return;
-      await writeFile(draft, text, { mode: 0o600, flush: true });
-      await rename(draft, file);
-      await syncPath(dataDirectory);
+      await replaceFile(file, text);
       this.#written = text;
       task.succeeded();
     } catch (error) {
       task.failed(error);
       this.#written = undefined;
       // An outdated file could start a unit whose data has moved away since.
-      await Promise.allSettled([rm(file, { force: true }), rm(draft, { force: true })]);
+      await rm(file, { force: true }).catch(() => undefined);
       await syncPath(dataDirectory).catch(() => undefined);
       this.#schedule(OTHER_CHANGE_MS);
     }

@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { readFile, rename, writeFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
+import { replaceFile } from "@flotilla/internal/node";
 import { tenantPassword } from "@flotilla/kv";
 import { STORE_PORT } from "@flotilla/network";
 import type { PreparationHook, Supervisor } from "@flotilla/supervisor";
@@ -125,8 +126,7 @@ export class MachineEndpoint {
       .catch(async (error: NodeJS.ErrnoException) => {
         if (error.code !== "ENOENT") throw error;
         const secret = randomBytes(32).toString("hex");
-        await writeFile(`${file}.new`, secret, { mode: 0o600, flush: true });
-        await rename(`${file}.new`, file);
+        await replaceFile(file, secret);
         return secret;
       })
       .catch((error: unknown) => {

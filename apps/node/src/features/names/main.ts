@@ -1,9 +1,10 @@
 // The name server of a machine's containers. It is a process of its own, so that lookups go on
 // while flotillad restarts and a flood of queries cannot delay a heartbeat.
 
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { setFlagsFromString } from "node:v8";
 import { messageOf } from "@flotilla/internal";
+import { replaceFileSync } from "@flotilla/internal/node";
 import { type Listeners, listen } from "./listeners.js";
 import {
   type Acknowledgement,
@@ -35,8 +36,7 @@ async function apply({ table, cluster, pids: running = pids }: Update): Promise<
   if (listeners !== undefined) return;
   listeners = await listen(responder, settings);
   try {
-    writeFileSync(`${settings.pidFile}.new`, `${process.pid}\n`);
-    renameSync(`${settings.pidFile}.new`, settings.pidFile);
+    replaceFileSync(settings.pidFile, `${process.pid}\n`, { mode: 0o666, isDurable: false });
   } catch {
     // A full disk must not stop lookups. The previous server keeps the TCP port.
   }

@@ -1,5 +1,6 @@
-import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { replaceFileSync } from "@flotilla/internal/node";
 import * as v from "valibot";
 import type { Records } from "../../state/records.js";
 import type { Attachment } from "./attachments.js";
@@ -69,8 +70,7 @@ export class LocalAttachments {
     if (this.#isSaved) return;
     const saved = { attachments: [...this.#all], lastAddress: this.lastAddress };
     try {
-      writeFileSync(`${this.#file}.new`, JSON.stringify(saved));
-      renameSync(`${this.#file}.new`, this.#file);
+      replaceFileSync(this.#file, JSON.stringify(saved), { mode: 0o666, isDurable: false });
       this.#isSaved = true;
     } catch (error) {
       // An outdated file would make the next daemon disconnect the containers that it lacks.

@@ -1,7 +1,7 @@
 import { createHmac, randomBytes } from "node:crypto";
-import { link, readFile, rename, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
-import { syncPath } from "@flotilla/internal/node";
+import { link, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { replaceFile } from "@flotilla/internal/node";
 import { NodeError } from "../../errors.js";
 import { decrypt, encrypt } from "./cipher.js";
 
@@ -71,16 +71,13 @@ export async function readClusterKeys(
  * backup may need it.
  */
 export async function writeClusterKey(file: string, key: ClusterKey): Promise<void> {
-  const draft = `${file}.new`;
-  await writeFile(draft, formatClusterKey(key), { mode: 0o600, flush: true });
   const [old] = (await readClusterKeys(file).catch(() => undefined)) ?? [];
   if (old !== undefined && old.id !== key.id) {
     await link(file, `${file}.${old.id}`).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "EEXIST") throw error;
     });
   }
-  await rename(draft, file);
-  await syncPath(dirname(file));
+  await replaceFile(file, formatClusterKey(key));
 }
 
 /** Encrypts a value with AES-256-GCM. It can be unsealed only under the same label. */

@@ -1,7 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { existsSync, statfsSync } from "node:fs";
-import { chmod, lstat, mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { chmod, lstat, mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { replaceFile } from "@flotilla/internal/node";
 import { NodeError } from "../../errors.js";
 
 /** The statfs(2) types of tmpfs and ramfs. */
@@ -37,13 +38,9 @@ export class MemoryDirectory {
   /** Caches a value. */
   async write(id: string, value: Uint8Array): Promise<void> {
     const folder = await this.#open("values");
-    const draft = join(folder, `.${randomUUID()}`);
-    try {
-      await writeFile(draft, value, { mode: 0o400 });
-      await rename(draft, join(folder, encodeURIComponent(id)));
-    } finally {
-      await rm(draft, { force: true });
-    }
+    const temporary = join(folder, `.${randomUUID()}`);
+    const options = { mode: 0o400, temporary, isDurable: false };
+    await replaceFile(join(folder, encodeURIComponent(id)), value, options);
   }
 
   /** Creates the directory for a unit's files, or returns the existing one. */

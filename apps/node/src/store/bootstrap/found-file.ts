@@ -1,6 +1,6 @@
-import { mkdirSync, readFileSync, renameSync } from "node:fs";
-import { open } from "node:fs/promises";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { replaceFile } from "@flotilla/internal/node";
 import { BootstrapError } from "./errors.js";
 
 /** The result of discovery at a member's first start, as flags. */
@@ -28,15 +28,6 @@ export function readFound(directory: string): FoundFlags | null {
  * the discovery service is gone.
  */
 export async function keepFound(directory: string, found: FoundFlags): Promise<void> {
-  const file = join(directory, FILE);
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
-  const handle = await open(`${file}.tmp`, "w", 0o600);
-  try {
-    await handle.writeFile(`${JSON.stringify(found, null, 2)}\n`);
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-  // The member's first file syncs the directory. Before that, there is no state to resume.
-  renameSync(`${file}.tmp`, file);
+  const text = `${JSON.stringify(found, null, 2)}\n`;
+  await replaceFile(join(directory, FILE), text, { directoryMode: 0o700 });
 }

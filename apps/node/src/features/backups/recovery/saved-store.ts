@@ -1,7 +1,6 @@
 import { rmSync } from "node:fs";
-import { rename, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
-import { syncPath } from "@flotilla/internal/node";
+import { join } from "node:path";
+import { replaceFile } from "@flotilla/internal/node";
 import { type KeyValue, startMember } from "@flotilla/kv";
 import { type RegistryKeys, registryKeys } from "../../../state/keys.js";
 import { decodeAs, encodeRecord, type Records, textOf } from "../../../state/records.js";
@@ -30,12 +29,7 @@ export async function editSnapshot(
     });
     await member.ready();
     await edit(member.local);
-
-    const unfinished = `${to}.part`;
-    await writeFile(unfinished, member.snapshot(), { mode: 0o600 });
-    await syncPath(unfinished);
-    await rename(unfinished, to);
-    await syncPath(dirname(to));
+    await replaceFile(to, member.snapshot());
   } finally {
     for (const socket of [client, peer]) rmSync(socket, { force: true });
   }

@@ -1,10 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, rmSync } from "node:fs";
 import type { Server } from "node:http";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { anySignal } from "@flotilla/internal";
+import { replaceFileSync } from "@flotilla/internal/node";
 import { limited } from "../../../limited.js";
 import { DAEMON_SOCKET, MOUNTED_SOCKET, PIDS_FILE } from "./files.js";
 import { isListening } from "./probe.js";
@@ -68,8 +69,7 @@ export class ContainerSocket {
     const pids = `${process.pid} ${mainPid}`;
     if (pids === this.#pids) return;
     const file = join(this.directory, PIDS_FILE);
-    writeFileSync(`${file}.new`, pids);
-    renameSync(`${file}.new`, file);
+    replaceFileSync(file, pids, { mode: 0o666, isDurable: false });
     this.#pids = pids;
   }
 

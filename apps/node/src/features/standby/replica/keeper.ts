@@ -1,5 +1,6 @@
-import { readFile, rename, writeFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { replaceFile } from "@flotilla/internal/node";
 import * as v from "valibot";
 import { isRestoredBetween } from "../../../store/restore-store.js";
 import { idBefore } from "../../volumes/index.js";
@@ -76,8 +77,7 @@ export class SnapshotKeeper {
     const kept = mayBeLast ? await this.#keep(name, source, held) : undefined;
     const next: Source = { copy, epoch, revision, kept: kept ?? known?.kept };
     // If a crash undoes this, the work is repeated.
-    await writeFile(`${file}.new`, JSON.stringify(next));
-    await rename(`${file}.new`, file);
+    await replaceFile(file, JSON.stringify(next), { mode: 0o666, isDurable: false });
   }
 
   /** Makes an orphan of the best complete snapshot among `held`. Returns that snapshot's ID, if there is one. */
