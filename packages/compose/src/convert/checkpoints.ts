@@ -1,7 +1,7 @@
 import { posix } from "node:path";
 import { resolve } from "../local-path.js";
 import type { KeyPath, Project } from "../model/project.js";
-import type { Binds } from "./binds.js";
+import type { Binds } from "../mounts/binds.js";
 import type { Report } from "./report.js";
 import type { Conversion } from "./types.js";
 

@@ -1,10 +1,11 @@
 import type { Project } from "../model/project.js";
 import type { Service } from "../model/service.js";
-import type { Binds } from "./binds.js";
+import type { Binds } from "../mounts/binds.js";
+import type { HostPaths } from "../mounts/host-paths.js";
+import type { Uploads } from "../mounts/uploads.js";
 import type { Deployed } from "./deployed.js";
 import type { Addition, Dialect } from "./dialects.js";
 import type { Extension } from "./extension.js";
-import type { HostPaths } from "./host-paths.js";
 import type { PodWriter } from "./pods.js";
 import type { Report } from "./report.js";
 import type { ServiceMounts } from "./service-mounts.js";
@@ -18,7 +19,6 @@ import type {
   UploadMount,
 } from "./types.js";
 import type { UnitWriter } from "./unit-writer.js";
-import type { Uploads } from "./uploads.js";
 
 /** The inputs that all services of a project share. */
 export interface ProjectContext {

@@ -1,24 +1,24 @@
 import { dependencyOrder } from "../dependency-order.js";
 import { ComposeError } from "../errors.js";
 import type { Project } from "../model/project.js";
+import { planBinds } from "../mounts/binds.js";
+import { planHostPaths } from "../mounts/host-paths.js";
+import { readingOnce } from "../mounts/reading-once.js";
+import { Uploads } from "../mounts/uploads.js";
 import { checkProjectAutoUpdate } from "./auto-update.js";
-import { planBinds } from "./binds.js";
 import { readCheckpoints } from "./checkpoints.js";
 import type { ProjectContext } from "./context.js";
 import { convertServices, type WrittenService } from "./convert-services.js";
 import { readDeployed } from "./deployed.js";
 import { CURRENT_DIALECT } from "./dialects.js";
 import { withBoundVolumes } from "./driver-options.js";
-import { planHostPaths } from "./host-paths.js";
 import { keepDeployedDialects } from "./keep-deployed.js";
 import { checkProjectKeys } from "./key-support.js";
 import { finishOneOff } from "./one-off.js";
-import { readingOnce } from "./reading-once.js";
 import { Report } from "./report.js";
 import { serviceFacts } from "./service-facts.js";
 import { serviceMounts } from "./service-mounts.js";
 import type { Conversion, ConvertOptions, OneOffOptions } from "./types.js";
-import { Uploads } from "./uploads.js";
 
 /**
  * Converts a project to `.container` and `.pod` units. It changes nothing, and reads only through

@@ -1,6 +1,6 @@
+import { VALUE_BYTES_MAX } from "../mounts/uploads.js";
+import { isPassable } from "../quoting.js";
 import { type ServiceContext, sortedEntries } from "./context.js";
-import { isPassable } from "./quoting.js";
-import { VALUE_BYTES_MAX } from "./uploads.js";
 
 /** Linux's MAX_ARG_STRLEN, which includes the name, `=` and the final NUL. */
 const VARIABLE_BYTES_MAX = 128 * 1024;

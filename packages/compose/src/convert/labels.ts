@@ -1,5 +1,5 @@
+import { isPassable, quotePath } from "../quoting.js";
 import { type ServiceContext, sortedEntries } from "./context.js";
-import { isPassable, quotePath } from "./quoting.js";
 
 /** Converts `labels`. */
 export function writeLabels({ service, unit, legacy }: ServiceContext): void {

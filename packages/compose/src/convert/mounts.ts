@@ -1,17 +1,17 @@
 import { resolve } from "../local-path.js";
 import type { KeyPath } from "../model/project.js";
 import type { Mount } from "../model/service.js";
+import { writeHome, writeHostPath } from "../mounts/host-paths.js";
+import { writeVolume } from "../mounts/lines.js";
+import { overriddenUpload } from "../mounts/overridden-upload.js";
+import { writeDeployedUpload, writeUpload } from "../mounts/upload-mounts.js";
 import type { ServiceContext } from "./context.js";
 import { absolute } from "./deployed.js";
 import { writeDeviceNodes } from "./devices.js";
 import { isPopulated, type Storage, storageOf } from "./driver-options.js";
-import { writeHome, writeHostPath } from "./host-paths.js";
 import { bindVolumePrefix } from "./names.js";
-import { overriddenUpload } from "./overridden-upload.js";
 import { refusePolicies, writeShare } from "./shares.js";
 import type { BindPlan } from "./types.js";
-import { writeDeployedUpload, writeUpload } from "./upload-mounts.js";
-import { writeVolume } from "./volume-line.js";
 import { type MountedData, policyLines, writePolicy } from "./volume-policy.js";
 
 /** Converts `volumes`, `volumes_from`, `tmpfs`, `devices` and the root's settings. */

@@ -1,6 +1,6 @@
 // The lines that only the unit of a one-off container has.
 import { type OneOffSettings, oneOffSections } from "@flotilla/internal/compose";
-import { writeCreateDirectory } from "./host-paths.js";
+import { writeCreateDirectory } from "../mounts/host-paths.js";
 import type { Report } from "./report.js";
 import type { OneOffOptions } from "./types.js";
 import type { UnitWriter } from "./unit-writer.js";

@@ -1,6 +1,6 @@
 import { composeValue, loadUnit, parseUnitFile, quoteArgument, quoteWord } from "@flotilla/units";
 import type { KeyPath } from "../model/project.js";
-import { isPassable, plainValue, quoteJson } from "./quoting.js";
+import { isPassable, plainValue, quoteJson } from "../quoting.js";
 import type { Report } from "./report.js";
 
 const SECTIONS = [

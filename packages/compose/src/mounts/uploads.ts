@@ -1,9 +1,9 @@
 import { archivePartLabel, labelOf, uploadedFileLabel } from "@flotilla/internal/node";
+import { storedFilePrefix } from "../convert/names.js";
+import type { Report } from "../convert/report.js";
+import type { BindContent, ConvertOptions, LocalFiles, StoredFile } from "../convert/types.js";
 import type { KeyPath, Project } from "../model/project.js";
 import type { LocalPath } from "./local-paths.js";
-import { storedFilePrefix } from "./names.js";
-import type { Report } from "./report.js";
-import type { BindContent, ConvertOptions, LocalFiles, StoredFile } from "./types.js";
 
 /** The cluster's limit for a secret or config file. */
 export const VALUE_BYTES_MAX: number = 500 * 1024;

@@ -1,8 +1,8 @@
 import { posix } from "node:path";
+import type { UnitWriter } from "../convert/unit-writer.js";
 import type { KeyPath } from "../model/project.js";
 import type { Mount } from "../model/service.js";
-import { quotePath } from "./quoting.js";
-import type { UnitWriter } from "./unit-writer.js";
+import { quotePath } from "../quoting.js";
 
 /** A host path, a volume's name, an upload's directory, or undefined for an anonymous volume. */
 type Source = string | { readonly upload: string } | undefined;

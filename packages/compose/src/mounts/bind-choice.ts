@@ -1,15 +1,15 @@
 import { posix } from "node:path";
+import { replicasOf } from "../convert/context.js";
+import type { Deployed } from "../convert/deployed.js";
+import type { ServiceMounts } from "../convert/service-mounts.js";
+import type { BindPlan, ConvertOptions } from "../convert/types.js";
 import { relative } from "../local-path.js";
 import type { Project } from "../model/project.js";
 import type { EarlierTreatment } from "./bind-history.js";
 import { type BindKind, classifyBind, isConfigFile, isConfigTarget } from "./bind-kinds.js";
 import { type BindVolumes, OUTER } from "./bind-volumes.js";
-import { replicasOf } from "./context.js";
-import type { Deployed } from "./deployed.js";
 import { isInside, type LocalPath, type Use, viewsThrough } from "./local-paths.js";
 import { overriddenUpload } from "./overridden-upload.js";
-import type { ServiceMounts } from "./service-mounts.js";
-import type { BindPlan, ConvertOptions } from "./types.js";
 
 /** The treatment of one local path. The volume of a shared upload still lacks its version. */
 export type Choice = Pick<BindPlan, "action" | "reason" | "volume" | "subpath"> &

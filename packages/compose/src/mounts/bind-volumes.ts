@@ -1,10 +1,10 @@
 import { basename } from "node:path";
 import { withoutCheckout } from "@flotilla/internal/compose";
 import { labelOf } from "@flotilla/internal/node";
+import { absolute, type Deployed, type DeployedMount } from "../convert/deployed.js";
+import { bindVolumePrefix } from "../convert/names.js";
 import { relative } from "../local-path.js";
-import { absolute, type Deployed, type DeployedMount } from "./deployed.js";
 import { ancestorsOf, type LocalPath, type Use } from "./local-paths.js";
-import { bindVolumePrefix } from "./names.js";
 
 /**
  * Ends the name of a volume that was created while paths inside it had their own volumes. Those are

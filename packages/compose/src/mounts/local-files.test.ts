@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { gunzipSync } from "node:zlib";
 import { expect, it, onTestFinished } from "vitest";
+import { convertProject, localFiles } from "../convert/index.js";
 import { loadProject } from "../index.js";
-import { convertProject, localFiles } from "./index.js";
 
 it("converts a project that mounts a local directory", async () => {
   const cwd = mkdtempSync(`${tmpdir()}/project-`);

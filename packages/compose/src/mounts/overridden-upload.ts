@@ -1,8 +1,8 @@
 import { isUploadOf } from "@flotilla/internal/node";
+import type { ProjectContext } from "../convert/context.js";
+import { absolute, type DeployedConfig } from "../convert/deployed.js";
+import type { BindPlan } from "../convert/types.js";
 import type { Mount } from "../model/service.js";
-import type { ProjectContext } from "./context.js";
-import { absolute, type DeployedConfig } from "./deployed.js";
-import type { BindPlan } from "./types.js";
 
 /** An upload as a deployed unit names it: one config file, or the parts of an archive. */
 export type DeployedUpload = { readonly file: DeployedConfig } | { readonly parts: string[] };

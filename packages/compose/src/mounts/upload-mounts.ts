@@ -2,16 +2,16 @@ import { posix } from "node:path";
 import { UPLOAD_DIRECTORY } from "@flotilla/internal/compose";
 import { labelOf } from "@flotilla/internal/node";
 import { quoteArgument, UPLOAD_SCRIPTS } from "@flotilla/units";
+import type { ServiceContext } from "../convert/context.js";
+import { absolute } from "../convert/deployed.js";
+import { writeFileMount } from "../convert/secrets.js";
+import type { BindPlan } from "../convert/types.js";
 import type { KeyPath } from "../model/project.js";
 import type { Mount } from "../model/service.js";
-import type { ServiceContext } from "./context.js";
-import { absolute } from "./deployed.js";
+import { writeVolume } from "./lines.js";
 import { fromDirectory } from "./local-paths.js";
 import type { DeployedUpload } from "./overridden-upload.js";
-import { writeFileMount } from "./secrets.js";
-import type { BindPlan } from "./types.js";
 import { VALUE_BYTES_MAX } from "./uploads.js";
-import { writeVolume } from "./volume-line.js";
 
 /** The directory of a unit's uploads that are unpacked again for each start. */
 const UPLOADS = `%C/${UPLOAD_DIRECTORY}/%n`;

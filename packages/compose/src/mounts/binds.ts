@@ -1,4 +1,10 @@
 import { withoutCheckout } from "@flotilla/internal/compose";
+import type { ProjectContext } from "../convert/context.js";
+import { absolute } from "../convert/deployed.js";
+import { readMapping } from "../convert/extension.js";
+import { Report } from "../convert/report.js";
+import { serviceMounts } from "../convert/service-mounts.js";
+import type { BindContent, BindPlan } from "../convert/types.js";
 import { isWindowsPath, relative, resolve } from "../local-path.js";
 import type { KeyPath, Project } from "../model/project.js";
 import type { Mount } from "../model/service.js";
@@ -15,9 +21,6 @@ import {
 } from "./bind-choice.js";
 import { BindHistory, withoutOverride } from "./bind-history.js";
 import { BindVolumes, OUTER } from "./bind-volumes.js";
-import type { ProjectContext } from "./context.js";
-import { absolute } from "./deployed.js";
-import { readMapping } from "./extension.js";
 import {
   ancestorsOf,
   inspectPaths,
@@ -27,9 +30,6 @@ import {
   usesBySource,
   viewsThrough,
 } from "./local-paths.js";
-import { Report } from "./report.js";
-import { serviceMounts } from "./service-mounts.js";
-import type { BindContent, BindPlan } from "./types.js";
 
 /** The treatment of a project's local paths. */
 export interface Binds {

@@ -1,10 +1,10 @@
 import { dirname, posix } from "node:path";
+import { absolute } from "../convert/deployed.js";
+import type { ServiceMounts } from "../convert/service-mounts.js";
+import type { LocalFiles, PathFacts } from "../convert/types.js";
 import { relative, resolve, withSlashes } from "../local-path.js";
 import type { KeyPath, Project } from "../model/project.js";
 import type { Mount } from "../model/service.js";
-import { absolute } from "./deployed.js";
-import type { ServiceMounts } from "./service-mounts.js";
-import type { LocalFiles, PathFacts } from "./types.js";
 
 /** One bind mount of one service. */
 export interface Use {

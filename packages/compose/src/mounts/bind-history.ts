@@ -1,9 +1,9 @@
 /** Finds the treatment that a local path has already: the stored one, or else one that is imported. */
 import { isUploadOf } from "@flotilla/internal/node";
+import type { Deployed } from "../convert/deployed.js";
+import type { ConvertOptions, KnownOverride } from "../convert/types.js";
 import type { BindVolumes } from "./bind-volumes.js";
-import type { Deployed } from "./deployed.js";
 import type { LocalPath } from "./local-paths.js";
-import type { ConvertOptions, KnownOverride } from "./types.js";
 
 /** A path's treatment before this conversion. */
 export type EarlierTreatment =

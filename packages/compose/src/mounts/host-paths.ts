@@ -1,18 +1,18 @@
 import { posix } from "node:path";
 import { isDockerSocket } from "@flotilla/units";
+import type { ServiceContext } from "../convert/context.js";
+import { readDeployed } from "../convert/deployed.js";
+import { isPopulated } from "../convert/driver-options.js";
+import { needsOwnMachine } from "../convert/placement.js";
+import type { ServiceMounts } from "../convert/service-mounts.js";
+import type { HostPath } from "../convert/types.js";
+import type { UnitWriter } from "../convert/unit-writer.js";
 import { isWindowsPath, resolve } from "../local-path.js";
 import type { KeyPath } from "../model/project.js";
 import type { Mount } from "../model/service.js";
 import { type Binds, mayCreate } from "./binds.js";
-import type { ServiceContext } from "./context.js";
-import { readDeployed } from "./deployed.js";
-import { isPopulated } from "./driver-options.js";
+import { writeVolume } from "./lines.js";
 import { ancestorsOf, usesBySource } from "./local-paths.js";
-import { needsOwnMachine } from "./placement.js";
-import type { ServiceMounts } from "./service-mounts.js";
-import type { HostPath } from "./types.js";
-import type { UnitWriter } from "./unit-writer.js";
-import { writeVolume } from "./volume-line.js";
 
 /** Paths that every machine has its own version of. Writing to them ties a unit to no machine. */
 const SYSTEM_PATH =
