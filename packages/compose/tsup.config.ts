@@ -1,7 +1,11 @@
 import { defineConfig } from "tsup";
 import { esm } from "../../tsup.base.js";
 
-const base = esm({ index: "src/index.ts", "convert/index": "src/convert/index.ts" });
+const base = esm({
+  index: "src/index.ts",
+  "convert/index": "src/convert/index.ts",
+  internal: "src/internal.ts",
+});
 
 export default defineConfig({
   ...base,

@@ -1,8 +1,8 @@
 import { loadUnit, parseUnitFile, quoteWord, type VolumePolicy } from "@flotilla/units";
 import type { KeyPath } from "../model/project.js";
 import type { Mount } from "../model/service.js";
+import { absolute } from "../mounts/local-paths.js";
 import type { ServiceContext } from "./context.js";
-import { absolute } from "./deployed.js";
 import type { BackupSetting } from "./types.js";
 
 /** A mount with the options of its VolumePolicy=, and `before`, as `NAME=VALUE`. */

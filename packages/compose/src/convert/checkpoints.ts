@@ -1,7 +1,7 @@
 import { posix } from "node:path";
 import { resolve } from "../local-path.js";
 import type { KeyPath, Project } from "../model/project.js";
-import type { Binds } from "../mounts/binds.js";
+import type { BindPlan } from "../mounts/types.js";
 import type { Report } from "./report.js";
 import type { Conversion } from "./types.js";
 
@@ -13,7 +13,7 @@ const KEEP_MAX = 10;
  */
 export function readCheckpoints(
   project: Project,
-  binds: Binds,
+  binds: ReadonlyMap<string, BindPlan>,
   report: Report,
 ): Conversion["checkpoints"] {
   const setting = (section: unknown, key: string): string | undefined => {
@@ -50,7 +50,7 @@ export function readCheckpoints(
         );
       } else if (type === "bind") {
         const local = resolve(source);
-        const { volume, subpath } = binds.plans.get(local) ?? {};
+        const { volume, subpath } = binds.get(local) ?? {};
         list.push(local, volume ? partOf(volume, subpath) : local);
       } else list.push(partOf(project.volumes[source]?.name ?? source, options?.subpath));
     }

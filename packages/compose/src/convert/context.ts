@@ -1,22 +1,20 @@
 import type { Project } from "../model/project.js";
 import type { Service } from "../model/service.js";
-import type { Binds } from "../mounts/binds.js";
-import type { HostPaths } from "../mounts/host-paths.js";
-import type { Uploads } from "../mounts/uploads.js";
+import type { MountPlan } from "../mounts/mount-plan.js";
+import type { StoredFile, UploadMount } from "../mounts/types.js";
 import type { Deployed } from "./deployed.js";
 import type { Addition, Dialect } from "./dialects.js";
 import type { Extension } from "./extension.js";
 import type { PodWriter } from "./pods.js";
 import type { Report } from "./report.js";
 import type { ServiceMounts } from "./service-mounts.js";
+import type { StoredValues } from "./stored-values.js";
 import type {
   BackupSetting,
   ConvertedService,
   ConvertOptions,
   External,
   OneOffOptions,
-  StoredFile,
-  UploadMount,
 } from "./types.js";
 import type { UnitWriter } from "./unit-writer.js";
 
@@ -26,9 +24,8 @@ export interface ProjectContext {
   readonly options: ConvertOptions;
   readonly mounts: ServiceMounts;
   readonly deployed: Deployed;
-  readonly binds: Binds;
-  readonly hostPaths: HostPaths;
-  readonly uploads: Uploads;
+  readonly mountPlan: MountPlan;
+  readonly storedValues: StoredValues;
   readonly report: Report;
   /** The services whose completion another service waits for. */
   readonly awaitedJobs: ReadonlySet<string>;

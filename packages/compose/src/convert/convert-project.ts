@@ -1,10 +1,8 @@
 import { dependencyOrder } from "../dependency-order.js";
 import { ComposeError } from "../errors.js";
 import type { Project } from "../model/project.js";
-import { planBinds } from "../mounts/binds.js";
-import { planHostPaths } from "../mounts/host-paths.js";
 import { readingOnce } from "../mounts/reading-once.js";
-import { Uploads } from "../mounts/uploads.js";
+import { planProjectMounts } from "./application.js";
 import { checkProjectAutoUpdate } from "./auto-update.js";
 import { readCheckpoints } from "./checkpoints.js";
 import type { ProjectContext } from "./context.js";
@@ -18,6 +16,7 @@ import { finishOneOff } from "./one-off.js";
 import { Report } from "./report.js";
 import { serviceFacts } from "./service-facts.js";
 import { serviceMounts } from "./service-mounts.js";
+import { StoredValues } from "./stored-values.js";
 import type { Conversion, ConvertOptions, OneOffOptions } from "./types.js";
 
 /**
@@ -51,9 +50,8 @@ async function planProject(project: Project, options: ConvertOptions): Promise<P
 
   const mounts = serviceMounts(project, report);
   const deployed = readDeployed(options.deployed);
-  const uploads = new Uploads(project, options, report);
-  const inputs = { project, options, mounts, deployed, report, uploads };
-  const binds = await planBinds(inputs);
+  const inputs = { project, options, mounts, deployed, report };
+  const mountPlan = await planProjectMounts(inputs);
 
   const { privateVariables = "unit" } = options;
   const hidesVariables = (service: string): boolean =>
@@ -62,8 +60,8 @@ async function planProject(project: Project, options: ConvertOptions): Promise<P
 
   return {
     ...inputs,
-    binds,
-    hostPaths: planHostPaths(mounts, binds),
+    mountPlan,
+    storedValues: new StoredValues(project, options, report),
     awaitedJobs: awaitedJobs(project),
     dialect: CURRENT_DIALECT,
     hidesVariables,
@@ -71,18 +69,18 @@ async function planProject(project: Project, options: ConvertOptions): Promise<P
 }
 
 async function convert(context: ProjectContext): Promise<Conversion> {
-  const { project, options, binds, hostPaths, report } = context;
+  const { project, options, mountPlan, report } = context;
   const current = await convertServices(dependencyOrder(project), context);
   checkProjectAutoUpdate(project, report);
-  const checkpoints = readCheckpoints(options.wholeProject ?? project, binds, report);
+  const checkpoints = readCheckpoints(options.wholeProject ?? project, mountPlan.binds, report);
   report.check();
 
   const written = await keepDeployedDialects(current, context);
   return {
     project: project.name,
     services: written.map(({ converted }) => ({ ...converted, facts: serviceFacts(converted) })),
-    binds: [...binds.plans.values()],
-    hostPaths: [...new Set(hostPaths.values())],
+    binds: [...mountPlan.binds.values()],
+    hostPaths: mountPlan.hostPaths,
     checkpoints,
     notices: report.notices,
     keyOf: (service, line) => report.originOf(service, line),

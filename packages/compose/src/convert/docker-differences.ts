@@ -1,3 +1,4 @@
+import { checkDevices } from "../mounts/host-paths.js";
 import { hasUplink } from "./addresses.js";
 import type { ServiceContext } from "./context.js";
 
@@ -23,10 +24,6 @@ export function warnOfDifferences(context: ServiceContext): void {
     unit.warn(["dns"], `unlike in Docker, ${resolver} is the only loopback address that is used`);
   }
   for (const [index, { source = "", target }] of volumes.entries()) {
-    if (![source, target].every((path) => /^\/dev\/?$/.test(path))) continue;
-    unit.warn(
-      ["volumes", index, "source"],
-      "unlike in Docker, a device that is plugged in later appears only if it is in an existing subdirectory of /dev; restart the service to add others",
-    );
+    unit.report(["volumes", index, "source"], checkDevices(source, target));
   }
 }

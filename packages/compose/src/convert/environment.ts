@@ -10,7 +10,7 @@ const EXPOSED =
 
 /** Converts `environment`. Values from outside the Compose file go into one secret of the service. */
 export function writeEnvironment(context: ServiceContext): void {
-  const { project, name: serviceName, service, unit, uploads, needs } = context;
+  const { project, name: serviceName, service, unit, storedValues, needs } = context;
   const hides = context.hidesVariables(serviceName);
   let isExposed = false;
   const hidden: [string, string][] = [];
@@ -38,7 +38,12 @@ export function writeEnvironment(context: ServiceContext): void {
     const hint = "pass large values as secret files";
     unit.refuse(["environment"], "the variables are larger than 500 KiB in all", hint);
   }
-  const file = uploads.store("secret", `env.${serviceName}`, `variables of ${serviceName}`, value);
+  const file = storedValues.store(
+    "secret",
+    `env.${serviceName}`,
+    `variables of ${serviceName}`,
+    value,
+  );
   needs.files.push({ ...file, isEnvironment: true });
   unit.raw("X-Flotilla.Secret", `${file.name},type=variables`, ["environment"]);
 }

@@ -64,7 +64,7 @@ async function buildPlan(
   reference: string,
   chain: readonly string[],
 ): Promise<BuildPlan> {
-  const { unit, uploads } = scope;
+  const { unit, storedValues } = scope;
   const { context, dockerfile = "Dockerfile", dockerfile_inline: content, network } = build;
   if (!isAbsolute(context)) {
     unit.refuse(["build", "context"], "a remote context is not supported", "use a local clone");
@@ -74,7 +74,7 @@ async function buildPlan(
   }
   const secrets: [string, Uint8Array][] = [];
   for (const [index, { source, target }] of (build.secrets ?? []).entries()) {
-    const value = await uploads.valueOf("secret", source);
+    const value = await storedValues.valueOf("secret", source);
     if (value !== "external") secrets.push([target ?? source, value]);
     else unit.refuse(["build", "secrets", index], "a build cannot read an external secret");
   }

@@ -1,6 +1,6 @@
 // The lines that only the unit of a one-off container has.
 import { type OneOffSettings, oneOffSections } from "@flotilla/internal/compose";
-import { writeCreateDirectory } from "../mounts/host-paths.js";
+import { createDirectoryLine } from "../mounts/lines.js";
 import type { Report } from "./report.js";
 import type { OneOffOptions } from "./types.js";
 import type { UnitWriter } from "./unit-writer.js";
@@ -22,7 +22,9 @@ export function writeOneOffKeys(unit: UnitWriter, oneOff: OneOffOptions): void {
   for (const volume of oneOff.volumes) {
     const [source = ""] = volume.split(":");
     const isCreated = source.startsWith("/") && !NEVER_CREATED.test(source);
-    if (isCreated) writeCreateDirectory(unit, source, ["volumes"]);
+    if (isCreated && unit.check([source], ["volumes"])) {
+      unit.line(createDirectoryLine(source), ["volumes"]);
+    }
   }
 }
 

@@ -1,5 +1,8 @@
 import { ComposeError, formatLocation } from "../errors.js";
 import type { KeyPath, Project } from "../model/project.js";
+import type { MountProblem } from "../mounts/diagnostics.js";
+import { wordProblem } from "../mounts/wording.js";
+import { COMPOSE_TERMS } from "./terms.js";
 import type { Notice } from "./types.js";
 
 interface Problem {
@@ -29,6 +32,13 @@ export class Report {
 
   warn(path: KeyPath, message: string): void {
     this.#notice("warning", path, message);
+  }
+
+  /** Records a problem that the planner of mounts has found, as a refusal or a warning. */
+  add(path: KeyPath, problem: MountProblem): void {
+    const { severity, message, hint } = wordProblem(problem, COMPOSE_TERMS);
+    if (severity === "error") this.refuse(path, message, hint);
+    else this.warn(path, message);
   }
 
   /** Records the key that a line of a service's units comes from. */

@@ -1,5 +1,5 @@
 import { isDockerSocket, loadUnit, parseUnitFile, readComposeSection } from "@flotilla/units";
-import { absolute } from "./deployed.js";
+import { absolute } from "../mounts/local-paths.js";
 import type { ServiceFacts } from "./types.js";
 
 /** The parser needs a name, from which it only takes the unit's type. */

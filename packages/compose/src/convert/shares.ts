@@ -2,8 +2,8 @@ import { posix } from "node:path";
 import type { ContainerShare } from "@flotilla/units";
 import type { KeyPath } from "../model/project.js";
 import type { Mount } from "../model/service.js";
+import { absolute } from "../mounts/local-paths.js";
 import type { ServiceContext } from "./context.js";
-import { absolute } from "./deployed.js";
 import { type Storage, storageOf } from "./driver-options.js";
 import { writeCredential } from "./secrets.js";
 

@@ -1,5 +1,7 @@
 import { composeValue, loadUnit, parseUnitFile, quoteArgument, quoteWord } from "@flotilla/units";
 import type { KeyPath } from "../model/project.js";
+import type { MountProblem } from "../mounts/diagnostics.js";
+import type { MountLine } from "../mounts/lines.js";
 import { isPassable, plainValue, quoteJson } from "../quoting.js";
 import type { Report } from "./report.js";
 
@@ -53,6 +55,12 @@ export class UnitWriter {
   /** Like {@link raw}, but leaves out a repetition. */
   once(key: UnitKey, value: string, from: KeyPath = []): void {
     if (!this.#written.has(`${key}=${value}`)) this.raw(key, value, from);
+  }
+
+  /** Adds a line of a mount. */
+  line({ section, key, value, isShared }: MountLine, from: KeyPath): void {
+    if (isShared) this.once(`${section}.${key}`, value);
+    else this.raw(`${section}.${key}`, value, from);
   }
 
   /** Adds a key of [X-Compose] whose value is JSON. */
@@ -118,6 +126,11 @@ export class UnitWriter {
     this.#report.warn([...this.#service, ...from], message);
   }
 
+  /** Refuses a mount or warns of it, if it has a problem. */
+  report(from: KeyPath, problem: MountProblem | undefined): void {
+    if (problem !== undefined) this.#report.add([...this.#service, ...from], problem);
+  }
+
   /** Returns the file, after checking it with the parser that the cluster uses. */
   finish(unit: string): string {
     const lines = [...this.#sections].flatMap(([section, own]): Line[] =>
@@ -142,7 +155,7 @@ export class UnitWriter {
   /** Refuses text that no process can receive, and then returns false. */
   check(words: readonly string[], from: KeyPath): boolean {
     if (words.every(isPassable)) return true;
-    this.refuse(from, "the value contains a NUL character or invalid Unicode");
+    this.report(from, { code: "invalid-text" });
     return false;
   }
 }

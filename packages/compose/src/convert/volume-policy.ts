@@ -2,9 +2,9 @@ import type { KeyPath } from "../model/project.js";
 import type { Mount } from "../model/service.js";
 import type { Mapping } from "../model/values.js";
 import { fitsVolumeLine } from "../mounts/lines.js";
+import { absolute } from "../mounts/local-paths.js";
 import { takeBackupSettings } from "./backup-settings.js";
 import { type ServiceContext, useAddition } from "./context.js";
-import { absolute } from "./deployed.js";
 import { readMapping } from "./extension.js";
 
 const KEYS = ["snapshots", "standby", "max-loss", "backup", "checkpoint"];

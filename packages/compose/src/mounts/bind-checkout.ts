@@ -53,10 +53,10 @@ function holdsWrittenData(path: LocalPath, given: BindFacts): boolean {
   if (given.enclosesWritten || enclosedWritten) return true;
 
   const uses = [...path.uses, ...given.unselected];
-  if (uses.some(({ mount }) => !mount.read_only)) return !looksLikeConfiguration(path, uses, given);
+  if (uses.some(({ mount }) => !mount.readOnly)) return !looksLikeConfiguration(path, uses, given);
   if (!writtenBefore.includes(path.shown)) return false;
 
-  const asBefore = uses.map((use) => ({ ...use, mount: { ...use.mount, read_only: false } }));
+  const asBefore = uses.map((use) => ({ ...use, mount: { ...use.mount, readOnly: false } }));
   return !looksLikeConfiguration(path, asBefore, given);
 }
 

@@ -1,15 +1,12 @@
 import { posix } from "node:path";
-import { replicasOf } from "../convert/context.js";
-import type { Deployed } from "../convert/deployed.js";
-import type { ServiceMounts } from "../convert/service-mounts.js";
-import type { BindPlan, ConvertOptions } from "../convert/types.js";
 import { relative } from "../local-path.js";
-import type { Project } from "../model/project.js";
 import type { EarlierTreatment } from "./bind-history.js";
 import { type BindKind, classifyBind, isConfigFile, isConfigTarget } from "./bind-kinds.js";
 import { type BindVolumes, OUTER } from "./bind-volumes.js";
+import type { Application, MountOptions } from "./inputs.js";
 import { isInside, type LocalPath, type Use, viewsThrough } from "./local-paths.js";
 import { overriddenUpload } from "./overridden-upload.js";
+import type { BindPlan } from "./types.js";
 
 /** The treatment of one local path. The volume of a shared upload still lacks its version. */
 export type Choice = Pick<BindPlan, "action" | "reason" | "volume" | "subpath"> &
@@ -20,16 +17,14 @@ export type Choice = Pick<BindPlan, "action" | "reason" | "volume" | "subpath"> 
     readonly root?: LocalPath;
   };
 
-/** A value of `x-flotilla.binds`. */
+/** A treatment that the user can choose. */
 export type Setting = NonNullable<BindPlan["setting"]>;
 
 /** The facts that decide the treatment of one path. */
 export interface BindFacts {
-  readonly project: Project;
-  readonly options: ConvertOptions;
-  readonly mounts: ServiceMounts;
+  readonly application: Application;
+  readonly options: MountOptions;
   readonly volumes: BindVolumes;
-  readonly deployed: Deployed;
   readonly earlier: EarlierTreatment;
   /** The treatment of the paths that contain this one. */
   readonly chosen: ReadonlyMap<LocalPath, Choice>;
@@ -44,42 +39,42 @@ export interface BindFacts {
   readonly isTooLarge: () => Promise<boolean>;
 }
 
-const BY_SETTING = "x-flotilla.binds says so";
 const AS_BEFORE = "it was deployed so";
 
-/** Chooses how to mount a local path: as `x-flotilla.binds` says, or else as before, or else as a new one. */
+/** Chooses how to mount a local path: as its setting says, or else as before, or else as a new one. */
 export async function chooseBind(path: LocalPath, given: BindFacts): Promise<Choice> {
   return (
     followSetting(path, given) ?? (await keepTreatment(path, given)) ?? chooseForNew(path, given)
   );
 }
 
-/** Returns the choice of `x-flotilla.binds`. Returns undefined if it has none that applies from here. */
+/** Returns the choice of a path's setting. Returns undefined if it has none that applies from here. */
 function followSetting(path: LocalPath, given: BindFacts): Choice | undefined {
-  const { setting, earlier, volumes } = given;
+  const { application, setting, earlier, volumes } = given;
+  const reason = `${application.settingsKey} says so`;
   switch (setting) {
     case undefined:
       return undefined;
     case "host":
       return {
         action: "host",
-        reason: BY_SETTING,
+        reason,
         volume: volumes.own(path) ?? volumes.nameOf(path.shown),
       };
     case "upload":
-      return asUpload(path, BY_SETTING, given);
+      return asUpload(path, reason, given);
     case "pin":
-      return asVolume(path, { reason: BY_SETTING, inPlace: false }, given);
+      return asVolume(path, { reason, inPlace: false }, given);
     case "in-place":
       if (earlier.type === "override" || !canRunHere(path, given) || isApart(path, given))
         return undefined;
-      return asVolume(path, { reason: BY_SETTING, inPlace: true }, given);
+      return asVolume(path, { reason, inPlace: true }, given);
   }
 }
 
 /** Returns the choice that continues a path's earlier treatment, or undefined if it must be chosen now. */
 async function keepTreatment(path: LocalPath, given: BindFacts): Promise<Choice | undefined> {
-  const { earlier, volumes, project } = given;
+  const { earlier, volumes, application } = given;
   const volume = volumes.nameOf(path.shown);
   switch (earlier.type) {
     case "new":
@@ -103,7 +98,7 @@ async function keepTreatment(path: LocalPath, given: BindFacts): Promise<Choice 
     }
     case "upload": {
       // An upload that gets its first writer may become data, whose writes it would lose.
-      const [action, reason] = classify(path, path.uses, project);
+      const [action, reason] = classify(path, path.uses, application);
       if (action === "pin" && !earlier.isWritable) return keepVolume(path, given);
       return asUpload(path, action === "upload" ? reason : AS_BEFORE, given);
     }
@@ -122,7 +117,7 @@ async function keepVolume(path: LocalPath, given: BindFacts): Promise<Choice | u
 
   // A copy of a project reads its configuration from its own folder, so that a change can be tried on it.
   const uses = allUses(path, given);
-  const isOnlyRead = path.facts !== undefined && uses.every(({ mount }) => mount.read_only);
+  const isOnlyRead = path.facts !== undefined && uses.every(({ mount }) => mount.readOnly);
   if (isOnlyRead && options.copiedVolumes?.has(volume)) {
     const mayBeData = await whyInPlace(path, uses, false, given);
     if (mayBeData === undefined) return asUpload(path, "it is mounted read-only", given);
@@ -136,7 +131,7 @@ async function keepVolume(path: LocalPath, given: BindFacts): Promise<Choice | u
 async function chooseForNew(path: LocalPath, given: BindFacts): Promise<Choice> {
   const machine = given.options.localMachine;
   const uses = allUses(path, given);
-  const [action, reason] = classify(path, uses, given.project);
+  const [action, reason] = classify(path, uses, given.application);
   if (action === "upload" && isApart(path, given)) return asUpload(path, reason, given);
 
   const part = partOfVolume(path, action, given);
@@ -198,43 +193,39 @@ function canRunHere({ uses }: LocalPath, { options }: BindFacts): boolean {
 }
 
 /** Tells whether the containers that mount a path cannot all be on one machine. */
-function isApart({ uses }: LocalPath, { project }: BindFacts): boolean {
-  return uses.some(({ service }) => needsSeveralMachines(project, service));
+function isApart({ uses }: LocalPath, { application }: BindFacts): boolean {
+  return includesSpreadService(uses, application);
 }
 
-/** Tells whether a service needs several machines. It cannot have a volume then. */
-export function needsSeveralMachines({ services }: Project, name: string): boolean {
-  const service = services[name]!;
-  const { deploy, ports = [] } = service;
-  const isExclusive =
-    deploy?.placement.max_replicas_per_node === 1 ||
-    ports.some(({ published = "" }) => /^[1-9]\d*$/.test(published));
-  return deploy?.mode === "global" || (isExclusive && replicasOf(service) > 1);
+/** Tells whether one of these mounts is that of a service which needs several machines. */
+export function includesSpreadService(uses: readonly Use[], { services }: Application): boolean {
+  return uses.some(({ service }) => services.get(service)?.needsSeveralMachines);
 }
 
 /** Tells whether containers could write to the path through one mount and read it through another. */
 export function needsSharing(
   path: LocalPath,
   uses: readonly Use[],
-  { mounts }: Pick<BindFacts, "mounts">,
+  { application }: Pick<BindFacts, "application">,
 ): boolean {
-  const writers = uses.filter(({ mount }) => !mount.read_only);
+  const { services } = application;
+  const writers = uses.filter(({ mount }) => !mount.readOnly);
   // People often leave out `:ro` for configuration, unless one service writes it for another.
   const isMixed = writers.length > 0 && writers.length < uses.length;
   if (!isMixed && uses.every(({ mount }) => isConfigTarget(mount.target))) return false;
-  const views = [...uses, ...path.parents.flatMap((outer) => viewsThrough(outer, path, mounts))];
-  return views.length > 1 && views.some(({ mount }) => !mount.read_only);
+  const views = [...uses, ...path.parents.flatMap((outer) => viewsThrough(outer, path, services))];
+  return views.length > 1 && views.some(({ mount }) => !mount.readOnly);
 }
 
 function classify(
   { shown, facts, source }: LocalPath,
   uses: readonly Use[],
-  { services }: Project,
-  isWritable = ({ mount }: Use): boolean => !mount.read_only,
+  { services }: Application,
+  isWritable = ({ mount }: Use): boolean => !mount.readOnly,
 ): BindKind {
   const writableTargets = uses.filter(isWritable).map(({ mount }) => mount.target);
   const isSource = uses.some(({ service }) => {
-    const context = services[service]?.build?.context;
+    const context = services.get(service)?.buildContext;
     return context !== undefined && isInside(context, source);
   });
   return classifyBind({ shown, facts, writableTargets, isSource });
@@ -246,13 +237,16 @@ function partOfVolume(
   action: BindPlan["action"],
   given: BindFacts,
 ): Choice | undefined {
-  const { chosen, volumes, mounts, options } = given;
+  const { chosen, volumes, options } = given;
+  const { services } = given.application;
   const hasVolume = ({ action, isShared }: Choice): boolean => action === "pin" || !!isShared;
   const outer = path.parents.find((parent) => hasVolume(chosen.get(parent)!));
   const isFile = path.facts?.kind === "file";
   if (outer !== undefined) {
     const { root = outer, subpath = "", ...choice } = chosen.get(outer)!;
-    const isVisible = path.parents.some((parent) => viewsThrough(parent, path, mounts).length > 0);
+    const isVisible = path.parents.some(
+      (parent) => viewsThrough(parent, path, services).length > 0,
+    );
     const belongs = choice.isShared
       ? action === "upload" && !isFile && needsSharing(path, path.uses, given)
       : choice.inPlace || action === "pin" || (!isFile && isVisible);
@@ -287,7 +281,7 @@ export function looksLikeConfiguration(
   uses: readonly Use[],
   given: BindFacts,
 ): boolean {
-  const [action] = classify(path, uses, given.project);
+  const [action] = classify(path, uses, given.application);
   const isShared = path.facts?.kind !== "file" && needsSharing(path, uses, given);
   return action === "upload" && !isShared && whyData(path, uses, given) === undefined;
 }
@@ -296,14 +290,10 @@ export function looksLikeConfiguration(
 function whyData(
   path: LocalPath,
   uses: readonly Use[],
-  { project, enclosesVolume }: BindFacts,
+  { application, enclosesVolume }: BindFacts,
 ): string | undefined {
-  const isSpread = path.uses.some(({ service: name }) => {
-    const service = project.services[name]!;
-    const { autoscale } = (service["x-flotilla"] ?? {}) as { autoscale?: unknown };
-    return replicasOf(service) > 1 || autoscale !== undefined;
-  });
-  const writers = uses.filter(({ mount }) => !mount.read_only);
+  const isSpread = path.uses.some(({ service }) => application.services.get(service)?.isScaled);
+  const writers = uses.filter(({ mount }) => !mount.readOnly);
   if (path.facts?.kind === "file") {
     // People often leave out `:ro` for a configuration file, which should not tie a service down.
     const mayBeState =
@@ -311,7 +301,7 @@ function whyData(
     if (mayBeState && !isSpread) return "it is writable";
   } else if (!isSpread) {
     if (writers.length > 0) return "it is writable";
-    const [action] = classify(path, uses, project, () => true);
+    const [action] = classify(path, uses, application, () => true);
     if (action === "pin" || enclosesVolume) return "other programs may put files in it";
   }
   return undefined;

@@ -1,9 +1,9 @@
 /** Finds the treatment that a local path has already: the stored one, or else one that is imported. */
 import { isUploadOf } from "@flotilla/internal/node";
-import type { Deployed } from "../convert/deployed.js";
-import type { ConvertOptions, KnownOverride } from "../convert/types.js";
 import type { BindVolumes } from "./bind-volumes.js";
+import type { Application } from "./inputs.js";
 import type { LocalPath } from "./local-paths.js";
+import type { KnownOverride, KnownPaths } from "./types.js";
 
 /** A path's treatment before this conversion. */
 export type EarlierTreatment =
@@ -20,19 +20,19 @@ export function withoutOverride(shown: string): string {
 
 /** The earlier treatments of a project's local paths. */
 export class BindHistory {
-  readonly #known: ConvertOptions["knownPaths"];
+  readonly #known: KnownPaths | undefined;
   readonly #volumes: BindVolumes;
   /** The names of the config files of all services, also of those that are down. */
   readonly #configs: readonly string[];
 
-  constructor(known: ConvertOptions["knownPaths"], volumes: BindVolumes, deployed: Deployed) {
+  constructor(known: KnownPaths | undefined, volumes: BindVolumes, { deployed }: Application) {
     this.#known = known;
     this.#volumes = volumes;
     const ofUnits = [...deployed.values()].flatMap(({ configs }) => configs);
     this.#configs = [...ofUnits, ...(known?.configs ?? [])];
   }
 
-  /** Returns the treatment that a path keeps unless `x-flotilla.binds` changes it. */
+  /** Returns the treatment that a path keeps unless a setting changes it. */
   treatmentOf(path: LocalPath): EarlierTreatment {
     const override = this.overrideOf(path);
     if (override !== undefined && !this.#mountsOwnVolume(path))

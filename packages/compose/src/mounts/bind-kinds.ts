@@ -1,4 +1,4 @@
-import type { PathFacts } from "../convert/types.js";
+import type { PathFacts } from "./types.js";
 
 /** All that is known about a local path and its mounts. */
 export interface BindUse {

@@ -1,10 +1,10 @@
 import { basename } from "node:path";
-import { withoutCheckout } from "@flotilla/internal/compose";
+import { bindVolumePrefix, withoutCheckout } from "@flotilla/internal/compose";
 import { labelOf } from "@flotilla/internal/node";
-import { absolute, type Deployed, type DeployedMount } from "../convert/deployed.js";
-import { bindVolumePrefix } from "../convert/names.js";
 import { relative } from "../local-path.js";
-import { ancestorsOf, type LocalPath, type Use } from "./local-paths.js";
+import type { DeployedMount } from "./deployed-mounts.js";
+import type { Application } from "./inputs.js";
+import { absolute, ancestorsOf, type LocalPath, type Use } from "./local-paths.js";
 
 /**
  * Ends the name of a volume that was created while paths inside it had their own volumes. Those are
@@ -18,19 +18,18 @@ const DEPTH_MAX = 16;
 /** Names the volumes of local paths, and finds those that a project has already. */
 export class BindVolumes {
   readonly #prefix: string;
-  readonly #deployed: Deployed;
+  readonly #deployed: Application["deployed"];
   /** The known volumes by their name without a checkout, the most recent first. */
   readonly #known = new Map<string, string[]>();
   /** The names that mounted paths have by the present rule. */
   readonly #claimed: ReadonlySet<string>;
 
   constructor(
-    project: string,
+    { name, deployed }: Application,
     paths: readonly LocalPath[],
     existing: ReadonlySet<string> | undefined,
-    deployed: Deployed,
   ) {
-    this.#prefix = bindVolumePrefix(project);
+    this.#prefix = bindVolumePrefix(name);
     this.#deployed = deployed;
     const mounted = [...deployed.values()].flatMap(({ mounts }) => [...mounts.values()]);
     const volumes = mounted.filter(({ kind }) => kind === "volume").map(({ source }) => source);
@@ -60,7 +59,7 @@ export class BindVolumes {
     const { service, mount } = use;
     if (this.#deployed.get(service)?.legacyFiles.includes(absolute(mount.target))) return true;
     const { kind, readOnly } = this.deployedAt(use) ?? {};
-    return kind === "upload" && readOnly === (mount.read_only ?? false);
+    return kind === "upload" && readOnly === mount.readOnly;
   }
 
   /** Returns the volume that a path has to itself, if it has one. */

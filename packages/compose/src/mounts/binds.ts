@@ -1,27 +1,22 @@
 import { withoutCheckout } from "@flotilla/internal/compose";
-import type { ProjectContext } from "../convert/context.js";
-import { absolute } from "../convert/deployed.js";
-import { readMapping } from "../convert/extension.js";
-import { Report } from "../convert/report.js";
-import { serviceMounts } from "../convert/service-mounts.js";
-import type { BindContent, BindPlan } from "../convert/types.js";
-import { isWindowsPath, relative, resolve } from "../local-path.js";
-import type { KeyPath, Project } from "../model/project.js";
-import type { Mount } from "../model/service.js";
+import { isWindowsPath, relative } from "../local-path.js";
 import { followCheckout } from "./bind-checkout.js";
+import { checkPath } from "./bind-checks.js";
 import {
   allUses,
   type BindFacts,
   type Choice,
   chooseBind,
+  includesSpreadService,
   looksLikeConfiguration,
-  needsSeveralMachines,
-  needsSharing,
   type Setting,
 } from "./bind-choice.js";
 import { BindHistory, withoutOverride } from "./bind-history.js";
 import { BindVolumes, OUTER } from "./bind-volumes.js";
+import type { MountDiagnostic, MountProblem } from "./diagnostics.js";
+import type { Application, MountOptions } from "./inputs.js";
 import {
+  absolute,
   ancestorsOf,
   inspectPaths,
   isInside,
@@ -30,32 +25,44 @@ import {
   usesBySource,
   viewsThrough,
 } from "./local-paths.js";
+import type { BindContent, BindPlan } from "./types.js";
+import type { Uploads } from "./uploads.js";
 
-/** The treatment of a project's local paths. */
+/** The treatment of an application's local paths. */
 export interface Binds {
   /** By absolute local path. */
   readonly plans: ReadonlyMap<string, BindPlan>;
   /** By service: the mounts that put a path's own volume in its place in an enclosing directory. */
-  readonly overlays: ReadonlyMap<string, readonly Overlay[]>;
+  readonly overlays: ReadonlyMap<string, readonly Use[]>;
+  readonly diagnostics: readonly MountDiagnostic[];
 }
 
-type Overlay = readonly [mount: Mount, path: KeyPath];
-type Settings = ReadonlyMap<string, { readonly action: Setting; readonly path: KeyPath }>;
-type Inputs = Pick<
-  ProjectContext,
-  "project" | "options" | "mounts" | "deployed" | "uploads" | "report"
->;
+/** The inputs that the steps of planning share. */
+export interface PlanInputs {
+  readonly application: Application;
+  readonly options: MountOptions;
+  readonly uploads: Uploads;
+}
+
+interface Inputs extends PlanInputs {
+  /** Each step appends to it. */
+  readonly diagnostics: MountDiagnostic[];
+}
+
+/** The valid settings by absolute path, with their positions among all. */
+type Settings = ReadonlyMap<string, { readonly action: Setting; readonly index: number }>;
 
 const ACTIONS = ["upload", "pin", "host", "in-place"] as const;
 
 /** Decides the treatment of each local path that is mounted. All services get the same one. */
-export async function planBinds(inputs: Inputs): Promise<Binds> {
-  const { project, options, deployed, uploads, report } = inputs;
-  const settings = readSettings(project, report);
+export async function planBinds(shared: PlanInputs): Promise<Binds> {
+  const { application, options, uploads } = shared;
+  const inputs: Inputs = { ...shared, diagnostics: [] };
+  const settings = readSettings(inputs);
   const local = findLocalSources(inputs, settings);
-  const paths = await inspectPaths(project, options.files, local);
-  const volumes = new BindVolumes(project.name, paths, options.existingVolumes, deployed);
-  const history = new BindHistory(options.knownPaths, volumes, deployed);
+  const paths = await inspectPaths(application.directory, options.files, local);
+  const volumes = new BindVolumes(application, paths, options.existingVolumes);
+  const history = new BindHistory(options.knownPaths, volumes, application);
   const chosen = await chooseAll(paths, settings, volumes, history, inputs);
   const { contents, overlays } = nest(chosen, inputs);
 
@@ -70,7 +77,7 @@ export async function planBinds(inputs: Inputs): Promise<Binds> {
     const mounts = uses.map(({ service, mount }) => ({
       service,
       target: absolute(mount.target),
-      readOnly: mount.read_only ?? false,
+      readOnly: mount.readOnly,
     }));
     const givenPlan = plans.get(source);
     if (givenPlan !== undefined) {
@@ -80,8 +87,11 @@ export async function planBinds(inputs: Inputs): Promise<Binds> {
 
     const { root, subpath, inPlace = false, isShared = false, action, reason } = choice;
     const content = contents.get(path)!;
+    const report = (problem: MountProblem): void => reportAt(path, problem, inputs);
     let volume = plans.get(root?.source ?? "")?.volume ?? choice.volume;
-    if (isShared && root === undefined) volume += `.v${await uploads.versionOf(path, content)}`;
+    if (isShared && root === undefined) {
+      volume += `.v${await uploads.versionOf({ source, shown, content, report })}`;
+    }
 
     const isFile = isSingleFile(path, { ...choice, volume }, volumes, inputs);
     const setting = settings.get(source)?.action;
@@ -114,32 +124,32 @@ export async function planBinds(inputs: Inputs): Promise<Binds> {
       replaces: choice.replaces,
     };
     plans.set(source, plan);
-    checkPath(path, plan, inputs);
+    for (const problem of checkPath(path, plan, inputs)) report(problem);
   }
 
   const inFileOrder = [...local.keys(), ...given.map(({ source }) => source)];
-  return { plans: new Map(inFileOrder.map((source) => [source, plans.get(source)!])), overlays };
+  const ordered = new Map(inFileOrder.map((source) => [source, plans.get(source)!]));
+  return { plans: ordered, overlays, diagnostics: inputs.diagnostics };
 }
 
 /** Returns the mounts of local paths by source. Refuses a setting for a path that no service mounts. */
 function findLocalSources(
-  { project, options, mounts, report }: Inputs,
+  { application, options, diagnostics }: Inputs,
   settings: Settings,
 ): ReadonlyMap<string, readonly Use[]> {
-  const uses = usesBySource(mounts);
-  const knowsAllMounts = options.binds === undefined && project.disabledServices.length === 0;
-  for (const [source, { path }] of settings) {
+  const uses = usesBySource(application.services);
+  const knowsAllMounts = options.binds === undefined && !application.isPartial;
+  for (const [source, { index }] of settings) {
     if (uses.has(source) || !knowsAllMounts) continue;
-    const hint = "write it relative to the project directory";
-    report.refuse(path, "no service mounts this path", hint);
+    diagnostics.push({ code: "unmounted-setting", origin: { type: "setting", index } });
   }
 
   const local = [...uses].filter(
     ([source, all]) =>
       settings.has(source) ||
       isWindowsPath(source) ||
-      isInside(project.directory, source) ||
-      all.some(({ path }) => project.isRelativePath(path)),
+      isInside(application.directory, source) ||
+      all.some(({ mount }) => mount.isRelative),
   );
   return new Map(local);
 }
@@ -150,14 +160,14 @@ async function chooseAll(
   settings: Settings,
   volumes: BindVolumes,
   history: BindHistory,
-  { project, options, mounts, deployed, uploads }: Inputs,
+  { application, options, uploads }: Inputs,
 ): Promise<ReadonlyMap<LocalPath, Choice>> {
   const enclosing = new Set(paths.flatMap((path) => (volumes.own(path) ? path.parents : [])));
-  const { wholeProject: whole } = options;
-  const everyUse = whole && usesBySource(serviceMounts(whole, new Report(whole)));
+  const { services, allMounts } = application;
+  const everyUse = allMounts && usesBySource(allMounts);
   const given = new Map(options.binds?.map((plan) => [plan.source, plan]));
-  const written = [...usesBySource(mounts), ...(everyUse ?? [])]
-    .filter(([, uses]) => uses.some(({ mount }) => !mount.read_only))
+  const written = [...usesBySource(services), ...(everyUse ?? [])]
+    .filter(([, uses]) => uses.some(({ mount }) => !mount.readOnly))
     .map(([source]) => source);
   const aboveWritten = new Set(written.flatMap(ancestorsOf));
 
@@ -171,15 +181,13 @@ async function chooseAll(
     }
     const all = everyUse?.get(path.source) ?? [];
     const facts: BindFacts = {
-      project,
+      application,
       options,
-      mounts,
       volumes,
-      deployed,
       chosen,
       earlier: history.treatmentOf(path),
       setting: settings.get(path.source)?.action,
-      unselected: all.filter(({ service }) => !mounts.has(service)),
+      unselected: all.filter(({ service }) => !services.has(service)),
       enclosesWritten: aboveWritten.has(path.source),
       enclosesVolume: enclosing.has(path),
       isTooLarge: () => uploads.isTooLarge(path.source),
@@ -210,27 +218,23 @@ function isSingleFile(
   return deployed.subpath !== undefined && !hasBecomeDirectory;
 }
 
-/** Returns false if a bind mount's source must exist. */
-export function mayCreate({ bind }: Mount): boolean {
-  return bind?.create_host_path !== false;
-}
-
 /** Makes each path visible through the mounts of enclosing directories, or warns that it is not. */
 function nest(
   chosen: ReadonlyMap<LocalPath, Choice>,
-  { project, mounts, report }: Inputs,
+  inputs: Inputs,
 ): Pick<Binds, "overlays"> & { readonly contents: ReadonlyMap<LocalPath, BindContent> } {
+  const { application } = inputs;
   const contents = new Map(
     [...chosen.keys()].map((path) => [path, { skip: [] as string[], create: [] as string[] }]),
   );
-  const overlays = new Map<string, Overlay[]>();
+  const overlays = new Map<string, Use[]>();
   for (const [path, { action, isShared, inPlace, root, volume }] of chosen) {
     const hasVolume = action === "pin" || isShared;
     for (const outer of action === "host" ? [] : path.parents) {
       const above = chosen.get(outer)!;
       const inner = relative(outer.real, path.real);
       const { skip, create } = contents.get(outer)!;
-      const views = viewsThrough(outer, path, mounts);
+      const views = viewsThrough(outer, path, application.services);
       if (above.action === "host" || (!hasVolume && above.action === "upload")) continue;
       if (path.facts === undefined) create.push(inner);
       if (hasVolume && volume === above.volume) continue;
@@ -238,16 +242,21 @@ function nest(
         hasVolume &&
         inner !== "" &&
         (above.action === "upload" || withoutCheckout(above.volume).endsWith(OUTER)) &&
-        !views.some(({ service }) => needsSeveralMachines(project, service));
+        !includesSpreadService(views, application);
       if (!takesOverlay) {
         if (views.length === 0 || (inPlace && above.inPlace)) continue;
-        const place = hasVolume ? `in volume ${volume}` : "uploaded";
-        const message = `${path.shown} is ${place}, so ${views[0]?.service} sees another copy of it in ${outer.shown}`;
-        report.warn(path.uses[0]!.path, message);
+        const problem: MountProblem = {
+          code: "hidden-from-enclosing-mount",
+          path: path.shown,
+          volume: hasVolume ? volume : undefined,
+          enclosing: outer.shown,
+          viewer: views[0]!.service,
+        };
+        reportAt(path, problem, inputs);
       } else if (root === undefined || outer.parents.includes(root)) {
         skip.push(inner);
-        for (const { service, mount, path: at } of views) {
-          const overlay = [{ ...mount, source: path.source }, at.slice(2)] as const;
+        for (const { service, index, mount } of views) {
+          const overlay = { service, index, mount: { ...mount, source: path.source } };
           if (!overlays.get(service)?.push(overlay)) overlays.set(service, [overlay]);
         }
       }
@@ -256,69 +265,19 @@ function nest(
   return { contents, overlays };
 }
 
-/** Reports a path that cannot be mounted, or whose containers will not see what the user expects. */
-function checkPath(path: LocalPath, plan: BindPlan, inputs: Inputs): void {
-  const { options, report } = inputs;
-  const { shown, facts, uses } = path;
-  const at = uses[0]?.path ?? [];
-  if (plan.setting !== undefined && plan.setting !== plan.treatment) {
-    const condition =
-      plan.subpath === undefined
-        ? "up runs on a machine that can run all containers that mount it"
-        : "the directory that contains it has the same setting";
-    report.warn(at, `x-flotilla.binds cannot make ${shown} ${plan.setting} unless ${condition}`);
+/** Returns the valid settings. Of several for one path, the last counts. */
+function readSettings({ application, diagnostics }: Inputs): Settings {
+  const settings = new Map<string, { action: Setting; index: number }>();
+  for (const [index, { source, treatment }] of application.settings.entries()) {
+    const action = ACTIONS.find((one) => one === treatment);
+    if (action !== undefined) settings.set(source, { action, index });
+    else diagnostics.push({ code: "unknown-treatment", origin: { type: "setting", index } });
   }
-  if (plan.action === "host" || (plan.action === "upload" && plan.inPlace)) return;
-
-  const exists = plan.action === "pin" && options.existingVolumes?.has(plan.volume);
-  if (facts?.kind === "other") {
-    const hint = `to mount the machine's own, set x-flotilla.binds: { ${shown}: host }`;
-    report.refuse(at, `${shown} is neither a file nor a directory`, hint);
-  } else if (facts === undefined && !exists) {
-    const isRequired =
-      plan.action === "upload" && options.files.archive === undefined
-        ? true
-        : uses.some(({ mount }) => !mayCreate(mount));
-    if (isRequired) report.refuse(at, `${shown} does not exist`);
-    else if (/\.[a-z]{2,6}$/.test(shown)) {
-      report.warn(at, `${shown} does not exist, so it is mounted as an empty directory`);
-    }
-  } else if (exists && !plan.inPlace && !plan.isWritable && plan.hasContent && !plan.subpath) {
-    const isHere = uses.every(({ service }) => options.localMachine?.canRun(service));
-    const fix = `to send them, set x-flotilla.binds: { ${shown}: ${isHere ? "in-place" : "upload"} }`;
-    report.warn(at, `containers see volume ${plan.volume}, not the files in ${shown}; ${fix}`);
-  } else if (plan.action === "upload" && !plan.isShared && !plan.isFile) {
-    if (!needsSharing(path, uses, inputs)) return;
-    const fix = `to share it, set x-flotilla.binds: { ${shown}: pin }`;
-    report.warn(
-      at,
-      `each container has its own copy of ${shown}, and sees no other's writes; ${fix}`,
-    );
-  }
+  return settings;
 }
 
-/** Reads `x-flotilla.binds`, by absolute path. */
-function readSettings(project: Project, report: Report): Settings {
-  const refuse = report.refuse.bind(report);
-  const { binds } = readMapping(
-    project["x-flotilla"],
-    ["auto-update", "binds", "checkpoints"],
-    ["x-flotilla"],
-    refuse,
-  );
-  const given = readMapping(binds, undefined, ["x-flotilla", "binds"], refuse);
-  const home = project.environment["HOME"] ?? project.environment["USERPROFILE"] ?? "~";
-  return new Map(
-    Object.entries(given).flatMap(([key, value]) => {
-      const path = ["x-flotilla", "binds", key];
-      const action = ACTIONS.find((one) => one === value);
-      const source = resolve(
-        project.directory,
-        key.replace(/^~(?=\/|$)/, () => home),
-      );
-      if (action !== undefined) return [[source, { action, path }] as const];
-      refuse(path, "expected upload, pin, host or in-place");
-      return [];
-    }),
-  );
+/** Reports a problem of a path at its first mount. */
+function reportAt({ uses }: LocalPath, problem: MountProblem, { diagnostics }: Inputs): void {
+  const { service, index } = uses[0]!;
+  diagnostics.push({ ...problem, origin: { type: "mount", service, index } });
 }

@@ -3,7 +3,7 @@ import { basename, dirname, join, sep } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { type PackPathOptions, packPath } from "@flotilla/image/build/context";
-import type { BindContent, LocalFiles, PathFacts } from "../convert/types.js";
+import type { BindContent, LocalFiles, PathFacts } from "./types.js";
 
 const IS_WINDOWS = sep === "\\";
 

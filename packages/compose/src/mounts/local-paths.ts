@@ -1,16 +1,14 @@
 import { dirname, posix } from "node:path";
-import { absolute } from "../convert/deployed.js";
-import type { ServiceMounts } from "../convert/service-mounts.js";
-import type { LocalFiles, PathFacts } from "../convert/types.js";
-import { relative, resolve, withSlashes } from "../local-path.js";
-import type { KeyPath, Project } from "../model/project.js";
-import type { Mount } from "../model/service.js";
+import { relative, withSlashes } from "../local-path.js";
+import type { MountsByService, RequestedMount } from "./inputs.js";
+import type { LocalFiles, PathFacts } from "./types.js";
 
 /** One bind mount of one service. */
 export interface Use {
   readonly service: string;
-  readonly mount: Mount;
-  readonly path: KeyPath;
+  /** Its position among the service's mounts. */
+  readonly index: number;
+  readonly mount: RequestedMount;
 }
 
 /** A local path that services mount. */
@@ -29,13 +27,13 @@ export interface LocalPath {
 }
 
 /** Groups the bind mounts of services by their absolute source. */
-export function usesBySource(mounts: ServiceMounts): ReadonlyMap<string, readonly Use[]> {
+export function usesBySource(services: MountsByService): ReadonlyMap<string, readonly Use[]> {
   const uses = new Map<string, Use[]>();
-  for (const [service, own] of mounts) {
-    for (const [mount, path] of own) {
-      if (mount.type !== "bind" || mount.source === undefined) continue;
-      const use = { service, mount, path: ["services", service, ...path] };
-      if (!uses.get(resolve(mount.source))?.push(use)) uses.set(resolve(mount.source), [use]);
+  for (const [service, { mounts }] of services) {
+    for (const [index, mount] of mounts.entries()) {
+      if (mount.source === undefined) continue;
+      const use = { service, index, mount };
+      if (!uses.get(mount.source)?.push(use)) uses.set(mount.source, [use]);
     }
   }
   return uses;
@@ -43,16 +41,15 @@ export function usesBySource(mounts: ServiceMounts): ReadonlyMap<string, readonl
 
 /** Inspects local paths and finds out how they are nested. Each comes after those that contain it. */
 export async function inspectPaths(
-  project: Project,
+  directory: string,
   files: LocalFiles,
   sources: Iterable<readonly [string, readonly Use[]]>,
 ): Promise<LocalPath[]> {
   const found: Omit<LocalPath, "parents">[] = [];
   for (const [source, uses] of sources) {
-    const fromProject = fromDirectory(project.directory, source);
-    const isRelative =
-      isInside(project.directory, source) || uses.some(({ path }) => project.isRelativePath(path));
-    const [fromHome] = uses.flatMap(({ path }) => project.homePath?.(path) ?? []);
+    const fromProject = fromDirectory(directory, source);
+    const isRelative = isInside(directory, source) || uses.some(({ mount }) => mount.isRelative);
+    const [fromHome] = uses.flatMap(({ mount }) => mount.homePath ?? []);
     const shown = fromHome ?? (isRelative ? fromProject : source);
     const real = withSlashes((await files.resolve?.(source)) ?? source);
     found.push({ source, real, fromProject, shown, facts: await files.inspect(source), uses });
@@ -90,14 +87,19 @@ export function isInside(directory: string, path: string): boolean {
  * Returns the mounts through which containers see `inner` as a part of `outer`. There is none where
  * the service has mounted something else over it.
  */
-export function viewsThrough(outer: LocalPath, inner: LocalPath, mounts: ServiceMounts): Use[] {
+export function viewsThrough(outer: LocalPath, inner: LocalPath, services: MountsByService): Use[] {
   return outer.uses.flatMap((use) => {
     const base = absolute(use.mount.target);
     const target = posix.join(base, relative(outer.real, inner.real));
-    const isHidden = mounts.get(use.service)?.some(([other]) => {
+    const isHidden = services.get(use.service)?.mounts.some((other) => {
       const at = absolute(other.target);
       return at !== base && isInside(base, at) && isInside(at, target);
     });
     return isHidden ? [] : { ...use, mount: { ...use.mount, target } };
   });
+}
+
+/** Returns a mount's target in normal form. */
+export function absolute(target: string): string {
+  return posix.resolve("/", target);
 }

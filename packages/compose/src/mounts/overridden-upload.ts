@@ -1,8 +1,8 @@
 import { isUploadOf } from "@flotilla/internal/node";
-import type { ProjectContext } from "../convert/context.js";
-import { absolute, type DeployedConfig } from "../convert/deployed.js";
-import type { BindPlan } from "../convert/types.js";
-import type { Mount } from "../model/service.js";
+import type { DeployedConfig } from "./deployed-mounts.js";
+import type { Application, MountOptions, RequestedMount } from "./inputs.js";
+import { absolute } from "./local-paths.js";
+import type { BindPlan } from "./types.js";
 
 /** An upload as a deployed unit names it: one config file, or the parts of an archive. */
 export type DeployedUpload = { readonly file: DeployedConfig } | { readonly parts: string[] };
@@ -12,20 +12,20 @@ export type DeployedUpload = { readonly file: DeployedConfig } | { readonly part
  * keeps naming that upload, so the path need not be read and the container is not restarted.
  */
 export function overriddenUpload(
-  { options, deployed }: Pick<ProjectContext, "options" | "deployed">,
+  { application, options }: { readonly application: Application; readonly options: MountOptions },
   service: string,
-  mount: Mount,
+  mount: RequestedMount,
   { source, shown }: Pick<BindPlan, "source" | "shown">,
 ): DeployedUpload | undefined {
   const target = absolute(mount.target);
   const override = options.knownPaths?.overrides.find(
     (known) => known.isInEffect && known.service === service && known.target === target,
   );
-  if (override === undefined || override.readOnly !== (mount.read_only ?? false)) return undefined;
+  if (override === undefined || override.readOnly !== mount.readOnly) return undefined;
   const hasMoved = override.machine === options.localMachine?.id && override.source !== source;
   if (hasMoved || override.isEnding || !isUploadOf(shown, override.storedAs)) return undefined;
 
-  const { configFiles = [], mounts } = deployed.get(service) ?? {};
+  const { configFiles = [], mounts } = application.deployed.get(service) ?? {};
   const ofPath = configFiles.filter(({ name }) => isUploadOf(shown, name));
   const file = ofPath.find((config) => config.target === target);
   if (file !== undefined) return { file };

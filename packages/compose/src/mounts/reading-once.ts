@@ -1,4 +1,4 @@
-import type { LocalFiles } from "../convert/types.js";
+import type { LocalFiles } from "./types.js";
 
 /**
  * Returns files that inspect and read each path once. A service may be converted several times, and

@@ -1,117 +1,83 @@
 import { posix } from "node:path";
-import { UPLOAD_DIRECTORY } from "@flotilla/internal/compose";
-import { labelOf } from "@flotilla/internal/node";
-import { quoteArgument, UPLOAD_SCRIPTS } from "@flotilla/units";
-import type { ServiceContext } from "../convert/context.js";
-import { absolute } from "../convert/deployed.js";
-import { writeFileMount } from "../convert/secrets.js";
-import type { BindPlan } from "../convert/types.js";
-import type { KeyPath } from "../model/project.js";
-import type { Mount } from "../model/service.js";
-import { writeVolume } from "./lines.js";
-import { fromDirectory } from "./local-paths.js";
+import type { PlanInputs } from "./binds.js";
+import type { RequestedMount } from "./inputs.js";
+import { absolute, fromDirectory } from "./local-paths.js";
 import type { DeployedUpload } from "./overridden-upload.js";
-import { VALUE_BYTES_MAX } from "./uploads.js";
+import type { MountForm, PlannedMount } from "./planned-mount.js";
+import type { BindPlan } from "./types.js";
+import { type Upload, VALUE_BYTES_MAX } from "./uploads.js";
 
-/** The directory of a unit's uploads that are unpacked again for each start. */
-const UPLOADS = `%C/${UPLOAD_DIRECTORY}/%n`;
-
-/**
- * Returns the name of the directory in which a unit's machine keeps its copy of a writable upload.
- *
- * @example
- * ```ts
- * writableUploadName("shop-web@1.service", "/etc/ui.yml"); // "shop-web@1.service.etc-ui.yml-…"
- * ```
- */
-export function writableUploadName(unit: string, target: string): string {
-  return `${unit}.${labelOf(absolute(target))}`;
+/** The service whose mount is planned. */
+export interface UploadContext extends PlanInputs {
+  readonly service: string;
+  /** The targets of all its mounts. */
+  readonly targets: readonly string[];
+  /** Its unit is written as by the first converter. */
+  readonly isLegacy: boolean;
 }
 
 /**
- * Mounts a local path whose content travels with the unit. A small read-only file becomes a config
+ * Reads a local path whose content travels with the unit. A small read-only file becomes a config
  * file. Anything else becomes an archive that is unpacked before each start, because config files
- * cannot be written or executed, or hide a directory. `targets` lists all of the service's mounts.
+ * cannot be written or executed, or hide a directory.
  */
-export async function writeUpload(
-  context: ServiceContext,
+export async function planUpload(
+  context: UploadContext,
   plan: BindPlan,
-  mount: Mount,
-  targets: readonly string[],
-  path: KeyPath,
-): Promise<void> {
-  const { project, name, options, deployed, uploads, legacy, needs } = context;
+  { target, readOnly }: RequestedMount,
+  report: Upload["report"],
+): Promise<Pick<PlannedMount, "form" | "files" | "upload">> {
+  const { application, options, uploads, service, targets, isLegacy } = context;
   const { source } = plan;
-  const at = ["services", name, ...path];
-  const facts = await uploads.files.inspect(source);
-  const isExact = !legacy && uploads.files.archive !== undefined;
-  const isWritable = isExact && !mount.read_only;
-  const shown = legacy ? fromDirectory(project.directory, source) : plan.shown;
-  if (facts?.kind === "other" || (facts === undefined && !isExact)) return;
+  const facts = await options.files.inspect(source);
+  const isExact = !isLegacy && options.files.archive !== undefined;
+  const keepsWrites = isExact && !readOnly;
+  const shown = isLegacy ? fromDirectory(application.directory, source) : plan.shown;
+  if (facts?.kind === "other" || (facts === undefined && !isExact)) {
+    return { form: undefined, files: [] };
+  }
 
   // Other mounts hide these, as a volume does that is mounted on node_modules.
   const skip = targets
-    .map((target) => posix.relative(mount.target, target))
+    .map((other) => posix.relative(target, other))
     .filter((inner) => inner !== "" && !/^\.\.(\/|$)/.test(inner));
   const content = { skip, create: plan.content.create };
-  const upload = { source, shown, storedPath: plan.storedPath ?? shown, at, content };
-  const mounted = { source, target: absolute(mount.target), readOnly: mount.read_only ?? false };
+  const upload = { source, shown, storedPath: plan.storedPath ?? shown, content, report };
+  const mounted = { source, target: absolute(target), readOnly };
 
-  if (facts?.kind === "file" && !isWritable && !facts.executable && facts.size <= VALUE_BYTES_MAX) {
+  const isSmallFile = facts?.kind === "file" && facts.size <= VALUE_BYTES_MAX;
+  if (isSmallFile && !keepsWrites && !facts.executable) {
     const file = await uploads.storeFile(upload);
     const { uid, gid, mode } = (isExact && facts.attributes) || {};
     const owner = mode !== undefined && { uid: `${uid}`, gid: `${gid}`, mode: mode.toString(8) };
-    needs.files.push(file);
-    needs.uploads.push({ ...mounted, storedAs: file.name });
-    writeFileMount(context, file, { target: mounted.target, ...owner }, path);
-    return;
+    return {
+      form: { type: "file", name: file.name, ...owner },
+      files: [file],
+      upload: { ...mounted, storedAs: file.name },
+    };
   }
 
-  const known = options.recreates?.(name) ? [] : (deployed.get(name)?.configs ?? []);
+  const deployed = options.recreates?.(service) ? undefined : application.deployed.get(service);
   const { names, files } = await (isExact
-    ? uploads.storeExact(upload, known)
+    ? uploads.storeExact(upload, deployed?.configs ?? [])
     : uploads.storePlain(upload));
-  needs.files.push(...files);
-  needs.uploads.push({ ...mounted, storedAs: names[0] ?? "" });
-  writeArchiveMount(context, { names, isWritable }, mount, targets, path);
+  return {
+    form: { type: "archive", parts: names, number: targets.indexOf(target), keepsWrites },
+    files,
+    upload: { ...mounted, storedAs: names[0] ?? "" },
+  };
 }
 
-/** Mounts an upload as the deployed unit does, without reading its path. */
-export function writeDeployedUpload(
-  context: ServiceContext,
+/** Returns the form that an upload has in the deployed unit, without reading its path. */
+export function deployedForm(
+  { targets, isLegacy }: UploadContext,
   upload: DeployedUpload,
-  mount: Mount,
-  targets: readonly string[],
-  path: KeyPath,
-): void {
+  { target, readOnly }: RequestedMount,
+): MountForm {
   if ("file" in upload) {
-    const { name, ...placement } = upload.file;
-    writeFileMount(context, { kind: "config", name }, placement, path);
-    return;
+    const { name, uid, gid, mode } = upload.file;
+    return { type: "file", name, uid, gid, mode };
   }
-  const isWritable = !context.legacy && !mount.read_only;
-  writeArchiveMount(context, { names: upload.parts, isWritable }, mount, targets, path);
-}
-
-/** Writes the commands that unpack the parts of an archive and delete the result, and mounts that. */
-function writeArchiveMount(
-  { unit }: ServiceContext,
-  { names, isWritable }: { readonly names: readonly string[]; readonly isWritable: boolean },
-  mount: Mount,
-  targets: readonly string[],
-  path: KeyPath,
-): void {
-  const number = targets.indexOf(mount.target);
-  const parts = names.map((file, index) => {
-    const credential = `upload-${number}-${index}`;
-    unit.raw("X-Flotilla.Config", `${file},type=credential,target=${credential}`, path);
-    return `%d/${credential}`;
-  });
-  const directory = isWritable ? writableUploadName(UPLOADS, mount.target) : `${UPLOADS}/${number}`;
-  const run = (script: string): string => `/bin/sh -c ${quoteArgument(script)} ${directory}`;
-  const release = isWritable ? run(UPLOAD_SCRIPTS.release) : `/bin/rm -rf ${UPLOADS}`;
-  unit.once("Service.ExecStopPost", `-${release}`);
-  const unpack = run(isWritable ? UPLOAD_SCRIPTS.unpackWritable : UPLOAD_SCRIPTS.unpack);
-  unit.raw("Service.ExecStartPre", `${unpack} ${parts.join(" ")}`, path);
-  writeVolume(unit, { upload: directory }, mount, {}, path);
+  const keepsWrites = !isLegacy && !readOnly;
+  return { type: "archive", parts: upload.parts, number: targets.indexOf(target), keepsWrites };
 }

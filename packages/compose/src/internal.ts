@@ -1,0 +1,19 @@
+/**
+ * The planner of mounts, for Flotilla's other sources of applications. This is not a public API: it may
+ * change in any release, so its users depend on one exact version.
+ */
+
+export { COMPOSE_TERMS } from "./convert/terms.js";
+export { type DeployedMounts, readDeployedMounts } from "./mounts/deployed-mounts.js";
+export type { MountProblem, Origin } from "./mounts/diagnostics.js";
+export { checkDevices } from "./mounts/host-paths.js";
+export type {
+  Application,
+  MountingService,
+  MountOptions,
+  RequestedMount,
+} from "./mounts/inputs.js";
+export { linesOf, type MountLine, volumeLine } from "./mounts/lines.js";
+export { type HostTie, MountPlan } from "./mounts/mount-plan.js";
+export type { PlannedMount } from "./mounts/planned-mount.js";
+export { type MountTerms, wordProblem } from "./mounts/wording.js";
