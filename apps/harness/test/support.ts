@@ -20,11 +20,10 @@ export function untilFinished<T extends AsyncDisposable>(resource: T): T {
 /** For clusters in which no machine dies: a slow machine must not lose its units. */
 export const LONG_LEASES = "--machine-ttl=30";
 
-/**
- * Matches the stderr of a successful command, which may print "waiting for" lines on a busy
- * machine.
- */
-export const ONLY_WAITS: unknown = expect.stringMatching(/^(waiting for .*\n)*$/);
+/** Matches the stderr of a successful command. On a busy machine, it may have notes about a long wait. */
+export const ONLY_WAITS: unknown = expect.stringMatching(
+  /^(waiting for .*\n| {2}hint: with --no-wait, .*\n)*$/,
+);
 
 export const has = (path: string): boolean => existsSync(path);
 export const ETCDCTL = "/usr/bin/etcdctl";

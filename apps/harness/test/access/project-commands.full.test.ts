@@ -26,7 +26,7 @@ it.runIf(canRunNetworkCluster)(
   "the everyday commands work with a context that is limited to a project",
   async () => {
     const cluster = untilFinished(await startNetworkCluster({ machines: 1 }));
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const files = { Dockerfile: `FROM ${BUSYBOX}\n`, key: "hunter2", "seed/file": "seeded" };
     const [own, other] = [writeFiles(cluster.root, files), writeFiles(cluster.root, files)];
     await cluster.ok(...writeProject(other, "bank", 1), "up", "-d");

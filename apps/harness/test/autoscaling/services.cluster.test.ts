@@ -50,7 +50,7 @@ describe.runIf(canRunNetworkCluster && canRunIngress)("service autoscaling", () 
   let cluster: NetworkCluster;
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 2, workers: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 

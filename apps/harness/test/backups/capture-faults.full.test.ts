@@ -82,7 +82,7 @@ describe.runIf(canBackUp && hasDisks)("a capture under faults", { timeout: 600_0
     const options = { machines: 2, workers: 1, diskBytes: 2 ** 30, flags: ["--ingress=false"] };
     cluster = await startNetworkCluster({ ...options, prepare: addGates });
     machine = cluster.machines[1];
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const settings = ["--password-file", passwordFile(cluster), "--schedule=2099-01-01"];
     await cluster.ok("backup", "configure", join(cluster.root, "repository"), ...settings);
     const more = { restart: "always", volumes: ["data:/data"], "x-flotilla": { machine: "n2" } };

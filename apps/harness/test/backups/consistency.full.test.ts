@@ -9,6 +9,7 @@ import {
   type NetworkMachine,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { untilRunIn } from "../observe.js";
 import { canBackUp, HOST_PROGRAMS, passwordFile, RESTICS } from "./support.js";
 
 const [MMAP, CLOCK_GETTIME] = process.arch === "arm64" ? [222, 113] : [9, 228];
@@ -47,10 +48,7 @@ describe.runIf(canBackUp).each(RESTICS)(
       expect(code, stderr).toBe(0);
       return stdout;
     }
-    const inside = (unit: string, script: string) =>
-      waitFor(`${unit} to run ${script}`, async () => [
-        await cluster.ok("exec", unit, "sh", "-ec", script),
-      ]).then(([out]) => out);
+    const inside = (unit: string, script: string) => untilRunIn(cluster.api, unit, script);
     async function pathOf(volume: string) {
       const { id } = await waitFor(volume, async () =>
         (await cluster.api.volumes.list()).find(
@@ -75,7 +73,7 @@ describe.runIf(canBackUp).each(RESTICS)(
       repository = join(cluster.root, "repository");
       // Paths below /tmp do not count as data.
       await onHost("mount -t tmpfs -o size=290m tmpfs /mnt");
-      await cluster.buildBusybox();
+      await cluster.loadBusybox();
       await configure();
     }, 600_000);
 

@@ -5,6 +5,7 @@ import { expect, it } from "vitest";
 import { newestPath } from "../../../../scripts/tested-programs.mjs";
 import { shellProject } from "../compose/project.js";
 import { BUSYBOX, startNetworkCluster } from "../network/cluster.js";
+import { runIn } from "../observe.js";
 import { canBackUp, passwordFile, settleFiles } from "./support.js";
 
 const NEWEST_RESTIC = newestPath("restic");
@@ -25,11 +26,11 @@ it.runIf(canBackUp && existsSync(NEWEST_RESTIC))(
   { timeout: 900_000 },
   async () => {
     await using cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const web = { image: BUSYBOX, init: true, command: "sleep 100000", volumes: ["photos:/p"] };
     const project = shellProject(cluster, "app", { services: { web }, volumes: { photos: {} } });
     await project.ok("flotilla compose up -d");
-    const inside = (script: string) => project.ok(`flotilla compose exec -T web sh -c '${script}'`);
+    const inside = (script: string) => runIn(cluster.api, "app-web@1", script);
     const failing = async (...args: string[]) => {
       const { code, stdout, stderr } = await cluster.flotilla("backup", ...args);
       expect(code, stdout + stderr).toBe(1);

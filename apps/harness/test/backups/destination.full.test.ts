@@ -4,6 +4,7 @@ import { PATIENCE, waitFor } from "@flotilla/test-support";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { shellProject } from "../compose/project.js";
 import { BUSYBOX, startNetworkCluster } from "../network/cluster.js";
+import { runIn } from "../observe.js";
 import { canBackUp, passwordFile } from "./support.js";
 
 const FLAGS = ["--ingress=false"];
@@ -18,7 +19,7 @@ const bind = (source: string, target: string, backup: unknown) => ({
 async function deploy(mountsOn: (disk: string) => unknown[], prepare: string) {
   const cluster = await startNetworkCluster({ machines: 1, flags: FLAGS });
   onTestFinished(() => cluster[Symbol.asyncDispose]());
-  await cluster.buildBusybox();
+  await cluster.loadBusybox();
 
   const disk = mkdtempSync(join(cluster.root, "disk-"));
   const service = {
@@ -43,8 +44,8 @@ async function deploy(mountsOn: (disk: string) => unknown[], prepare: string) {
     /** Waits until the container's files have these lines. */
     async expectSeen(files: string, lines: string) {
       const read = async () => {
-        const { stdout } = await cluster.flotilla("exec", "shop-app@1", "sh", "-c", `cat ${files}`);
-        return stdout.trim().replaceAll("\n", " ");
+        const text = await runIn(cluster.api, "shop-app@1", `cat ${files} || true`);
+        return text.trim().replaceAll("\n", " ");
       };
       await expect.poll(read, { timeout: 30_000 * PATIENCE, interval: 1_000 }).toBe(lines);
     },

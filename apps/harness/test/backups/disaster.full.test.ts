@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } 
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { buildBase, hasServers } from "../compose/bases.js";
+import { hasServers, loadBase } from "../compose/bases.js";
 import { shellProject } from "../compose/project.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
 import { run } from "../run.js";
@@ -87,8 +87,8 @@ describe.runIf(canRun)("a cluster whose machines are all lost", { timeout: 400_0
     password = passwordFile(cluster);
     [s3] = await Promise.all([
       startS3(cluster),
-      cluster.buildBusybox(),
-      buildBase(cluster, "postgres"),
+      cluster.loadBusybox(),
+      loadBase(cluster, "postgres"),
     ]);
     const project = shellProject(cluster, "shop", MODEL, FILES);
     await project.ok(`mkdir db/root

@@ -43,7 +43,7 @@ it.runIf(canBackUp)("backs up after etcdctl auth enable", { timeout: 600_000 }, 
   expect(backup.stdout + backup.stderr).toContain("saved the cluster's state and key");
 
   // The worker still follows the store, and writes to it.
-  await cluster.buildBusybox();
+  await cluster.loadBusybox();
   const app = testProject(cluster, "app");
   const onWorker = { volumes: ["data:/data"], "x-flotilla": { machine: "n2" } };
   app.write({ web: script("exec sleep 1000", onWorker) }, { volumes: { data: {} } });

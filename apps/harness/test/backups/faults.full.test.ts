@@ -9,6 +9,7 @@ import {
   type NetworkMachine,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { untilRunIn } from "../observe.js";
 import { doctorClears, doctorNames } from "../operations/support.js";
 import { run } from "../run.js";
 import { canBackUp, passwordFile, S3_CREDENTIALS } from "./support.js";
@@ -33,10 +34,7 @@ describe.runIf(canBackUp)("backups of a worker's data", { timeout: 300_000 }, ()
   let password: string;
   let hostPath: string;
 
-  const on = (name: string, script: string) =>
-    waitFor(`${name} to run ${script}`, async () => ({
-      out: await cluster.ok("exec", `app-${name}@1`, "sh", "-ec", script),
-    })).then(({ out }) => out);
+  const on = (name: string, script: string) => untilRunIn(cluster.api, `app-${name}@1`, script);
   const configure = (location: string, ...args: string[]) =>
     cluster.flotilla("backup", "configure", location, "--password-file", password, ...args);
   const failure = async (result: ReturnType<NetworkCluster["flotilla"]>) => {
@@ -89,7 +87,7 @@ describe.runIf(canBackUp)("backups of a worker's data", { timeout: 300_000 }, ()
       "tmpfs",
       `${n2.data}/volumes`,
     );
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const project = shellProject(cluster, "app", {
       services: {
         pooled: service(["pooled:/pooled"]),
@@ -241,9 +239,10 @@ describe.runIf(canBackUp)("backups of a worker's data", { timeout: 300_000 }, ()
     const third = await stuckBackup();
     await n1.restartDaemon("SIGKILL");
     await failure(third.result);
-    await waitFor("the finding", async () =>
-      /flotillad on n1 stopped/.test((await cluster.flotilla("doctor")).stdout),
-    );
+    await waitFor("the finding", async () => {
+      const { findings } = await cluster.api.doctor();
+      return findings.some(({ what }) => what.includes("flotillad on n1 stopped"));
+    });
     await on("dumped", "rm /dumped/wait");
   });
 

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { shellProject } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
 import { type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { untilRunIn } from "../observe.js";
 import { canBackUp, passwordFile } from "./support.js";
 
 const DATA = "data:/data";
@@ -23,7 +24,7 @@ describe.runIf(canBackUp)("a completed job", { timeout: 600_000 }, () => {
 
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1, flags: ["--ingress=false"] });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     repository = [join(cluster.root, "repository"), "--password-file", passwordFile(cluster)];
     await cluster.ok("backup", "configure", ...repository, "--schedule=2099-01-01");
   }, 600_000);
@@ -83,9 +84,7 @@ describe.runIf(canBackUp)("a completed job", { timeout: 600_000 }, () => {
     const hasEnded = async () =>
       (await restored.api.unit("bills-billing@1.service")).run.type === "succeeded";
     await waitFor("the job's result", hasEnded);
-    const [bills] = await waitFor("the data", async () => [
-      await restored.ok("exec", "bills-app@1", "cat", "/data/bills"),
-    ]);
+    const bills = await untilRunIn(restored.api, "bills-app@1", "cat /data/bills");
     expect(bills).toBe("billed\n");
   });
 });

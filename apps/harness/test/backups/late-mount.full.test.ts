@@ -21,7 +21,7 @@ it.runIf(canBackUp)(
 
     // Paths below /tmp do not count as data.
     await sh("mount -t tmpfs tmpfs /mnt; mkdir -p /mnt/disk/media /mnt/device/media");
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const volumes = ["/mnt/disk/media:/media"];
     const web = { image: BUSYBOX, init: true, command: "sleep 100000", volumes };
     const project = shellProject(cluster, "app", { services: { web } });

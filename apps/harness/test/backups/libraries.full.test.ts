@@ -39,7 +39,7 @@ it.runIf(canRun).each(Object.keys(FILE_SYSTEMS))(
     const library = join(root, "disk/library");
 
     await using cluster = await startNetworkCluster({ machines: 1, flags: ["--ingress=false"] });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     // A path below /tmp is saved only if it has a method.
     const mount = {
       type: "bind",

@@ -1,10 +1,11 @@
 import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PATIENCE, waitFor } from "@flotilla/test-support";
+import { PATIENCE } from "@flotilla/test-support";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { hasRelease, releasedBuild } from "../compatibility/release.js";
 import { shellProject } from "../compose/project.js";
 import { BUSYBOX, startNetworkCluster } from "../network/cluster.js";
+import { untilRunIn } from "../observe.js";
 import { canBackUp, passwordFile } from "./support.js";
 
 const FLAGS = ["--ingress=false"];
@@ -38,7 +39,7 @@ async function deploy({ oldDaemon = false, oldCli = false }) {
   const bin = oldDaemon ? release : undefined;
   const cluster = await startNetworkCluster({ machines: 1, flags: FLAGS, bin });
   onTestFinished(() => cluster[Symbol.asyncDispose]());
-  await cluster.buildBusybox();
+  await cluster.loadBusybox();
 
   const files = Object.fromEntries(FILES.map((name) => [name, "first\n"]));
   const app = shellProject(cluster, "shop", model(1), files);
@@ -55,11 +56,8 @@ async function deploy({ oldDaemon = false, oldCli = false }) {
     },
     /** Returns the content of the files in the container. */
     async seen(project = "shop") {
-      const read = () => cluster.ok("exec", `${project}-app@1`, "cat", ...FILES);
-      return (await waitFor("the container", read, { intervalMs: 1_000 }))
-        .trim()
-        .split("\n")
-        .join(" ");
+      const text = await untilRunIn(cluster.api, `${project}-app@1`, `cat ${FILES.join(" ")}`);
+      return text.trim().split("\n").join(" ");
     },
     async backUp() {
       await cluster.ok("backup", "configure", ...repository, "--schedule=2199-01-01");

@@ -3,6 +3,7 @@ import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { shellProject } from "../compose/project.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { runIn } from "../observe.js";
 import { canBackUp, passwordFile } from "./support.js";
 
 /** Paths below /tmp do not count as data. */
@@ -44,7 +45,7 @@ describe.runIf(canBackUp)("data that is compared by place", { timeout: 600_000 }
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
     await onMachine(OWN_PATHS);
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const files = ["photo", "db/table", "cache/entry", "logs/line", "public/page"];
     await deploy(
       "shop",
@@ -161,7 +162,7 @@ describe.runIf(canBackUp)("data that is compared by place", { timeout: 600_000 }
       { services: { app: idle(["./data:/data"]) } },
       { "data/public/a": "one\n" },
     );
-    const proxy = await deploy("proxy", {
+    await deploy("proxy", {
       services: { web: idle([`${site.directory}/data/public:/www:ro`]) },
     });
     const before = await pidOf("proxy-web");
@@ -169,7 +170,7 @@ describe.runIf(canBackUp)("data that is compared by place", { timeout: 600_000 }
     expect(await pidOf("proxy-web")).toBe(before);
     const { stderr } = await site.run("flotilla compose rollback --data --yes");
     expect(stderr).toContain("proxy-web@1.service of project proxy");
-    const read = async () => (await proxy.run("flotilla compose exec -T web cat /www/a")).stdout;
+    const read = () => runIn(cluster.api, "proxy-web@1", "cat /www/a");
     await expect.poll(read, { timeout: 60_000 }).toBe("one\n");
   });
 

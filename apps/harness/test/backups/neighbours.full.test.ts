@@ -40,7 +40,7 @@ describe.runIf(canBackUp && hasPrograms)(
       cluster = await startNetworkCluster({ machines: 1, flags: ["--ingress=false"] });
       // Paths below /tmp do not count as data.
       await onHost(`mkdir ${cluster.root}/mnt; mount --bind ${cluster.root}/mnt /mnt`);
-      await cluster.buildBusybox();
+      await cluster.loadBusybox();
       const settings = [
         "--password-file",
         passwordFile(cluster),

@@ -4,6 +4,7 @@ import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { shellProject } from "../compose/project.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { untilRunIn } from "../observe.js";
 import { canBackUp, passwordFile } from "./support.js";
 
 /** Logs its starts and stops in /data/events, and takes a while for each. */
@@ -28,7 +29,7 @@ describe.runIf(canBackUp)("operations that meet", { timeout: 600_000 }, () => {
     cluster = await startNetworkCluster({ machines: 2, workers: 1, flags: ["--ingress=false"] });
     // Paths below /tmp do not count as data.
     await cluster.machines[1].exec("mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", "/mnt");
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const settings = ["--password-file", passwordFile(cluster), "--schedule=2099-01-01"];
     await cluster.ok("backup", "configure", join(cluster.root, "repository"), ...settings);
   }, 600_000);
@@ -42,9 +43,7 @@ describe.runIf(canBackUp)("operations that meet", { timeout: 600_000 }, () => {
     );
     await project.ok("flotilla compose up -d");
     const inside = (service: string, script: string) =>
-      waitFor(`${service} to run ${script}`, async () => [
-        await cluster.ok("exec", `${name}-${service}@1`, "sh", "-ec", script),
-      ]).then(([out]) => out);
+      untilRunIn(cluster.api, `${name}-${service}@1`, script);
     return { ...project, inside };
   }
   const pidOf = async (unit: string) =>

@@ -1,9 +1,10 @@
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { buildBase, hasServers } from "../compose/bases.js";
+import { hasServers, loadBase } from "../compose/bases.js";
 import { shellProject } from "../compose/project.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { runIn } from "../observe.js";
 import { SLOWLY } from "../standby/support.js";
 import { underSteadyLoad } from "./steady-load.js";
 import { canBackUp, passwordFile } from "./support.js";
@@ -46,7 +47,7 @@ describe.runIf(canBackUp && hasServers)("the pause of a capture", { timeout: 600
     return name;
   }
   const inside = (service: string, script: string) =>
-    project.ok(`flotilla compose exec -T ${service} sh -ec '${script}'`);
+    runIn(cluster.api, `p${count}-${service}@1`, script);
   const pidsOf = async (service: string) =>
     (await cluster.api.states())
       .filter(({ name }) => name.startsWith(`p${count}-${service}@`))
@@ -60,8 +61,8 @@ describe.runIf(canBackUp && hasServers)("the pause of a capture", { timeout: 600
 
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 2, workers: 1 });
-    await cluster.buildBusybox();
-    await buildBase(cluster, "redis");
+    await cluster.loadBusybox();
+    await loadBase(cluster, "redis");
     const settings = ["--password-file", passwordFile(cluster), "--schedule=2099-01-01"];
     await cluster.ok("backup", "configure", join(cluster.root, "repository"), ...settings);
   }, 600_000);

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { it } from "vitest";
-import { buildBase, hasServers } from "../compose/bases.js";
+import { hasServers, loadBase } from "../compose/bases.js";
 import { shellProject } from "../compose/project.js";
 import { startNetworkCluster } from "../network/cluster.js";
 import { underSteadyLoad } from "./steady-load.js";
@@ -53,7 +53,7 @@ it.runIf(canBackUp && hasServers)(
   async () => {
     await using cluster = await startNetworkCluster({ machines: 1 });
     const [machine] = cluster.machines;
-    await buildBase(cluster, "postgres");
+    await loadBase(cluster, "postgres");
     const settings = ["--password-file", passwordFile(cluster), "--schedule=2099-01-01"];
     await cluster.ok("backup", "configure", join(cluster.root, "repository"), ...settings);
     const files = { "pg_hba.conf": "local all all trust\nhost all all all trust\n" };

@@ -7,6 +7,7 @@ import { FLOTILLA, RealProcess } from "../../src/index.js";
 import { shellProject } from "../compose/project.js";
 import { canSsh } from "../fleet/ssh-server.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { untilRunIn } from "../observe.js";
 import { canBackUp, passwordFile, RESTICS } from "./support.js";
 
 /** Serves SFTP on the cluster's client host. */
@@ -45,7 +46,7 @@ it.runIf(canBackUp && canSsh).each(RESTICS)(
     await using sftp = await startSftp(cluster);
     const [old] = cluster.machines;
     const password = ["--password-file", passwordFile(cluster)];
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const project = shellProject(cluster, "app", {
       services: {
         web: { image: BUSYBOX, init: true, command: "sleep 100000", volumes: ["data:/data"] },
@@ -100,9 +101,7 @@ it.runIf(canBackUp && canSsh).each(RESTICS)(
 
     // The restored store is older than the record of the incomplete copy.
     await fresh.ok("backup", "restore", "app_data");
-    const again = await waitFor("the restart", () =>
-      fresh.ok("exec", "app-web@1", "cat", "/data/a"),
-    );
+    const again = await untilRunIn(fresh.api, "app-web@1", "cat /data/a");
     expect(again).toBe("complete\n");
   },
 );

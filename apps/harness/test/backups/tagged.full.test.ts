@@ -11,7 +11,7 @@ it.runIf(canBackUp)(
   { timeout: 900_000 },
   async () => {
     await using cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const volumes = ["./library:/library"];
     const photos = { image: BUSYBOX, init: true, command: "sleep 100000", volumes };
     const project = shellProject(cluster, "app", { services: { photos } });

@@ -10,6 +10,7 @@ import {
   type NetworkMachine,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { untilRunIn } from "../observe.js";
 import { doctorClears, doctorNames } from "../operations/support.js";
 import { localPool, PLAIN } from "../pools/support.js";
 import { run } from "../run.js";
@@ -36,10 +37,7 @@ describe.runIf(canBackUp).each(WITH_BACKUPS)(
 
     const filesOfRepository = async () =>
       (await run("find", [repository, "-printf", "%p %s %T@\n"])).stdout;
-    const inside = (script: string) =>
-      waitFor(script, async () => [await trial.ok("exec", "shop-web@1", "sh", "-ec", script)]).then(
-        ([out]) => out,
-      );
+    const inside = (script: string) => untilRunIn(trial.api, "shop-web@1", script);
     /** The things that the restored cluster has done as if it were the original. */
     async function acts() {
       const marks = (await trial.exec("ls", "/run")).stdout.match(/^acted-.*/gm) ?? [];

@@ -55,7 +55,7 @@ it.runIf(canBackUp)("takes no missing disk for an empty folder", { timeout: 900_
   await sh(n1, `mkdir -p ${POINTS.join(" ")}`);
   await mount();
   await sh(n1, `echo one | tee ${FILES.join(" ")}`);
-  await cluster.buildBusybox();
+  await cluster.loadBusybox();
   const volumes = PATHS.map((path) => `${path}:${path}`);
   const web = { image: BUSYBOX, init: true, command: "sleep 100000", volumes };
   const project = shellProject(cluster, "app", { services: { web } });

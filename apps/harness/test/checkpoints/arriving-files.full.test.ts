@@ -26,7 +26,7 @@ it.runIf(canRunNetworkCluster)(
   { timeout: 300_000 * PATIENCE },
   async () => {
     await using cluster = await startNetworkCluster({ machines: 1, flags: ["--ingress=false"] });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const app = shellProject(cluster, "photos", model(1), { "library/first": "first\n" });
     const library = join(app.directory, "library");
     await app.ok("flotilla compose up -d");

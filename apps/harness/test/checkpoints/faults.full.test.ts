@@ -160,7 +160,7 @@ describe.runIf(canRunStandby && hasDisks)("checkpoints under faults", { timeout:
   beforeAll(async () => {
     const flags = ["--machine-ttl=6", "--ingress=false"];
     cluster = await startNetworkCluster({ flags, diskBytes: 3 * 2 ** 30, prepare: mountDisk });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     project = shellProject(cluster, "shop", model(1));
     await project.ok("flotilla compose up");
   }, 600_000);

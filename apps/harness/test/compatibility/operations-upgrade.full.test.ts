@@ -8,6 +8,7 @@ import { canBackUp, passwordFile } from "../backups/support.js";
 import { shellProject } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
 import { startNetworkCluster } from "../network/cluster.js";
+import { untilRunIn } from "../observe.js";
 import { hasRelease, releasedBuild } from "./release.js";
 
 /** The migration of version 3 lasts until the test ends it. */
@@ -49,10 +50,7 @@ it.runIf(hasRelease && canBackUp)(
     const { api } = cluster;
     const app = shellProject(cluster, "old", model(1));
     const old = `"${process.execPath}" "${release}/flotilla"`;
-    const inDb = (command: string) =>
-      waitFor(command, async () => [
-        await cluster.ok("exec", "old-db@1", "sh", "-ec", command),
-      ]).then(([out]) => out);
+    const inDb = (command: string) => untilRunIn(cluster.api, "old-db@1", command);
     const write = (text: string) => inDb(`echo ${text} | tee /data/f /pooled/f`);
     const read = () => inDb("cat /data/f /pooled/f");
     const standby = async () =>

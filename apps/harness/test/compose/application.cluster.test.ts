@@ -10,7 +10,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
-import { buildBases, hasServers } from "./bases.js";
+import { hasServers, loadBases } from "./bases.js";
 import { testProject } from "./test-project.js";
 
 /** Long enough for a busy machine. MACHINE_TTL=3 measures failover with the default. */
@@ -87,7 +87,7 @@ describe.runIf(canRunNetworkCluster && canRunIngress && hasServers)(
       n1.env["DB_PASSWORD"] = PASSWORD;
       pebble = await startPebble({ root: cluster.root, host: cluster.client, resolveTo: n1.ip });
       await cluster.ok(...pebble.acmeArguments);
-      await buildBases(cluster);
+      await loadBases(cluster);
     });
 
     afterAll(async () => {

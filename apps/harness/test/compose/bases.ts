@@ -1,30 +1,29 @@
-import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
   assembleDebianRoot,
   hasDebianApplication,
 } from "../../../../packages/container/test/debian-roots.js";
+import { loadImage } from "../images/assemble.js";
 import type { NetworkCluster } from "../network/cluster.js";
 
 export const hasServers = hasDebianApplication("postgres") && hasDebianApplication("redis");
 if (!hasServers) console.warn("skipped: needs postgresql and redis-server");
 
-/** Builds the shop's base images, localhost/postgres and localhost/redis, from Debian's packages. */
-export async function buildBases(cluster: NetworkCluster): Promise<void> {
-  await Promise.all([buildBase(cluster, "postgres"), buildBase(cluster, "redis")]);
+/** Loads the shop's base images, localhost/postgres and localhost/redis, made of Debian's packages. */
+export async function loadBases(cluster: NetworkCluster): Promise<void> {
+  await Promise.all([loadBase(cluster, "postgres"), loadBase(cluster, "redis")]);
 }
 
-/** Builds one of them. */
-export async function buildBase(
-  cluster: NetworkCluster,
-  name: "postgres" | "redis",
-): Promise<void> {
-  const context = mkdtempSync(join(cluster.root, `${name}-`));
-  await writeBaseContext(context, name);
-  await cluster.ok("image", "build", "-t", `localhost/${name}`, context);
+/** Loads one of them. */
+export function loadBase(cluster: NetworkCluster, name: "postgres" | "redis"): Promise<void> {
+  return loadImage(cluster.api, `localhost/${name}`, async (root) => {
+    const { Env, WorkingDir, StopSignal, Entrypoint } = await assembleDebianRoot(name, root);
+    return { Env, WorkingDir, StopSignal, Entrypoint };
+  });
 }
 
-/** Writes the build context of one of them. */
+/** Writes a build context that gives the same image. */
 export async function writeBaseContext(context: string, name: "postgres" | "redis"): Promise<void> {
   mkdirSync(context, { recursive: true });
   const config = await assembleDebianRoot(name, join(context, "root"));

@@ -8,6 +8,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { untilLogged } from "../observe.js";
 import { CALLERS } from "./project.js";
 import { script, testProject } from "./test-project.js";
 
@@ -20,7 +21,7 @@ const DOCKERFILE = { Dockerfile: `FROM ${BUSYBOX}\nCOPY Dockerfile /built\n` };
 describe.runIf(canRunNetworkCluster)("Compose on a manager and a worker", () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 2, workers: 1, flags: ["--machine-ttl=15"] });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
@@ -65,7 +66,8 @@ describe.runIf(canRunNetworkCluster)("Compose on a manager and a worker", () => 
       expect((await cluster.api.unit(`${prefix}cron-job@1.service`)).desired).toBe("inactive");
       write("*:*:0/3");
       await app.ok("up");
-      await waitFor("two runs", async () => (await app.ok("logs")).match(/\| ran/g)?.length >= 2);
+      await untilLogged(cluster.api, `${prefix}cron-job@1`, /^ran$.*^ran$/ms);
+      expect((await app.ok("logs")).match(/\| ran/g).length).toBeGreaterThanOrEqual(2);
       await app.ok("down");
       expect(
         (await cluster.api.units()).filter(({ name }) => name.startsWith(`${prefix}cron-`)),
@@ -192,7 +194,7 @@ describe.runIf(canRunNetworkCluster)("Compose on a manager and a worker", () => 
     await waitFor("the loss", async () =>
       (await cluster.api.images.list()).every(({ machines }) => machines.length === 0),
     );
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     expect(await app.ok("up")).toMatch(/Building localhost\/lost.*is up/s);
     expect((await stateOf("lost-web@1.service")).mainPid).toBeGreaterThan(0);
   });

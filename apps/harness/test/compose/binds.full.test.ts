@@ -63,7 +63,7 @@ function project(name: string, host: () => { enter: readonly string[] }, files =
 describe.runIf(canRunNetworkCluster).concurrent("bind mounts", { timeout: 600_000 }, () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 2, workers: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   }, 300_000);
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { canBackUp, passwordFile } from "../backups/support.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
-import { shellProject } from "./project.js";
+import { shellProject, updatedWhen } from "./project.js";
 
 let cluster: NetworkCluster;
 
@@ -14,7 +14,7 @@ async function checkouts(name: string, volumes: string[]) {
     stop_signal: "SIGKILL",
     restart: "on-failure:2",
     volumes,
-    deploy: { update_config: { monitor: "1s" } },
+    ...updatedWhen("! grep broken /etc/a.conf"),
   };
   const app = shellProject(cluster, name, { services: { web } });
   await app.ok("for r in r1 r2 r3 r4; do mkdir $r; cp compose.yaml $r; printf $r >$r/a.conf; done");
@@ -29,7 +29,7 @@ async function checkouts(name: string, volumes: string[]) {
 describe.runIf(canBackUp)("a new checkout for each deployment", { timeout: 600_000 }, () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1, flags: ["--ingress=false"] });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   }, 300_000);
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 

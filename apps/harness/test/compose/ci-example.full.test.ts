@@ -29,7 +29,7 @@ it.runIf(canRunNetworkCluster)(
   { timeout: 600_000 },
   async () => {
     const cluster = untilFinished(await startNetworkCluster({ machines: 1 }));
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const model = { services: { web }, volumes: { data: {} } };
     const files = { Dockerfile: `FROM ${BUSYBOX}\nRUN true` };
     const admin = shellProject(cluster, "shop", model, files);

@@ -9,7 +9,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
-import { CALLERS, commandsOf } from "./project.js";
+import { CALLERS, commandsOf, updatedWhen } from "./project.js";
 
 const LITERAL = `100% %i $HOME \${HOME} $$ "a" 'b' \\n \\\n[Service]\r\n\té😀\u2028 `;
 const IDLE = {
@@ -44,7 +44,7 @@ function project(name: string, files: Record<string, string> = {}, isLimited = f
 describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
@@ -273,12 +273,12 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
 
   it("leaves a start-first update to the cluster, and names the replica that fails", async () => {
     const app = project("surge");
-    const deploy = { update_config: { monitor: "1s", order: "start-first" } };
+    const update = updatedWhen("test -e /ready", { monitor: "1s", order: "start-first" });
     const write = (script: string) =>
       app.write({
-        services: { web: { ...IDLE, command: ["sh", "-c", script], deploy, init: true } },
+        services: { web: { ...IDLE, ...update, command: ["sh", "-c", script], init: true } },
       });
-    write("exec sleep 1000");
+    write("touch /ready; exec sleep 1000");
     await app.ok("up");
     const before = await app.pids();
 
@@ -290,7 +290,7 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
     );
     expect(await app.pids()).toEqual(before);
 
-    write("exec sleep 2000");
+    write("touch /ready; exec sleep 2000");
     await flotillaAt(
       `unix://${cluster.machines[0].data}/api.sock`,
       ["compose", "-p", "surge", "-f", join(app.directory, "compose.yaml"), "up"],

@@ -5,6 +5,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { ONLY_WAITS } from "../support.js";
 import { shellProject } from "./project.js";
 
 let cluster: NetworkCluster;
@@ -24,7 +25,7 @@ const deleted = (output: string) => output.match(/\S+(?=: deleted)/g) ?? [];
 describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
@@ -118,7 +119,7 @@ describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", 
     );
     const both = `./data is ${copy}/data, but the project keeps its data in ${original}/data`;
     const viaLink = await run(`flotilla compose -f ${original}-link/compose.yaml up`);
-    expect([viaLink.code, viaLink.stderr]).toEqual([0, ""]);
+    expect([viaLink.code, viaLink.stderr]).toEqual([0, ONLY_WAITS]);
     const warned = await run(`cd ${copy}; flotilla compose up`);
     expect([warned.code, warned.stderr]).toEqual([0, expect.stringContaining(both)]);
     await ok(/flotilla compose .*? down/.exec(warned.stderr)[0]);

@@ -76,7 +76,7 @@ async function interruptUp(
 describe.runIf(canRunNetworkCluster)("deployments", { timeout: 900_000 }, () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   }, 600_000);
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 

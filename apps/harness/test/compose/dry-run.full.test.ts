@@ -91,7 +91,7 @@ describe.runIf(canRunNetworkCluster).concurrent("compose up --dry-run", () => {
   let cluster: NetworkCluster;
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const context = writeFiles(cluster.root, { Dockerfile: `FROM ${BUSYBOX}\nENV SECOND=1` });
     await cluster.ok("image", "build", "-t", IMAGES[1], context);
   });

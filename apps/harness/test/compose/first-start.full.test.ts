@@ -8,7 +8,7 @@ it.runIf(canRunNetworkCluster)(
   "moves, failovers and restarts keep the early health checks",
   async () => {
     await using cluster = await startNetworkCluster({ flags: ["--machine-ttl=5"] });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const project = testProject(cluster, "early");
     const write = (interval: string) =>
       project.write(

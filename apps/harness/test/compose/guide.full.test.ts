@@ -11,7 +11,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
-import { buildBase, hasServers } from "./bases.js";
+import { hasServers, loadBase } from "./bases.js";
 import { shellProject } from "./project.js";
 
 let cluster: NetworkCluster;
@@ -43,12 +43,12 @@ const STATES = "flotilla compose ps -a --format '{{.Service}} {{.State}} {{.Exit
 describe.runIf(canRunNetworkCluster && canRunImages && hasServers)("on three machines", () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ flags: [`--insecure-registries=${REGISTRY}`] });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
   it("an application with PostgreSQL is installed, upgraded, backed up and restored", async () => {
-    await buildBase(cluster, "postgres");
+    await loadBase(cluster, "postgres");
     await using _registry = await startRegistry();
     const image = `${REGISTRY}/wiki:stable`;
     const vendor = shellProject(

@@ -20,7 +20,7 @@ describe.runIf(canRunNetworkCluster)("a service that uses its machine's resource
   beforeAll(async () => {
     // The helper has the last sixth of the TTL to stop a fenced unit.
     cluster = await startNetworkCluster({ machines: 3, workers: 2, flags: ["--machine-ttl=12"] });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   }, 300_000);
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 

@@ -38,7 +38,7 @@ async function deploy(name: string, services: object) {
 describe.runIf(canRunNetworkCluster)("a Compose service, as in Docker,", () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
@@ -58,9 +58,10 @@ describe.runIf(canRunNetworkCluster)("a Compose service, as in Docker,", () => {
     const doctor = async () => (await machine.flotilla("doctor")).stdout;
     expect(await doctor()).toMatch(/nas-app-1.*without a user namespace/s);
     await machine.restartDaemon();
-    await waitFor("the adopted warning", async () =>
-      /without a user namespace/.test(await doctor()),
-    );
+    await waitFor("the adopted warning", async () => {
+      const { findings } = await machine.api.doctor();
+      return findings.some(({ what }) => what.includes("without a user namespace"));
+    });
     await app.ok("down");
     expect(await doctor()).not.toContain("user namespace");
   });

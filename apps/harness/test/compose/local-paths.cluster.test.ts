@@ -5,6 +5,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { ONLY_WAITS } from "../support.js";
 import { shellProject } from "./project.js";
 
 let cluster: NetworkCluster;
@@ -31,7 +32,7 @@ const SEEN = "flotilla compose exec -T web sh -c 'cat /etc/app.conf /etc/rules/*
 describe.runIf(canRunNetworkCluster).concurrent("configuration on the only machine", () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
@@ -49,7 +50,7 @@ describe.runIf(canRunNetworkCluster).concurrent("configuration on the only machi
     await app.ok("flotilla compose cp app.conf web:/ui.yml");
     // These are more restarts than on-failure:2 allows.
     const restarts = await app.run("for i in 1 2 3; do flotilla docker restart live; done");
-    expect(restarts).toEqual({ code: 0, stdout: "live\n".repeat(3), stderr: "" });
+    expect(restarts).toEqual({ code: 0, stdout: "live\n".repeat(3), stderr: ONLY_WAITS });
 
     await app.ok("! BROKEN=1 flotilla compose up");
     expect(await app.ok(SEEN)).toBe("2abdark");

@@ -22,7 +22,7 @@ const phaseOf = async (project: string) =>
 describe.runIf(canRunNetworkCluster)("the outcome of a command", { timeout: 300_000 }, () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   }, 180_000);
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 

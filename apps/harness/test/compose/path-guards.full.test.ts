@@ -5,7 +5,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
-import { shellProject } from "./project.js";
+import { shellProject, updatedWhen } from "./project.js";
 
 let cluster: NetworkCluster;
 
@@ -19,7 +19,7 @@ const model = (volumes, binds = {}) => ({
       stop_signal: "SIGKILL",
       restart: "on-failure:2",
       volumes,
-      deploy: { update_config: { monitor: "1s" } },
+      ...updatedWhen('[ "$VERSION" != broken ]'),
     },
   },
   "x-flotilla": { binds },
@@ -42,7 +42,7 @@ async function uploadedUsers(name) {
 describe.runIf(canRunNetworkCluster).concurrent("a path in place", () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 

@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { appendFileSync, chownSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { canBackUp, passwordFile } from "../backups/support.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { untilRunIn } from "../observe.js";
 import { shellProject } from "./project.js";
 
 /** The large content exceeds the limit for uploads. */
@@ -83,7 +83,7 @@ describe.runIf(canBackUp)(
   () => {
     beforeAll(async () => {
       cluster = await startNetworkCluster({ machines: 1, flags: ["--ingress=false"] });
-      await cluster.buildBusybox();
+      await cluster.loadBusybox();
       app = shellProject(cluster, "all", model);
       for (const { path, file, size, owner } of PATHS) {
         mkdirSync(dirname(onHost(file)), { recursive: true });
@@ -129,7 +129,7 @@ describe.runIf(canBackUp)(
       await app.ok("flotilla backup run");
       await mark();
       await app.ok("flotilla backup restore --project all");
-      await waitFor("the container to start again", () => inApp("echo started"));
+      await untilRunIn(cluster.api, "all-app@1", "true");
       await expectMarks({ ro: saved, rw: saved });
 
       const later = await mark();

@@ -35,7 +35,7 @@ describe.runIf(canRunNetworkCluster)("a manager and two workers", () => {
   beforeAll(async () => {
     const flags = ["--machine-ttl=10", "--ingress=false", "--build-memory=64M"];
     cluster = await startNetworkCluster({ workers: 2, flags });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     await cluster.ok("machine", "cordon", "n1");
     const options = { isRemote: true, isLimited: true };
     const files = { "client.cjs": CLIENT };

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { startNetworkCluster } from "../network/cluster.js";
 import { untilFinished } from "../support.js";
-import { buildBase } from "./bases.js";
+import { loadBase } from "./bases.js";
 import { forward } from "./forwarding.js";
 import { shellProject } from "./project.js";
 
@@ -10,7 +10,7 @@ const FILL = `create table rows as select i, repeat(md5(i::text), 16) from gener
 
 it("pg_dump through port-forward", { timeout: 900_000 }, async () => {
   const cluster = untilFinished(await startNetworkCluster({ machines: 1 }));
-  await buildBase(cluster, "postgres");
+  await loadBase(cluster, "postgres");
   const db = {
     image: "localhost/postgres",
     ports: ["5432:5432"],

@@ -13,6 +13,15 @@ export const CALLERS = [
   { caller: "a credential that is limited to the project", prefix: "ci-", isLimited: true },
 ];
 
+/**
+ * Returns the keys of a service that counts as updated once `test` passes. A version that fails the
+ * test then fails its update, however slow the machine is. With only a `monitor` time, it might outlive that.
+ */
+export const updatedWhen = (test: string, updateConfig: object = {}) => ({
+  healthcheck: { test, start_period: "5m", start_interval: "200ms" },
+  deploy: { update_config: { monitor: "0s", ...updateConfig } },
+});
+
 /** Creates a project, and returns the variables of a `deploy` credential that is limited to it. */
 export async function limitedTo(cluster: NetworkCluster, project: string) {
   const [{ addresses, tls }] = cluster.machines;

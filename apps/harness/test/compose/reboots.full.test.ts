@@ -5,6 +5,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { runIn } from "../observe.js";
 import { shellProject } from "./project.js";
 import { script } from "./test-project.js";
 
@@ -26,7 +27,7 @@ async function isRunning(unit: string): Promise<boolean> {
 describe.runIf(canRunNetworkCluster)("a machine", { timeout: 600_000 }, () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   }, 180_000);
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
@@ -51,7 +52,7 @@ describe.runIf(canRunNetworkCluster)("a machine", { timeout: 600_000 }, () => {
       ${run("retried", "exit 5", "--restart on-failure:2")}
       flotilla compose run -d --name one-off web sh -c 'echo one-off >>/data/runs'`);
     const runs = async () =>
-      (await app.run("flotilla compose exec web sort /data/runs")).stdout.replaceAll("\n", " ");
+      (await runIn(cluster.api, "once-web@1", "sort /data/runs")).replaceAll("\n", " ");
     const names = "done failed busy retried one-off once-late-1";
     const codes = async () =>
       (await app.run(`flotilla docker inspect -f '{{.State.ExitCode}}' ${names}`)).stdout
@@ -123,9 +124,9 @@ describe.runIf(canRunNetworkCluster)("a machine", { timeout: 600_000 }, () => {
     });
     await app.ok("flotilla compose up; flotilla compose stop db");
     await losePower();
-    const health = async () => (await app.run("flotilla compose ps first")).stdout;
+    const health = async () => (await cluster.api.unit("order-first@1.service")).states[0]?.health;
     await expect.poll(() => isRunning("order-second@1.service"), SLOW).toBe(true);
-    await expect.poll(health, SLOW).toMatch(/\bhealthy/);
+    await expect.poll(health, SLOW).toBe("healthy");
     expect(await isRunning("order-web@1.service")).toBe(true);
   });
 });

@@ -78,7 +78,7 @@ async function expectNoOutage(operation: () => Promise<unknown>): Promise<void> 
 describe.runIf(canRunNetworkCluster && canRunIngress)("replacements", { timeout: 400_000 }, () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 3, workers: 2 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     await cluster.ok("machine", "cordon", "n1");
   }, 300_000);
   afterEach(() => cluster.flotilla("compose", "-p", "shop", "down", "-t", "0"), 120_000);

@@ -30,7 +30,7 @@ async function warningsOf(app, script) {
 describe.runIf(canRunNetworkCluster)("the source of a project", () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 

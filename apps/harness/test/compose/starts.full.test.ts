@@ -29,7 +29,7 @@ async function stateOf(service: string) {
 describe.runIf(canRunNetworkCluster).concurrent("on one machine", { timeout: 600_000 }, () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   }, 180_000);
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 

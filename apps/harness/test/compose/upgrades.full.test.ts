@@ -13,7 +13,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
-import { buildBase, hasServers } from "./bases.js";
+import { hasServers, loadBase } from "./bases.js";
 import { CALLERS, limitedTo, shellProject } from "./project.js";
 import { script } from "./test-project.js";
 
@@ -105,7 +105,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && canRunIngress && hasServe
       servers.push(onClient("docker-registry", "serve", join(directory, "registry.yml")));
       servers.push(onClient(process.execPath, "-e", RECEIVER, messages));
       for (const server of servers) server.stdout.resume();
-      await cluster.buildBusybox();
+      await cluster.loadBusybox();
     }, 600_000);
     afterAll(async () => {
       for (const server of servers) server.kill("SIGKILL");
@@ -114,7 +114,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && canRunIngress && hasServe
     });
 
     it("runs a migration on a copy, while production serves and keeps its files", async () => {
-      await buildBase(cluster, "postgres");
+      await loadBase(cluster, "postgres");
       const files = { "pg_hba.conf": "host all all all trust\n", "uploads/ada.png": "face" };
       const app = shellProject(cluster, "shop", shop(1), files);
       const shown = async (command: string) => {

@@ -6,6 +6,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { ONLY_WAITS } from "../support.js";
 import { CALLERS, shellProject } from "./project.js";
 
 let cluster: NetworkCluster;
@@ -19,7 +20,7 @@ const IDLE = {
 describe.runIf(canRunNetworkCluster).concurrent("the everyday verbs of flotilla compose", () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
@@ -124,7 +125,7 @@ describe.runIf(canRunNetworkCluster).concurrent("the everyday verbs of flotilla 
       flotilla compose top; flotilla compose images; flotilla compose ls; flotilla compose history
       flotilla compose restart; flotilla compose logs; flotilla compose kill; flotilla compose rm -f
       flotilla compose create; flotilla compose ps -a; flotilla compose down -v`);
-      expect([code, stderr]).toEqual([0, ""]);
+      expect([code, stderr]).toEqual([0, ONLY_WAITS]);
       const expected = [
         ...["is up", "sleep 1000", "localhost/busybox", `${name}\\s+running`, "web-1: restarted"],
         ...["web-1 \\| serving", "web-1: stopped", "web-1: removed", "n1\\s+stopped", "is down"],

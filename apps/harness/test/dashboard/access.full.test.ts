@@ -4,7 +4,8 @@ import { createClient } from "@flotilla/client";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { CHROMIUM, launchBrowser, startDashboard } from "../../src/dashboard/browser.js";
 import { freePorts, waitFor } from "../../src/index.js";
-import { busyboxContext, canRunImages } from "../images/support.js";
+import { loadBusybox } from "../images/assemble.js";
+import { canRunImages } from "../images/support.js";
 import { canRunIngress } from "../ingress/pebble.js";
 import { type Machine, Site } from "../membership/machines.js";
 import { defectsOf, openPage, visit } from "./pages.js";
@@ -64,7 +65,7 @@ describe.runIf(canRun)("access to the dashboard", { timeout: 600_000 }, () => {
     const { token } = await manager.api.membership.createJoinToken({ role: "worker" });
     await Promise.all([
       worker.join(token, `--ingress-http=127.0.0.1:${http}`, `--ingress-https=127.0.0.1:${https}`),
-      manager.ok("image", "build", "-t", IMAGE, busyboxContext(site.root)),
+      loadBusybox(manager.api, IMAGE),
     ]);
     const content = `${container("shop")}[X-Fleet]\nMachineID=${worker.id}\n`;
     await manager.api.put("shop-web@.service", { content, desired: "inactive" });

@@ -65,7 +65,7 @@ describe.runIf(canRun)("the dashboard of a home server", { timeout: 300_000 }, (
 
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const files = {
       ".env": "DOMAIN=home.test\nDB_PASSWORD=from-the-env-file\n",
       "token.txt": "from-the-secret-file",

@@ -7,7 +7,7 @@ import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CHROMIUM, launchBrowser, startDashboard } from "../../src/dashboard/browser.js";
 import { RealProcess } from "../../src/index.js";
-import { buildBase, hasServers } from "../compose/bases.js";
+import { hasServers, loadBase } from "../compose/bases.js";
 import { shellProject } from "../compose/project.js";
 import { canRunImages, writeFiles } from "../images/support.js";
 import {
@@ -158,7 +158,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
       alerts = join(directory, "alerts");
       onClient("registry", "docker-registry", "serve", join(directory, "registry.yml"));
       onClient("receiver", process.execPath, "-e", RECEIVER, alerts);
-      await cluster.buildBusybox();
+      await cluster.loadBusybox();
       await startRecorder();
       const log = join(cluster.root, "dashboard.log");
       const { url, command } = await startDashboard(log, { FLOTILLA_ENDPOINT: recorded });
@@ -198,7 +198,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
     });
 
     it("updates an application that migrates its database, and undoes that, as the commands do", async () => {
-      await buildBase(cluster, "postgres");
+      await loadBase(cluster, "postgres");
       await releaseShop(1);
       const shop = shellProject(cluster, "shop", SHOP, {
         "pg_hba.conf": "host all all all trust\n",

@@ -169,7 +169,7 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
       flags: ["--history-interval=2"],
     });
     writePast(join(cluster.machines[0].data, "history"));
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const files = Object.fromEntries(
       [1, 2, 3].map((n) => [`${n}.env`, `A=from-the-env-file-${n}\n`]),
     );

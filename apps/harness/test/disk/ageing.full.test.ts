@@ -26,7 +26,7 @@ describe.runIf(canRunNetworkCluster).concurrent("an ageing server", { timeout: 9
   let cluster: NetworkCluster;
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 

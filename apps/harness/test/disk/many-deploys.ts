@@ -14,7 +14,7 @@ const LAYER_BYTES = 35e6;
 export async function deployAndRollBack(count: number): Promise<void> {
   await using disks = await startOnSmallDisks(DISK_BYTES, { machines: 2, workers: 1 });
   const { cluster } = disks;
-  await cluster.buildBusybox();
+  await cluster.loadBusybox();
   const { image: _, deploy, ...web } = script("exec sleep 9999");
   const services = {
     web: { ...web, build: ".", deploy: { ...deploy, replicas: 2 } },

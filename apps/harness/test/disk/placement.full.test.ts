@@ -5,6 +5,7 @@ import { waitFor } from "../../src/index.js";
 import { script, testProject } from "../compose/test-project.js";
 import { writeFiles } from "../images/support.js";
 import { BUSYBOX, type NetworkCluster } from "../network/cluster.js";
+import { journalOf } from "../observe.js";
 import { canRunSmallDisks, fillDisk, startOnSmallDisks } from "./small-disks.js";
 
 const IDLE = "exec sleep 9999";
@@ -15,7 +16,7 @@ describe.skipIf(!canRunSmallDisks)("three machines with small disks", () => {
   beforeAll(async () => {
     const started = await startOnSmallDisks(500e6, { workers: 2, flags: ["--rebalance-after=2"] });
     [disks, cluster] = [started, started.cluster];
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => disks?.[Symbol.asyncDispose]());
 
@@ -94,7 +95,7 @@ describe.skipIf(!canRunSmallDisks)("three machines with small disks", () => {
     await cluster.ok("cordon", "n3");
     await project.ok("up", "-d");
     const answers = async () =>
-      (await project.ok("logs", "client")).match(/\b(ok|failed)$/gm) ?? [];
+      (await journalOf(cluster.api, "site-client@1")).match(/^(ok|failed)$/gm) ?? [];
     await waitFor("requests", async () => (await answers()).length > 10);
     const before = (await answers()).length;
     await cluster.ok("uncordon", "n3");

@@ -30,7 +30,7 @@ describe.runIf(canRunNetworkCluster)("an admin's grants on Docker's socket", () 
 
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 2, workers: 1, flags: ["--machine-ttl=15"] });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     site = testProject(cluster, "site", { "admin.env": SETTINGS.join("\n") });
     site.write({
       admin: idle("n1", { env_file: "admin.env", environment: { VIRTUAL_HOST: "admin.example" } }),

@@ -29,7 +29,7 @@ describe.runIf(canRunNetworkCluster)("Docker's socket, on a manager and a worker
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 2, workers: 1, flags: ["--machine-ttl=15"] });
     [manager, worker] = cluster.machines;
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     home = testProject(cluster, "home", { "web.env": `PASSWORD=${PASSWORD}\n`, key: PASSWORD });
     const web = { labels: ROUTE, expose: [80], env_file: "web.env", secrets: ["key"] };
     const healthcheck = { test: "true", interval: "10s" };

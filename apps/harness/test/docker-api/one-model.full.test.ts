@@ -32,7 +32,7 @@ describe.runIf(canRunNetworkCluster)("the CLI and Docker's socket", () => {
 
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     socket = new DockerSocket(`${cluster.machines[0].data}/docker.sock`);
     site = testProject(cluster, "site", { "files/a": "" });
     await deploy("release-1");

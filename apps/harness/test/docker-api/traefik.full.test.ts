@@ -14,7 +14,7 @@ it.runIf(canRunNetworkCluster && existsSync(TRAEFIK))(
   async () => {
     const cluster = untilFinished(await startNetworkCluster({ flags: ["--machine-ttl=8"] }));
     const [first] = cluster.machines;
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const flags = "--providers.docker.exposedbydefault=false --global.checknewversion=false";
     const traefik = script(`exec /usr/bin/traefik --entrypoints.web.address=:80 ${flags}`, {
       volumes: [

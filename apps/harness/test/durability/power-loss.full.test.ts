@@ -7,6 +7,7 @@ import { RealProcess } from "../../src/index.js";
 import { busyboxContext, canRunImages, writeFiles } from "../images/support.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
 import { hasDisks } from "../network/disk.js";
+import { untilRunIn } from "../observe.js";
 import { canRunStandby } from "../standby/support.js";
 
 const REGISTRY = "10.77.0.2:5000";
@@ -88,7 +89,7 @@ describe.runIf(canRunStandby && canRunImages && hasDisks)("a power loss", () => 
   it.each(["no", "yes"])(
     "keeps the synced rows of a new volume with snapshots=%s",
     async (snapshots) => {
-      await cluster.buildBusybox();
+      await cluster.loadBusybox();
       const name = `rows-${snapshots}`;
       const content = `[Container]
 Image=${BUSYBOX}
@@ -98,8 +99,7 @@ Volume=${name}:/data
 [X-Flotilla]
 VolumePolicy=${name} snapshots=${snapshots}`;
       await cluster.api.put(`${name}.container`, { content, desired: "launched" });
-      const inside = (script: string) =>
-        waitFor("the container", () => cluster.ok("exec", name, "sh", "-ec", script));
+      const inside = (script: string) => untilRunIn(cluster.api, name, script);
       const rows = await inside("seq 1000 >/data/rows; sync /data/rows /data; cat /data/rows");
       await reboot();
       expect(rows.split("\n")).toHaveLength(1001);

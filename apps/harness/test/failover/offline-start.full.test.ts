@@ -29,7 +29,7 @@ it.runIf(canRunNetworkCluster && canRunIngress)(
     const cluster = untilFinished(await startNetworkCluster({ workers: 1, flags }));
     const [n1, n2, n3] = cluster.machines;
     await n1.sees("voter up", "learner up", "worker up");
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     await n1.api.secrets.set("secret", "password", PASSWORD);
     const [ran, seen] = [join(cluster.root, "ran"), join(cluster.root, "seen")];
     appendFileSync(ran, "");

@@ -2,6 +2,7 @@ import { waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { script, testProject } from "../compose/test-project.js";
 import { canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { journalOf } from "../observe.js";
 import { untilFinished } from "../support.js";
 
 it.runIf(canRunNetworkCluster)(
@@ -12,7 +13,7 @@ it.runIf(canRunNetworkCluster)(
       await startNetworkCluster({ machines: 2, workers: 1, flags: ["--machine-ttl=10"] }),
     );
     const [, second] = cluster.machines;
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const jobs = testProject(cluster, "jobs");
     const queue = script("exec nc -ll -p 7000 -e sh -c 'echo welcome; exec cat'", {
       restart: "always",
@@ -20,7 +21,8 @@ it.runIf(canRunNetworkCluster)(
     const worker = script("mkfifo /silent; while :; do nc queue 7000 <>/silent; sleep 1; done", {
       "x-flotilla": { machine: "n1" },
     });
-    const welcomes = async () => (await jobs.ok("logs", "worker")).match(/welcome/g)?.length;
+    const welcomes = async () =>
+      (await journalOf(cluster.api, "jobs-worker@1")).match(/welcome/g)?.length;
 
     await cluster.ok("machine", "cordon", "n1");
     jobs.write({ queue });
@@ -31,6 +33,6 @@ it.runIf(canRunNetworkCluster)(
     expect(await waitFor("the first connection", welcomes)).toBe(1);
 
     await second.powerOff();
-    await waitFor("a new connection", async () => (await welcomes()) === 2, { intervalMs: 2_000 });
+    await waitFor("a new connection", async () => (await welcomes()) === 2);
   },
 );

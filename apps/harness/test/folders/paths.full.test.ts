@@ -18,7 +18,7 @@ describe.skipIf(!canRunNetworkCluster)("a folder on a machine of the cluster", (
 
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
 
   afterAll(() => cluster?.[Symbol.asyncDispose]());

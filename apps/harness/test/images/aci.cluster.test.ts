@@ -18,6 +18,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { FlotillaCluster, waitFor } from "../../src/index.js";
+import { untilLogged } from "../observe.js";
 import { has, LONG_LEASES } from "../support.js";
 import { canRunImages, flotillaAt, writeFiles } from "./support.js";
 
@@ -180,10 +181,7 @@ describe.skipIf(!canRunImages || !hasTools)("App Container images", () => {
 [Service]\nType=oneshot\nRemainAfterExit=yes\nMemoryMax=128M\n`;
     // On a stalling machine, discovery can exceed the time limit of a submission.
     await waitFor("the submission", () => api.put("app.service", { content, desired: "launched" }));
-    const journal = await waitFor("the output", async () => {
-      const { stdout } = await flotilla("journal", "--lines", "50", "app.service");
-      return stdout.includes("Operation not supported") && stdout;
-    });
+    const journal = await untilLogged(api, "app", /Operation not supported/);
     expect(journal).toContain("Not applied from the image: resource/block-iops");
     expect(journal).toMatch(/hello v2.*CapBnd:\s+0+21\n/s);
     expect(journal).toContain(`${128 * 2 ** 20}`);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { waitFor } from "../../src/index.js";
 import { type Machine, Site } from "../membership/machines.js";
+import { ONLY_WAITS } from "../support.js";
 import { privateCa, startFront } from "./registry-front.js";
 import { busyboxContext, canRunImages, startRegistry, writeFiles } from "./support.js";
 
@@ -109,7 +110,7 @@ describe.skipIf(!canRunImages)("registries, from a manager and a worker", () => 
       return (await manager.api.images.list()).find((it) => it.digest === digest)?.machines[1];
     });
     expect(requests()).toEqual(["HEAD tag", "GET tag", "GET digest"]);
-    expect(await deploy(image)).toMatchObject({ code: 0, stderr: "" });
+    expect(await deploy(image)).toMatchObject({ code: 0, stderr: ONLY_WAITS });
     expect(requests()).toEqual(["HEAD tag"]);
     const moved = await publish("started");
     expect((await deploy(image)).code).toBe(0);
@@ -149,7 +150,7 @@ describe.skipIf(!canRunImages)("registries, from a manager and a worker", () => 
     writeFileSync(join(home, "docker-credential-test"), `#!/bin/sh\necho '${login}'\n`);
     chmodSync(join(home, "docker-credential-test"), 0o755);
     writeFileSync(join(home, "config.json"), JSON.stringify({ credHelpers: { [host]: "test" } }));
-    expect(await deploy(image)).toMatchObject({ code: 0, stderr: "" });
+    expect(await deploy(image)).toMatchObject({ code: 0, stderr: ONLY_WAITS });
     expect(await deployed()).toContain(moved);
   });
 

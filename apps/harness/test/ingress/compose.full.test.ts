@@ -41,7 +41,7 @@ it.runIf(canRunNetworkCluster && canRunIngress)(
   async () => {
     const cluster = untilFinished(await startNetworkCluster({ machines: 2, workers: 1 }));
     const { api, machines, client } = cluster;
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     await api.projects.create("shop");
     const grant = { images: ["localhost/busybox"], hosts: ["shop.test"] };
     await api.projects.changeGrants("shop", { grant });

@@ -35,7 +35,7 @@ it.runIf(canRunNetworkCluster && canRunIngress)(
     );
     await Promise.all([
       cluster.ok(...pebble.acmeArguments, "--email", "ops@example.com"),
-      cluster.buildBusybox(),
+      cluster.loadBusybox(),
     ]);
     const bridged = web("shop", 8080, `${HOST} 8080`);
     for (const i of [1, 2, 3]) {

@@ -35,7 +35,7 @@ const route = (name: string, more = {}) => ({
 
 async function startShop(options: object) {
   const cluster = untilFinished(await startNetworkCluster(options));
-  await cluster.buildBusybox();
+  await cluster.loadBusybox();
   const file = join(cluster.root, "compose.yaml");
   const compose = (...args: string[]) => cluster.ok("compose", "-f", file, ...args);
   return {

@@ -131,7 +131,7 @@ describe.runIf(canRun)("init and join on an external etcd", () => {
   });
 
   it("gives a container on the worker its secret, a network and ingress", async () => {
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     await first.api.secrets.set("secret", "page", "from the secret");
     const db = containerFile(worker, "Network=shop:alias=db", "Secret=page,type=env,target=PAGE")
       .replace("hostname >", () => "echo $$PAGE >")

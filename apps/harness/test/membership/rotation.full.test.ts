@@ -71,7 +71,7 @@ function admits(url: string, tls): Promise<boolean> {
 const tokenOf = async (manager: Machine) =>
   (await manager.api.membership.createJoinToken({ role: "worker" })).token;
 const codesOf = async (machine: Machine) =>
-  JSON.parse((await machine.flotilla("doctor", "-o", "json")).stdout).map(({ code }) => code);
+  (await machine.api.doctor()).findings.map(({ code }) => code);
 const issuerOf = (machine: Machine) => /OU=CA \d+/.exec(machine.certificate.issuer)?.[0];
 
 describe("rotation of the cluster key and the CA", { timeout: 600_000 }, () => {

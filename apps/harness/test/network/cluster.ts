@@ -6,12 +6,13 @@ import { checkContainerSupport } from "@flotilla/container";
 import { canCreateNetworks, type TestHost, TestNetwork, waitFor } from "@flotilla/test-support";
 import { Boot, childOf, removeCgroups } from "../../src/cluster/boot.js";
 import { FLOTILLA } from "../../src/index.js";
+import { loadBusybox } from "../images/assemble.js";
 import { busyboxContext } from "../images/support.js";
 import { Machine } from "../membership/machines.js";
 import { type RunResult, run } from "../run.js";
 import { Disk } from "./disk.js";
 
-/** The image that {@link NetworkCluster.buildBusybox} builds. */
+/** The image that {@link NetworkCluster.loadBusybox} loads. */
 export const BUSYBOX = "localhost/busybox:1";
 
 export const canRunNetworkCluster =
@@ -237,7 +238,15 @@ export class NetworkCluster implements AsyncDisposable {
     return runOn(this.client, ...command);
   }
 
-  /** Builds {@link BUSYBOX} in the cluster. A cluster of an earlier release needs that release's `bin`. */
+  /** Gives the cluster {@link BUSYBOX}. */
+  loadBusybox(): Promise<void> {
+    return loadBusybox(this.api, BUSYBOX);
+  }
+
+  /**
+   * Builds {@link BUSYBOX} instead, for a test in which the builder matters. A cluster of an earlier
+   * release needs that release's `bin`.
+   */
   async buildBusybox(bin = dirname(FLOTILLA)): Promise<void> {
     const [{ host, env }] = this.machines;
     const [command, ...cli] = [...host.enter, process.execPath, join(bin, "flotilla")];

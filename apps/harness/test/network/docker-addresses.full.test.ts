@@ -58,7 +58,7 @@ describe.skipIf(!canRunNetworkCluster)("applications that rely on Docker's netwo
     [n1] = cluster.machines;
     await runOn(n1.host, "ip", "address", "add", "2001:db8::1/64", "dev", "eth0", "nodad");
     await cluster.onClient("ip", "address", "add", "2001:db8::9/64", "dev", "eth0", "nodad");
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 

@@ -22,7 +22,7 @@ export class LargeService implements AsyncDisposable {
   static async prepare(machines: number): Promise<LargeService> {
     const cluster = await startNetworkCluster({ machines: MANAGERS, keepsDefaultTtl: true });
     try {
-      await cluster.buildBusybox();
+      await cluster.loadBusybox();
       for (let number = MANAGERS + 1; number <= machines; number++) {
         const worker = await cluster.addMachine(`n${number}`);
         const { token } = await cluster.api.membership.createJoinToken({ role: "worker" });

@@ -79,7 +79,7 @@ describe.skipIf(!canRunNetworkCluster)("containers on two machines", () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 2, workers: 1 });
     void cluster.machines[0].exec(process.execPath, "-e", UPSTREAM);
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     await cluster.api.put("web@.service", { content: web("v1"), desired: "inactive" });
     await Promise.all([
       ...["web@1", "web@2"].map((unit) => launch(unit, web("v1"))),

@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { untilLogged } from "../observe.js";
 import {
   canRunNetworkCluster,
   type NetworkCluster,
@@ -56,7 +57,7 @@ describe.skipIf(!canRunNetworkCluster)("the container network of a manager and t
       runOn(host, "ip", "route", "add", "172.27.7.0/24", "dev", "eth0");
     cluster = await startNetworkCluster({ workers: 2, flags, prepare });
     [n1, n2, n3] = cluster.machines;
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
@@ -115,11 +116,7 @@ describe.skipIf(!canRunNetworkCluster)("the container network of a manager and t
       /^shop-web.service\s+n1\s.*8080->80\/tcp$/m,
     );
     await launch("clash", n1, "PublishPort=49153:80");
-    await waitFor("the refusal", async () =>
-      (await cluster.ok("journal", "clash")).includes(
-        "cannot publish port 49153/tcp: it is used by flotillad",
-      ),
-    );
+    await untilLogged(n1.api, "clash", /cannot publish port 49153\/tcp: it is used by flotillad/);
     await n1.api.destroy("clash.service");
   });
 

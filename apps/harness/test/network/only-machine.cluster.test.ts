@@ -45,7 +45,7 @@ describe.skipIf(!canRunNetworkCluster)("the addresses of a cluster's only machin
     [n1] = cluster.machines;
     await runOn(n1.host, "ip", "address", "add", "fd77::1/64", "dev", "eth0", "nodad");
     await cluster.onClient("ip", "address", "add", "fd77::9/64", "dev", "eth0", "nodad");
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     home = shellProject(cluster, "home", {
       services: { web: WEB },
       networks: subnet("172.20.0.0/24"),

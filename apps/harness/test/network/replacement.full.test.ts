@@ -93,7 +93,7 @@ describe.runIf(canRunNetworkCluster && canRunIngress)(
       // No client outlasts this, so a wait that should have ended fails its test.
       const flags = ["--replacement-wait=300"];
       cluster = await startNetworkCluster({ machines: 2, workers: 1, flags });
-      await cluster.buildBusybox();
+      await cluster.loadBusybox();
       await deploy(composeFile(1));
       // A global unit stays on a machine that is drained.
       const client = containerFile(cluster.machines[0], "Network=shop_default");

@@ -11,6 +11,7 @@ import {
   startNetworkCluster,
 } from "../network/cluster.js";
 import { attachmentOf, containerFile, enterOf } from "../network/containers.js";
+import { journalOf } from "../observe.js";
 import { run } from "../run.js";
 import { canLimitMemory, limitMemory, MEMORY_PEAK } from "../soak/memory.js";
 import { doctorClears, doctorNames } from "./support.js";
@@ -55,7 +56,7 @@ describe.runIf(canRunNetworkCluster)("doctor names the cause", { timeout: 400_00
       },
     });
     [n1, n2, n3] = cluster.machines;
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     await start("a.container", containerFile(n1));
     await start("b.container", containerFile(n2));
     addresses = [(await attachmentOf(n1, "a")).address, (await attachmentOf(n1, "b")).address];
@@ -122,7 +123,7 @@ describe.runIf(canRunNetworkCluster)("doctor names the cause", { timeout: 400_00
         containerFile(n2).replace(/Exec=.*/, `Exec=sh -c "${MEMORY_PEAK}"`),
       );
       await waitFor("the peak", async () => {
-        return !n2.daemon.running || /: peak$/m.test(await n1.ok("journal", "peak.service"));
+        return !n2.daemon.running || /^peak$/m.test(await journalOf(n1.api, "peak"));
       });
       expect(n2.daemon.running).toBe(true);
       await doctorNames(n1.api, "out-of-memory", "n2");

@@ -19,7 +19,7 @@ describe.skipIf(!canRunNetworkCluster)("operating pods", () => {
   beforeAll(async () => {
     const flags = (name: string) => (name === "n3" ? ["--network=false"] : []);
     cluster = await startNetworkCluster({ machines: 3, workers: 2, flags });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
 
   afterEach(async () => {

@@ -18,7 +18,7 @@ describe.skipIf(!canRunNetworkCluster)("a pod of two containers", () => {
     // The worker is the machine that fails, so the store keeps its quorum.
     const flags = (name: string) => (name === "n2" ? ["--machine-ttl=8"] : ["--restart-grace=0"]);
     cluster = await startNetworkCluster({ machines: 2, workers: 1, flags });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     const path = folderOf(cluster, {
       "web.pod": `[Pod]\nPublishPort=8080:80\nVolume=/shared\n[X-Flotilla]\nSticky=no\nAffinity=flotilla.name=n2\n`,
       "app.container": container("web.pod", serve("app", "127.0.0.1:81")),

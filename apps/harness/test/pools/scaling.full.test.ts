@@ -48,7 +48,7 @@ it.runIf(canRunNetworkCluster && canRunIngress)(
         { timeoutMs: 300_000 },
       );
 
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     await cluster.ok("pool", "create", "web", "--max=5", ...pool);
     const model = JSON.stringify({ name: "shop", services: { web: WEB } }).replaceAll("$", "$$$$");
     const file = join(writeFiles(cluster.root, { "compose.yaml": model }), "compose.yaml");

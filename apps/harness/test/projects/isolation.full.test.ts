@@ -260,7 +260,7 @@ async function check(all: readonly Tenant[] = [...tenants.values()]): Promise<vo
 describe.runIf(canRunNetworkCluster)("limited credentials", () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     relay = tokenRelay(cluster);
     const service = "[X-Flotilla]\nService=billing\nPort=5432\nServiceConfig=url=mark0x\n";
     const content = `[Service]\nExecStart=/bin/sleep infinity\n${service}`;

@@ -54,7 +54,7 @@ const processes = async () =>
 describe.runIf(canRunNetworkCluster)("the revisions of a project", { timeout: 240_000 }, () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     shop = shellProject(cluster, "shop", {});
   }, 240_000);
   afterAll(() => cluster?.[Symbol.asyncDispose]());

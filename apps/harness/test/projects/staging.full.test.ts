@@ -1,11 +1,12 @@
 // Production and staging run from one Compose file, and staging has a limited credential.
+
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { canBackUp, passwordFile } from "../backups/support.js";
 import { writeFiles } from "../images/support.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { untilRunIn } from "../observe.js";
 
 const FILE = `services:
   web:
@@ -30,10 +31,8 @@ describe.runIf(canBackUp)("a staging project", { timeout: 300_000 }, () => {
     "-f",
     `${directory}/compose.yaml`,
   ];
-  const sh = (project: string, script: string) =>
-    waitFor(`${project} to run ${script}`, async () => ({
-      out: await cluster.ok("exec", `${project}-web@1`, "sh", "-ec", script),
-    })).then(({ out }) => out.trim());
+  const sh = async (project: string, script: string) =>
+    (await untilRunIn(cluster.api, `${project}-web@1`, script)).trim();
   const edit = (version: string) =>
     writeFileSync(
       join(directory, "Dockerfile"),
@@ -42,7 +41,7 @@ describe.runIf(canBackUp)("a staging project", { timeout: 300_000 }, () => {
 
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     directory = writeFiles(cluster.root, { "compose.yaml": FILE });
     edit("released");
     await cluster.ok(...compose("shop"), "up", "--build");

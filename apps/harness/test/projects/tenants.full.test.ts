@@ -100,7 +100,7 @@ describe.runIf(canRunNetworkCluster && canRunImages)("two tenants", () => {
   beforeAll(async () => {
     const flags = ["--insecure-registries=10.77.0.0/16"];
     cluster = await startNetworkCluster({ machines: 2, workers: 1, flags });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     [shop, blog] = await Promise.all([
       tenant("shop", cluster.client),
       tenant("blog", cluster.machines[0].host),

@@ -2,7 +2,8 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { waitFor } from "../../src/index.js";
-import { busyboxContext, canRunImages } from "../images/support.js";
+import { loadBusybox } from "../images/assemble.js";
+import { canRunImages } from "../images/support.js";
 import { type Machine, Site } from "../membership/machines.js";
 import { containing, filesBelow, printed, randomText, service, sha256 } from "./support.js";
 
@@ -36,7 +37,7 @@ it("delivers a secret to a process on a worker", async () => {
 });
 
 it.runIf(canRunImages)("delivers secrets to a container on a worker", async () => {
-  await manager.ok("image", "build", "-t", "localhost/base", busyboxContext(site.root));
+  await loadBusybox(manager.api, "localhost/base");
   const files = "/run/secrets/password /etc/app.conf $$CREDENTIALS_DIRECTORY/token";
   const script = [
     `sha256sum ${files}`,

@@ -3,7 +3,7 @@ import { mkdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { expect } from "vitest";
-import { buildBases } from "../compose/bases.js";
+import { loadBases } from "../compose/bases.js";
 import { type Pebble, startPebble } from "../ingress/pebble.js";
 import {
   type NetworkCluster,
@@ -60,8 +60,8 @@ export class Shop implements AsyncDisposable {
     this.survivor.env["DB_PASSWORD"] = "soak";
     this.#pebble = await startPebble({ root, host: client, resolveTo: machines[0].ip });
     await this.cluster.ok(...this.#pebble.acmeArguments);
-    await buildBases(this.cluster);
-    await this.cluster.buildBusybox();
+    await loadBases(this.cluster);
+    await this.cluster.loadBusybox();
     this.alerts = startAlertReceiver(this.cluster);
     await this.cluster.ok("alert", "add", `http://${client.ip}:${ALERT_PORT}/`, "--after=10s");
   }

@@ -89,7 +89,7 @@ describe.runIf(canRunStandby && hasDisks)("converting a volume", { timeout: 600_
     const flags = ["--machine-ttl=15"];
     cluster = await startNetworkCluster({ machines: 2, workers: 1, flags, diskBytes: 4 * 2 ** 30 });
     n2 = cluster.machines[1];
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   }, 600_000);
   afterEach(async () => {
     await inVolume("touch go");

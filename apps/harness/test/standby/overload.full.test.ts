@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "@flotilla/test-support";
 import { expect, it, onTestFinished } from "vitest";
 import { childOf } from "../../src/cluster/boot.js";
-import { buildBase, hasServers } from "../compose/bases.js";
+import { hasServers, loadBase } from "../compose/bases.js";
 import { startNetworkCluster } from "../network/cluster.js";
 import { canRunStandby, SLOWLY, settled } from "./support.js";
 
@@ -75,7 +75,7 @@ it.runIf(canRunStandby && hasServers)(
     const query = (sql) => compose("exec", "db", "psql", "-U", "postgres", "-Atc", sql);
     const startTime = () => query("SELECT pg_postmaster_start_time()");
     writeFileSync(file, FILE);
-    await buildBase(cluster, "postgres");
+    await loadBase(cluster, "postgres");
     await compose("up");
     await waitFor("PostgreSQL", startTime, SLOWLY);
     const { standby } = await settled(cluster, VOLUME);

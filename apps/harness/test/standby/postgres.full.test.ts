@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { buildBase, hasServers } from "../compose/bases.js";
+import { hasServers, loadBase } from "../compose/bases.js";
 import { type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
 import { startWriter, type Writer } from "../soak/clients.js";
 import { canRunStandby, SLOWLY, settled } from "./support.js";
@@ -50,7 +50,7 @@ describe.runIf(canRunStandby && hasServers && hasIngress)(
 
     beforeAll(async () => {
       cluster = await startNetworkCluster({ flags: ["--machine-ttl=3"] });
-      await buildBase(cluster, "postgres");
+      await loadBase(cluster, "postgres");
       await compose("up");
       await waitFor("PostgreSQL", () => query("CREATE TABLE rows (id text PRIMARY KEY)"), SLOWLY);
       await inDatabase("sh", "-c", `head -c ${VOLUME_MB}m /dev/urandom >$PGDATA/ballast; sync`);

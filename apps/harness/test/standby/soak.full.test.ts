@@ -51,7 +51,7 @@ it.runIf(canRunStandby && canRunSmallDisks)(
     mkdirSync(shared);
     writeFileSync(join(shared, "writer"), WRITER);
     writeFileSync(join(shared, "journal"), "");
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     await cluster.api.put("writer.container", { content: unitFile(shared), desired: "launched" });
 
     const journal = () => linesOf(readFileSync(join(shared, "journal"), "utf8"));

@@ -2,6 +2,7 @@ import { waitFor } from "@flotilla/test-support";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { shellProject } from "../compose/project.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { untilRunIn } from "../observe.js";
 import { canRunStandby, SLOWLY, settled } from "./support.js";
 
 const shell = (script: string, more: object) => ({
@@ -46,11 +47,7 @@ describe.runIf(canRunStandby)(
       return `${name}_uploads`;
     }
     const answers = () =>
-      waitFor(
-        "the worker",
-        () => project.ok("flotilla compose exec -T worker cat /uploads/answers"),
-        SLOWLY,
-      );
+      untilRunIn(cluster.api, `p${count}-worker@1`, "cat /uploads/answers", SLOWLY);
 
     /** Turns off the standby on n2 of a volume on n1. */
     async function removesStandby(volume: string): Promise<void> {
@@ -90,7 +87,7 @@ describe.runIf(canRunStandby)(
 
     beforeAll(async () => {
       cluster = await startNetworkCluster({ machines: 2, workers: 1 });
-      await cluster.buildBusybox();
+      await cluster.loadBusybox();
     }, 600_000);
     afterEach(() => project.ok("flotilla compose down -v -t 1"), 300_000);
     afterAll(() => cluster?.[Symbol.asyncDispose]());

@@ -41,7 +41,7 @@ describe.skipIf(!canRunStandby)("a standby", { timeout: 600_000 }, () => {
       },
     });
     [n1, n2, n3] = cluster.machines;
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
     await cluster.ok("machine", "cordon", "n1");
     await cluster.ok("volume", "create", "data", "--machine", "n2");
     await cluster.api.put("db.container", { content: IDLE_UNIT, desired: "launched" });

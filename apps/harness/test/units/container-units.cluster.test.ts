@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { isAlive } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { FLOTILLA, waitFor } from "../../src/index.js";
+import { untilLogged } from "../observe.js";
 import { busyboxRoot, containers } from "./containers.js";
 import { ImageRegistry } from "./image-registry.js";
 import { OneMember } from "./one-member.js";
@@ -160,9 +161,8 @@ describe.skipIf(!containers)("a .container file", () => {
     const Healthcheck = { Test, Interval: 1e8, Retries: 1 };
     registry.add("talking:1", [busybox], { ...SERVES, User: "1234", Healthcheck });
     await one.launch("talking.service", unit("talking:1"));
-    const reason = await waitFor("the check's failure", async () =>
-      (await flotilla("journal", "talking")).split("\n").find((line) => line.includes("failed: ")),
-    );
+    const journal = await untilLogged(one.member.api, "talking", /failed: /);
+    const reason = journal.split("\n").find((line) => line.includes("failed: "));
     expect(reason).toMatch(/\b7\b.*: one two/);
     await flotilla("destroy", "talking");
   });

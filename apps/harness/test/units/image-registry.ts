@@ -1,14 +1,7 @@
-import { execFileSync } from "node:child_process";
-import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { gzipSync } from "node:zlib";
-
-const MANIFEST = "application/vnd.oci.image.manifest.v1+json";
-
-const digestOf = (bytes: Buffer): string =>
-  `sha256:${createHash("sha256").update(bytes).digest("hex")}`;
+import { assembleImage, digestOf, MANIFEST } from "../images/assemble.js";
 
 /** A read-only image registry on loopback that can hold a download in the middle. */
 export class ImageRegistry {
@@ -34,31 +27,11 @@ export class ImageRegistry {
 
   /** Adds an image with one layer per directory. With `heldUntil`, its top layer stalls halfway. */
   add(tag: string, roots: readonly string[], config: object, heldUntil?: Promise<void>): string {
-    const tars = roots.map((root) =>
-      execFileSync("tar", ["-cC", root, "."], { maxBuffer: 1 << 26 }),
-    );
-    const layers = tars.map((tar) =>
-      this.#put("application/vnd.oci.image.layer.v1.tar+gzip", gzipSync(tar, { level: 1 })),
-    );
-    if (heldUntil) this.#held.set(layers.at(-1)?.digest ?? "", heldUntil);
-    const architecture = process.arch === "x64" ? "amd64" : process.arch;
-    const rootfs = { type: "layers", diff_ids: tars.map(digestOf) };
-    const manifest = json({
-      schemaVersion: 2,
-      mediaType: MANIFEST,
-      config: this.#put(
-        "application/vnd.oci.image.config.v1+json",
-        json({ os: "linux", architecture, config, rootfs }),
-      ),
-      layers,
-    });
-    this.#content.set(tag, manifest);
-    return this.#put(MANIFEST, manifest).digest;
-  }
-
-  #put(mediaType: string, bytes: Buffer): { mediaType: string; digest: string; size: number } {
-    this.#content.set(digestOf(bytes), bytes);
-    return { mediaType, digest: digestOf(bytes), size: bytes.length };
+    const { manifest, layers, blobs } = assembleImage(roots, config);
+    for (const [digest, bytes] of blobs) this.#content.set(digest, bytes);
+    this.#content.set(tag, blobs.get(manifest.digest));
+    if (heldUntil) this.#held.set(layers.at(-1).digest, heldUntil);
+    return manifest.digest;
   }
 
   async #serve(url: string, isHead: boolean, response: ServerResponse): Promise<void> {
@@ -75,8 +48,4 @@ export class ImageRegistry {
     await this.#held.get(key);
     response.end(bytes.subarray(bytes.length >> 1));
   }
-}
-
-function json(value: object): Buffer {
-  return Buffer.from(JSON.stringify(value));
 }

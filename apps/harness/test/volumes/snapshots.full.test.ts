@@ -47,7 +47,7 @@ describe.skipIf(!canRunNetworkCluster || !hasBtrfs)("snapshots", () => {
         await mountDisk(machine);
       },
     });
-    await cluster.buildBusybox();
+    await cluster.loadBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 

@@ -88,7 +88,7 @@ export class Server {
     await this.sh(`echo in-media >${MEDIA}/first; echo in-archive >${ARCHIVE}/first`);
     for (const name of ["library", "notes", "media", "archive"]) this.ledger.add(`in-${name}`);
 
-    await this.cluster.buildBusybox();
+    await this.cluster.loadBusybox();
     await this.#downloader.ok("flotilla compose up -d");
     await this.app.ok("flotilla compose up -d");
     const policy = [`--keep=last=${BACKUPS_KEPT}`, "--schedule=2199-01-01"];
