@@ -101,6 +101,11 @@ const LONG_FILES = [
   "docs/getting-started",
   "autoscaling/",
   "durability/",
+  "operator/",
+  "membership/namespaces",
+  "checkpoints/",
+  "standby/",
+  "backups/restore",
 ]
   .map((path) => `/harness/test/${path}`)
   .concat("/conformance/systemd.", "/conformance/backend.");

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs the Debian programs of the integration and cluster tiers, where that can be done: as root, with apt-get.
 # Elsewhere the tests that need them say so and are skipped. --list only prints the missing packages.
-# --full adds the programs of `npm run test:full`: Docker, a Debian server, OpenStack, Patroni, kube-apiserver
+# --full adds the programs of `npm run test:full`: a Debian server, OpenStack, Patroni, kube-apiserver
 # and the images of real applications.
 # --check only prints the missing programs that root on Debian can install. Elsewhere it prints nothing.
 # tested-programs.mjs has the programs that come from other sources, with their versions.
@@ -90,10 +90,10 @@ if [ "$mode" = check ]; then
   offered $missing
   tested --list
   [ -e "$repository/.cache/cloud-init/usr/bin/cloud-init" ] || echo cloud-init
+  [ -x "${DOCKER_ROOT:-$repository/.cache/docker-root}/usr/sbin/dockerd" ] || echo docker-root
   [ -n "$full" ] || exit 0
   command -v patroni >/dev/null 2>&1 || offered patroni
   ls /usr/lib/*/faketime >/dev/null 2>&1 || offered libfaketime
-  [ -x "${DOCKER_ROOT:-$repository/.cache/docker-root}/usr/sbin/dockerd" ] || echo docker-root
   for tree in debian-server application-images nova; do [ -e "$repository/.cache/$tree" ] || echo $tree; done
   exit 0
 fi
@@ -114,9 +114,9 @@ if [ -n "$missing" ]; then
   apt_install $missing || apt_install $(offered $missing) ||
     echo "could not install them: the tests that need them are skipped"
 fi
+sh "$repository/scripts/unpack-docker.sh" || skipped Docker
 [ -n "$full" ] || exit 0
 command -v patroni >/dev/null 2>&1 || apt_install patroni python3-etcd || skipped Patroni
-sh "$repository/scripts/unpack-docker.sh" || skipped Docker
 sh "$repository/scripts/unpack-debian-server.sh" || skipped "a Debian server"
 sh "$repository/scripts/application-images/build.sh" || skipped "the images of real applications"
 sh "$repository/apps/harness/test/openstack/install.sh" || skipped OpenStack

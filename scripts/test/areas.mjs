@@ -206,7 +206,7 @@ export const AREAS = {
     sources: [harness("comparison"), scripts("application-images unpack-docker")],
     tests: [
       harnessTests("comparison applications comparison/release.reference.full.test.ts"),
-      harnessTests("applications/docker.reference.full.test.ts"),
+      harnessTests("applications/docker.reference.full.test.ts migrate/round-trip.cluster"),
       harnessTests("compose/versus-docker/docker.reference.full.test.ts"),
     ],
   },

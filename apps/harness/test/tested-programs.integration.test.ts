@@ -95,8 +95,8 @@ describe.runIf(process.getuid() === 0 && /^ID=debian$/m.test(system))("as root o
   }
 
   it("a missing program fails the run, unless Debian has no package of it", () => {
-    expect(missingWithout("micromamba", "restic")).toEqual(["restic", "cloud-init"]);
-    expect(missingWithout("micromamba")).toEqual(["cloud-init"]);
+    expect(missingWithout("micromamba", "restic")).toEqual(["restic", "cloud-init", "docker-root"]);
+    expect(missingWithout("micromamba")).toEqual(["cloud-init", "docker-root"]);
   });
 
   it("a program from conda-forge counts only with micromamba", () => {

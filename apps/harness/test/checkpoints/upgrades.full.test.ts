@@ -2,11 +2,13 @@ import { cpSync, mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { buildBase, hasServers } from "../compose/bases.js";
-import { CALLERS, shellProject } from "../compose/project.js";
+import { hasServers, loadBase } from "../compose/bases.js";
+import { shellProject } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
 import { type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { runIn } from "../observe.js";
 import { canRunStandby, SLOWLY, settled } from "../standby/support.js";
+import { expectEachKindRolledBack } from "./each-kind.js";
 
 const PSQL = "psql -h db -U postgres -v ON_ERROR_STOP=1 -qAtc";
 const SCHEMA = "CREATE TABLE IF NOT EXISTS posts (file text PRIMARY KEY, title text)";
@@ -29,8 +31,8 @@ describe.runIf(canRunStandby && hasServers)(
 
     beforeAll(async () => {
       cluster = await startNetworkCluster({ workers: 1, flags: ["--ingress=false"] });
-      await cluster.buildBusybox();
-      await buildBase(cluster, "postgres");
+      await cluster.loadBusybox();
+      await loadBase(cluster, "postgres");
       const context = mkdtempSync(join(cluster.root, "app-"));
       cpSync("/bin/busybox", join(context, "busybox"));
       const lines = [
@@ -48,7 +50,7 @@ describe.runIf(canRunStandby && hasServers)(
       ["plain", {}, {}],
       ["snap", { snapshots: true }, { standby: true }],
     ])("is undone with the %s data", async ([name, ofUploads, ofData]) => {
-      const model = (script: string) => ({
+      const model = (script: string, monitor: string) => ({
         services: {
           app: {
             image: "localhost/app",
@@ -57,7 +59,7 @@ describe.runIf(canRunStandby && hasServers)(
             stop_signal: "SIGKILL",
             volumes: ["uploads:/uploads"],
             "x-flotilla": { machine: "n2" },
-            deploy: { update_config: { failure_action: "pause", monitor: "3s" } },
+            deploy: { update_config: { failure_action: "pause", monitor } },
           },
           db: {
             image: "localhost/postgres",
@@ -70,9 +72,9 @@ describe.runIf(canRunStandby && hasServers)(
         volumes: { uploads: { "x-flotilla": ofUploads }, data: { "x-flotilla": ofData } },
       });
       const files = { "pg_hba.conf": "local all all trust\nhost all all all trust\n" };
-      const project = shellProject(cluster, name, model(VERSION_1), files);
+      const project = shellProject(cluster, name, model(VERSION_1, "3s"), files);
       const query = (sql: string) =>
-        project.ok(`flotilla compose exec -T db psql -U postgres -Atc '${sql}'`);
+        runIn(cluster.api, `${name}-db@1`, `psql -U postgres -Atc '${sql}'`);
       const linesOf = (text: string) => text.split("\n").filter(Boolean);
       const uploads = async () => {
         const { id } = (await cluster.api.volumes.list()).find(
@@ -91,7 +93,8 @@ describe.runIf(canRunStandby && hasServers)(
       await takesWrites();
       const acknowledged = linesOf(await query("SELECT file FROM posts"));
 
-      project.write(model(VERSION_2));
+      // However slowly it fails, the update is still monitored.
+      project.write(model(VERSION_2, "5m"));
       const upgrade = await project.run("flotilla compose up --checkpoint");
       console.log(upgrade.stdout + upgrade.stderr);
       expect(upgrade.code).toBe(1);
@@ -151,75 +154,9 @@ describe.runIf(canRunStandby && hasServers)(
       await waitFor("the deletion of all checkpoints", leftovers, SLOWLY);
     });
 
-    it.for(CALLERS)(
-      "is undone in each kind of data, for $caller",
-      async ({ prefix, isLimited }) => {
-        /** Each start adds its version to every place. */
-        const noting = (version: number, paths: string, more: object) =>
-          script(`for to in ${paths}; do echo ${version} >>$to; done; exec sleep 9999`, more);
-        const model = (version: number) => ({
-          services: {
-            migrate: script(`echo ${version} >>/named/job`, { volumes: ["named:/named"] }),
-            app: noting(version, "/data/log /anonymous/log /cache/log /app.db", {
-              volumes: [
-                "./data:/data",
-                "/anonymous",
-                "cache:/cache",
-                "./app.db:/app.db",
-                "named:/named",
-              ],
-              depends_on: { migrate: { condition: "service_completed_successfully" } },
-            }),
-            main: noting(version, "/pod/main", { volumes: ["pod:/pod"] }),
-            mate: noting(version, "/pod/mate", {
-              volumes: ["pod:/pod"],
-              network_mode: "service:main",
-            }),
-            nightly: script(`echo ${version}`, { "x-flotilla": { schedule: "2099-01-01" } }),
-          },
-          volumes: { named: {}, pod: {}, cache: { "x-flotilla": { checkpoint: false } } },
-        });
-        const files = { "data/log": "", "app.db": "" };
-        const project = shellProject(cluster, `${prefix}kinds`, model(1), files, { isLimited });
-        const holds = (expected: object) =>
-          waitFor(`the data ${JSON.stringify(expected)}`, async () => {
-            const read = async (service: string, paths: string) =>
-              (await project.ok(`flotilla compose exec -T ${service} cat ${paths}`)).replaceAll(
-                "\n",
-                "",
-              );
-            expect({
-              app: await read("app", "/data/log /anonymous/log /app.db /named/job"),
-              cache: await read("app", "/cache/log"),
-              pod: await read("mate", "/pod/mate"),
-            }).toEqual(expected);
-            return true;
-          });
-        await project.ok("flotilla compose up");
-        project.write(model(2));
-        console.log(await project.ok("flotilla compose up --checkpoint"));
-        const output = await project.ok("flotilla compose rollback --data --yes");
-        console.log(output);
-        expect(output).toMatch(/skip +\S+_cache +it has checkpoint: false/);
-        expect(output).toMatch(/with a part of its data.*\nNot restored: \S+_cache\n$/s);
-        // The job does not run again.
-        await holds({
-          app: `${"11".repeat(3)}1`,
-          cache: expect.stringMatching(/^1+21$/),
-          pod: "11",
-        });
-        if (!isLimited)
-          expect(project.read("data/log") + project.read("app.db")).toBe("1\n1\n".repeat(2));
-        expect((await cluster.api.unit(`${prefix}kinds-nightly.timer`)).desired).toBe("launched");
-        await project.ok(`${/To undo it: (.*)/.exec(output)[1]} --yes`);
-        await holds({
-          app: expect.stringMatching(/^(1+22){3}12$/),
-          cache: expect.stringMatching(/^1+212$/),
-          pod: expect.stringMatching(/^1+22$/),
-        });
-        await project.ok("flotilla compose down -v");
-      },
-    );
+    // rollback.cluster.test.ts has the same for an admin, on one machine.
+    it("is undone in each kind of data, for a credential that is limited to the project", () =>
+      expectEachKindRolledBack(cluster, { isLimited: true }));
 
     it("is undone although the project was down before it, and its volumes are gone", async () => {
       const app = script(

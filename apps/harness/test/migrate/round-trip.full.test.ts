@@ -1,8 +1,10 @@
+import { sampleOf } from "@flotilla/test-support/campaign";
 import { describe, expect, it } from "vitest";
 import { untilFinished } from "../support.js";
 import { canRunLightServer, IMAGE_STORES, LightServer } from "./light-server.js";
+import { DOCKER_VOLUME, makeOddFiles, oddFiles } from "./odd-files.js";
 import { startRegistry } from "./registry.js";
-import { NOTES, type Server } from "./server.js";
+import { NOTES } from "./server.js";
 import {
   DIRECTIONS,
   dockerState,
@@ -15,124 +17,109 @@ import {
 import { startSmallProjects } from "./small-projects.js";
 import { siteAt, Writers } from "./writers.js";
 
-const DOCKER_VOLUME = "/var/lib/docker/volumes/shop_named/_data";
+const STORES = ["classic", "containerd"];
 
-const MAKE_ODD_FILES = `mkdir -m 2750 odd; cd odd
-echo text >owned; chown 70:71 owned; chmod 4750 owned; setfattr -n user.note -v kept owned
-ln owned hard; ln -s /nowhere dangling; mkfifo pipe; mkdir empty
-echo name >"$(printf 'caf\\351 two\\nlines')"
-truncate -s 1G sparse; echo end >>sparse`;
-
-const DESCRIBE_ODD_FILES = `cd odd
-stat -c '%N %F %a %h %Y' . *; getfattr -d owned
-stat -c %s sparse; du -m sparse; tail -c 4 sparse; cat hard caf*`;
-
-/** Describes the files as the running container has them, whichever side runs it. */
-const oddFiles = (server: Server) =>
-  server.sh(`cd /proc/$(pgrep -xf '/bin/sh /bin/serve shop')/root/named; ${DESCRIBE_ODD_FILES}`);
-
-describe.runIf(canRunLightServer).each(["classic", "containerd"])(
-  "the %s image store",
+it.runIf(canRunLightServer).each(sampleOf(STORES, 0))(
+  "moves projects there and back twice with the %s store, with their files and subnets",
   LONG,
-  (store) => {
-    const start = async () =>
-      untilFinished(await LightServer.start({ docker: IMAGE_STORES[store] }));
+  async (store) => {
+    const server = untilFinished(await LightServer.start({ docker: IMAGE_STORES[store] }));
+    const { expectMoved } = await startSmallProjects(server);
+    await makeOddFiles(server);
+    const files = await oddFiles(server);
+    const folders = "ls -A shop blog; sha256sum */compose.yaml";
+    const foldersBefore = await server.sh(folders);
+    const subnet = /^\S+\/16/m.exec(await server.sh("docker exec shop-web-1 ip route"))[0];
+    const volumes = (await server.sh("docker volume ls -q")).split("\n");
 
-    it("moves projects there and back twice, with their files and subnets", async () => {
-      const server = await start();
-      const { expectMoved } = await startSmallProjects(server);
-      await server.sh(`cd ${DOCKER_VOLUME}; ${MAKE_ODD_FILES}`);
-      const files = await oddFiles(server);
-      const folders = "ls -A shop blog; sha256sum */compose.yaml";
-      const foldersBefore = await server.sh(folders);
-      const subnet = /^\S+\/16/m.exec(await server.sh("docker exec shop-web-1 ip route"))[0];
-      const volumes = (await server.sh("docker volume ls -q")).split("\n");
+    await server.sh("flotilla migrate from-docker --dry-run");
+    await expectMoved("to-docker");
 
-      await server.sh("flotilla migrate from-docker --dry-run");
-      await expectMoved("to-docker");
-
-      for (const direction of [...DIRECTIONS, ...DIRECTIONS]) {
-        await server.sh(migrate(direction));
-        await expectMoved(direction);
-        expect(await oddFiles(server)).toBe(files);
-        expect(await server.sh(folders)).toBe(foldersBefore);
-        await server.sh(
-          `docker volume inspect -f '{{.Name}}' ${volumes.join(" ")}; ls ${DOCKER_VOLUME}/rows`,
-        );
-
-        const compose = `${direction === "from-docker" ? "flotilla" : "docker"} compose`;
-        expect(await server.sh(`cd shop; ${compose} exec -T web ip route`)).toContain(subnet);
-        // Only the container's own user namespace shows the owners that it sees.
-        const owners = `cd shop; ${compose} exec -T web stat -c %u:%g /named/odd /named/odd/owned`;
-        expect(await server.sh(owners)).toBe("0:0\n70:71");
-        const processes = "pgrep -f '^/bin/sh /bin/serve'";
-        const running = await server.sh(processes);
-        await server.sh(`for name in shop blog; do (cd $name; ${compose} up -d); done`);
-        expect(await server.sh(processes)).toBe(running);
-      }
-    });
-
-    it("keeps the image that ran although its tag has moved, and returns with later updates", async () => {
-      const server = await start();
-      await startRegistry(server);
-      // As many applications do, it upgrades its data when it starts.
-      const web = notes("web", {
-        command: ["sh", "-c", "cp /version /bound/schema; exec serve web"],
-        volumes: ["./bound:/bound"],
-        ports: ["8001:80"],
-      });
-      await server.dockerUp("shop", { services: { web, old: notes("old") } });
-      const writers = untilFinished(new Writers(server, [siteAt(server, "web", 8001)]));
-      // Only the registry has version 2.
-      await server.sh(`docker tag ${NOTES} first`);
-      await server.buildNotes(2);
-      await server.sh(`docker push -q ${NOTES}; docker rmi ${NOTES}`);
-
-      await server.sh(migrate("from-docker"));
-      await server.sh("cd shop; flotilla compose up");
-      expect(await server.sh("cat shop/bound/schema")).toBe("1");
-
-      const added = notes("added", { ports: ["8002:80"], volumes: ["added:/data"] });
-      const changed = { ...web, restart: "unless-stopped", environment: { MODE: "new" } };
-      server.write({
-        "shop/compose.yaml": { services: { web: changed, added }, volumes: { added: {} } },
-      });
-      await server.sh("cd shop; flotilla compose up --pull always --remove-orphans");
-      const laterWriters = untilFinished(new Writers(server, [siteAt(server, "added", 8002)]));
-      await laterWriters.untilServed();
-      expect(await server.sh("cat shop/bound/schema")).toBe("2");
-      await server.buildNotes(3);
-      await server.sh(`docker push -q ${NOTES}`);
-
-      await server.sh(migrate("to-docker"));
-      await server.cutPower();
-      await writers.expectNoLoss();
-      await laterWriters.expectNoLoss();
-      expect(runningNotes(server)).toEqual(["added", "web"]);
-      expect(
-        await server.sh("cat shop/bound/schema; docker exec shop-web-1 sh -c 'echo $MODE'"),
-      ).toBe("2\nnew");
-      expect(await dockerState(server)).toMatch(
-        /shop-added-1 true .*always.*shop-web-1 true .*unless-stopped/s,
+    for (const direction of [...DIRECTIONS, ...DIRECTIONS]) {
+      await server.sh(migrate(direction));
+      await expectMoved(direction);
+      expect(await oddFiles(server)).toBe(files);
+      expect(await server.sh(folders)).toBe(foldersBefore);
+      await server.sh(
+        `docker volume inspect -f '{{.Name}}' ${volumes.join(" ")}; ls ${DOCKER_VOLUME}/rows`,
       );
-    });
 
-    it("returns after Docker's space was freed", async () => {
-      const server = await start();
-      const { writers } = await startSmallProjects(server);
-      await server.sh(migrate("from-docker"));
-      await server.sh("docker system prune --all --force; docker volume prune --all --force");
-      await writers.expectNoLoss();
-
-      await server.sh(migrate("to-docker"));
-      await writers.expectNoLoss();
-      expect(await dockerState(server)).toMatch(
-        /blog-web-1 true .*unless-stopped.*shop-web-1 true .*always/s,
-      );
-      expect(runningNotes(server)).toEqual(["blog", "shop"]);
-    });
+      const compose = `${direction === "from-docker" ? "flotilla" : "docker"} compose`;
+      expect(await server.sh(`cd shop; ${compose} exec -T web ip route`)).toContain(subnet);
+      // Only the container's own user namespace shows the owners that it sees.
+      const owners = `cd shop; ${compose} exec -T web stat -c %u:%g /named/odd /named/odd/owned`;
+      expect(await server.sh(owners)).toBe("0:0\n70:71");
+      const processes = "pgrep -f '^/bin/sh /bin/serve'";
+      const running = await server.sh(processes);
+      await server.sh(`for name in shop blog; do (cd $name; ${compose} up -d); done`);
+      expect(await server.sh(processes)).toBe(running);
+    }
   },
 );
+
+describe.runIf(canRunLightServer).each(STORES)("the %s image store", LONG, (store) => {
+  const start = async () => untilFinished(await LightServer.start({ docker: IMAGE_STORES[store] }));
+
+  it("keeps the image that ran although its tag has moved, and returns with later updates", async () => {
+    const server = await start();
+    await startRegistry(server);
+    // As many applications do, it upgrades its data when it starts.
+    const web = notes("web", {
+      command: ["sh", "-c", "cp /version /bound/schema; exec serve web"],
+      volumes: ["./bound:/bound"],
+      ports: ["8001:80"],
+    });
+    await server.dockerUp("shop", { services: { web, old: notes("old") } });
+    const writers = untilFinished(new Writers(server, [siteAt(server, "web", 8001)]));
+    // Only the registry has version 2.
+    await server.sh(`docker tag ${NOTES} first`);
+    await server.buildNotes(2);
+    await server.sh(`docker push -q ${NOTES}; docker rmi ${NOTES}`);
+
+    await server.sh(migrate("from-docker"));
+    await server.sh("cd shop; flotilla compose up");
+    expect(await server.sh("cat shop/bound/schema")).toBe("1");
+
+    const added = notes("added", { ports: ["8002:80"], volumes: ["added:/data"] });
+    const changed = { ...web, restart: "unless-stopped", environment: { MODE: "new" } };
+    server.write({
+      "shop/compose.yaml": { services: { web: changed, added }, volumes: { added: {} } },
+    });
+    await server.sh("cd shop; flotilla compose up --pull always --remove-orphans");
+    const laterWriters = untilFinished(new Writers(server, [siteAt(server, "added", 8002)]));
+    await laterWriters.untilServed();
+    expect(await server.sh("cat shop/bound/schema")).toBe("2");
+    await server.buildNotes(3);
+    await server.sh(`docker push -q ${NOTES}`);
+
+    await server.sh(migrate("to-docker"));
+    await server.cutPower();
+    await writers.expectNoLoss();
+    await laterWriters.expectNoLoss();
+    expect(runningNotes(server)).toEqual(["added", "web"]);
+    expect(
+      await server.sh("cat shop/bound/schema; docker exec shop-web-1 sh -c 'echo $MODE'"),
+    ).toBe("2\nnew");
+    expect(await dockerState(server)).toMatch(
+      /shop-added-1 true .*always.*shop-web-1 true .*unless-stopped/s,
+    );
+  });
+
+  it("returns after Docker's space was freed", async () => {
+    const server = await start();
+    const { writers } = await startSmallProjects(server);
+    await server.sh(migrate("from-docker"));
+    await server.sh("docker system prune --all --force; docker volume prune --all --force");
+    await writers.expectNoLoss();
+
+    await server.sh(migrate("to-docker"));
+    await writers.expectNoLoss();
+    expect(await dockerState(server)).toMatch(
+      /blog-web-1 true .*unless-stopped.*shop-web-1 true .*always/s,
+    );
+    expect(runningNotes(server)).toEqual(["blog", "shop"]);
+  });
+});
 
 it.runIf(canRunLightServer)("returns named projects after the journal was lost", LONG, async () => {
   const server = untilFinished(await LightServer.start());

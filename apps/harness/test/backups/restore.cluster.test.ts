@@ -1,0 +1,48 @@
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { shellProject } from "../compose/project.js";
+import { script } from "../compose/test-project.js";
+import { startNetworkCluster } from "../network/cluster.js";
+import { untilRunIn } from "../observe.js";
+import { untilFinished } from "../support.js";
+import { canBackUp, passwordFile } from "./support.js";
+
+const FLAGS = ["--ingress=false"];
+
+const WRITE = `for place in /named /bound; do
+  mkdir $place/folder; head -c 100000 /dev/urandom >$place/folder/photo; echo 1 >$place/rows
+  chown 70:71 $place/rows; chmod 640 $place/rows
+done`;
+const DAMAGE =
+  "for place in /named /bound; do rm -r $place/folder; echo 2 | tee $place/rows >$place/new; done";
+const DESCRIBE = `files=$(find /named /bound -type f | sort); sha256sum $files; stat -c '%n %u:%g %a' $files`;
+
+it.runIf(canBackUp)(
+  "a backup restores a project's files, in place and on a new machine",
+  { timeout: 600_000 },
+  async () => {
+    const cluster = untilFinished(await startNetworkCluster({ machines: 1, flags: FLAGS }));
+    await cluster.loadBusybox();
+    const app = script("exec sleep 9999", { volumes: ["named:/named", "./bound:/bound"] });
+    const project = shellProject(cluster, "shop", { services: { app }, volumes: { named: {} } });
+    const inApp = (text: string, api = cluster.api) => untilRunIn(api, "shop-app@1", text);
+    await project.ok("flotilla compose up");
+    await inApp(WRITE);
+    const saved = await inApp(DESCRIBE);
+
+    const repository = [join(cluster.root, "repository"), "--password-file", passwordFile(cluster)];
+    await cluster.ok("backup", "configure", ...repository, "--schedule=2099-01-01");
+    await cluster.ok("backup", "run");
+    await inApp(DAMAGE);
+    await cluster.ok("backup", "restore", "--project", "shop");
+    expect(await inApp(DESCRIBE)).toBe(saved);
+
+    // All machines see the project's folder, so the test deletes it with its machine.
+    await cluster.powerOff();
+    rmSync(project.directory, { recursive: true });
+    const replacement = await cluster.addMachine("n2", FLAGS);
+    await replacement.init("--restore-from", ...repository);
+    expect(await inApp(DESCRIBE, replacement.api)).toBe(saved);
+  },
+);
