@@ -6,6 +6,7 @@ import { checkName, containersIn, getContainer, isExpired } from "../../containe
 import { CliError } from "../../errors.js";
 import { transfer } from "../../images/manage.js";
 import { credentialsFor, toCliError } from "../../images/shared.js";
+import { withRunExitCode } from "../../one-off/exit-code.js";
 import { runOneOff } from "../../one-off/one-off.js";
 import { printable } from "../../output/printable.js";
 import { lifecycleOf } from "../../projects/cluster-lifecycle.js";
@@ -14,7 +15,6 @@ import type { Invocation } from "../../projects/invocation.js";
 import { withComposeErrors } from "../../projects/load-project.js";
 import { muted } from "../../projects/muted.js";
 import { requireUpdated } from "../../require-updated.js";
-import { withRunExitCode } from "../images/run.js";
 import { variablesOf } from "./exec.js";
 import { findImage } from "./images.js";
 import { removeOneOffs } from "./lifecycle.js";

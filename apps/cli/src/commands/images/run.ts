@@ -1,7 +1,7 @@
 import type { PostRun } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
-import { CliError } from "../../errors.js";
 import { assignments, credentialsFor, toCliError } from "../../images/shared.js";
+import { withRunExitCode } from "../../one-off/exit-code.js";
 import { runOneOff } from "../../one-off/one-off.js";
 import { parseRunMount, planMounts } from "../../one-off/run-mounts.js";
 import type { Environment } from "../../options/global-options.js";
@@ -22,9 +22,6 @@ export interface RunOptions {
   readonly tty?: boolean;
   readonly quiet?: boolean;
 }
-
-/** Docker's exit code for a failure of the tool, as opposed to one of the container's command. */
-const RUN_FAILED = 125;
 
 /** `flotilla run`. The container's output and exit code become this command's. */
 export async function run(
@@ -57,11 +54,4 @@ export async function run(
   } catch (error) {
     throw withRunExitCode(toCliError(error));
   }
-}
-
-/** Gives an error of the tool the exit code that Docker gives it. */
-export function withRunExitCode(error: unknown): unknown {
-  if (!(error instanceof CliError)) return error;
-  const { message, code, hint, details, cause } = error;
-  return new CliError(message, { code, hint, details, cause, exitCode: RUN_FAILED });
 }

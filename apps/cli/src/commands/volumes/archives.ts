@@ -3,8 +3,8 @@ import { createGunzip } from "node:zlib";
 import type { BackupQuery, RestoreQuery } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
+import { openArchive, writeArchive } from "../../local-process/archive-files.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
-import { openArchive, writeArchive } from "../images/archives.js";
 import { unlinkedText } from "./unlinked.js";
 
 interface Quiet {

@@ -1,0 +1,42 @@
+import { createWriteStream } from "node:fs";
+import { type FileHandle, lstat, open } from "node:fs/promises";
+import type { Readable } from "node:stream";
+import { pipeline } from "node:stream/promises";
+import { messageOf } from "@flotilla/internal";
+import { replaceFile } from "@flotilla/internal/node";
+import { CliError } from "../errors.js";
+import type { TransferProgress } from "../output/transfer-progress.js";
+
+/** Opens an archive. `hint` is the advice if the path is a directory. */
+export async function openArchive(
+  path: string,
+  hint: string,
+): Promise<{ handle: FileHandle; size?: number }> {
+  const handle = await open(path).catch((error: unknown) => {
+    throw new CliError(`cannot read the archive: ${messageOf(error)}`, { cause: error });
+  });
+  const stats = await handle.stat();
+  if (!stats.isDirectory()) return { handle, ...(stats.isFile() && { size: stats.size }) };
+  await handle.close();
+  throw new CliError(`${path} is a directory`, { hint });
+}
+
+/** Writes a response to a file, which appears only once it is complete, or to standard output for `-`. */
+export async function writeArchive(
+  response: Readable,
+  progress: TransferProgress,
+  file: string,
+  mode = 0o666,
+): Promise<void> {
+  const archive = progress.count("saving", response);
+  // Renaming over a device, FIFO or symbolic link would replace it.
+  const isSpecial = file === "-" || (await lstat(file).catch(() => undefined))?.isFile() === false;
+  try {
+    if (file === "-") await pipeline(archive, process.stdout, { end: false });
+    else if (isSpecial) await pipeline(archive, createWriteStream(file, { mode }));
+    else await replaceFile(file, archive, { mode, temporary: `${file}.${process.pid}.partial` });
+  } catch (error) {
+    response.destroy();
+    throw new CliError(`cannot save the archive: ${messageOf(error)}`, { cause: error });
+  }
+}
