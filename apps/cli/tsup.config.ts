@@ -8,7 +8,7 @@ import { esm, TEXT_LOADERS, toAscii } from "../../tsup.base.js";
 const LIBRARIES = ["commander", "valibot", "yaml"];
 /** The imports of everyday commands. */
 const BUNDLED =
-  /^(commander|yaml|@flotilla\/(client(\/context|\/docker|\/ssh)?|internal(\/.*)?|compose(\/convert)?|units(\/node)?|image\/(reference|build\/context)|raft))$/;
+  /^(commander|yaml|@flotilla\/(client(\/context|\/docker|\/ssh)?|internal(\/.*)?|compose(\/convert)?|deploy\/internal|units(\/node)?|image\/(reference|build\/context)|raft))$/;
 
 function licenceOf(name: string): string {
   const entry = createRequire(import.meta.url).resolve(name);
@@ -38,12 +38,13 @@ function modulesOf(index: string, wanted = /./): Map<string, string> {
 
 /**
  * Imports names from their own modules. Through the packages' indexes, every command would build the
- * tables of all unit keys, and `run` would load the registry client.
+ * tables of all unit keys, `run` would load the registry client, and `ps` the converter and the builder.
  */
 const directImports: NonNullable<Options["esbuildPlugins"]>[number] = {
   name: "direct-imports",
   setup(build) {
     const modules: Record<string, Map<string, string>> = {
+      "@flotilla/deploy/internal": modulesOf("deploy/src/internal.ts"),
       "@flotilla/units": modulesOf("units/src/index.ts"),
       "@flotilla/image/registry": modulesOf("image/src/registry/index.ts", /docker-config/),
     };
@@ -53,7 +54,8 @@ const directImports: NonNullable<Options["esbuildPlugins"]>[number] = {
           (name) => `import { ${name} } from ${JSON.stringify(modules[from]?.get(name) ?? from)};`,
         )
         .join("");
-    const imports = /^import \{([^}]*)\} from "(@flotilla\/(?:units|image\/registry))";/gm;
+    const imports =
+      /^import \{([^}]*)\} from "(@flotilla\/(?:deploy\/internal|units|image\/registry))";/gm;
     build.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
       loader: "ts",
       contents: toAscii(readFileSync(path, "utf8")).replace(imports, rewrite),

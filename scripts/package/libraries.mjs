@@ -11,6 +11,7 @@ export const LIBRARIES = [
   "client",
   "compose",
   "container",
+  "deploy",
   "discovery",
   "image",
   "kv",

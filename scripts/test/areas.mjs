@@ -53,7 +53,12 @@ export const AREAS = {
     ],
   },
   Compose: {
-    sources: [packages("compose"), commands("compose"), cli("projects"), features("devices")],
+    sources: [
+      packages("compose deploy"),
+      commands("compose"),
+      cli("projects"),
+      features("devices"),
+    ],
     tests: [
       harnessTests("compose comparison/seeds checkpoints/upgrades projects applications demo"),
       harnessTests("simulation windows compatibility/compose-upgrade ingress/compose"),

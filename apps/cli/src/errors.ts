@@ -1,4 +1,5 @@
 import { ClientError } from "@flotilla/client";
+import { DeployError } from "@flotilla/deploy/internal";
 import { messageOf } from "@flotilla/internal";
 
 /** An error for the user, with an optional hint. The default exit code is 1. */
@@ -42,10 +43,18 @@ export class Exit extends Error {
   }
 }
 
+/** Converts an error of a deployment's steps. A count that it refuses is a fault of the command line. */
+export function fromDeployError(error: DeployError): CliError {
+  const { code, message, hint, details } = error;
+  const isOfScale = code === "invalid-scale";
+  const options = { code, hint, details, cause: error, exitCode: isOfScale ? 2 : 1 };
+  return new CliError(isOfScale ? `--scale: ${message}` : message, options);
+}
+
 /** Formats an error for the user: message, details and hint. */
 export function errorText(error: unknown): string {
   const lines = [`flotilla: ${messageOf(error)}`];
-  if (error instanceof CliError || ClientError.is(error)) {
+  if (error instanceof CliError || ClientError.is(error) || DeployError.is(error)) {
     lines.push(...error.details.map((detail) => `  ${detail}`));
     if (error.hint !== undefined) lines.push(`  hint: ${error.hint}`);
   } else if (messageOf(error).startsWith("etcdserver: permission denied: ")) {

@@ -1,3 +1,4 @@
+import { requireUpdated } from "@flotilla/deploy/internal";
 import { expect, it } from "vitest";
 import { contextOf } from "../test/context.js";
 import { down } from "./commands/compose/down.js";
@@ -7,7 +8,6 @@ import { rm } from "./commands/compose/rm.js";
 import { rollback } from "./commands/compose/rollback.js";
 import { start } from "./commands/compose/start.js";
 import { stop } from "./commands/compose/stop.js";
-import { requireUpdated } from "./require-updated.js";
 
 const UPDATED = { name: "new", version: "0.1.0", capabilities: ["data-map"] };
 const OUTDATED = [

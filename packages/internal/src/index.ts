@@ -1,5 +1,8 @@
 export { withoutColours } from "./colours.js";
+export { concurrently } from "./concurrently.js";
 export { MASKED_KERNEL_PATHS, READONLY_KERNEL_PATHS } from "./kernel-paths.js";
+export { printable } from "./printable.js";
+export { readAhead } from "./read-ahead.js";
 export { abortable, anySignal, sleep } from "./signals.js";
 export { findUnfinishedUpdate } from "./unfinished-update.js";
 

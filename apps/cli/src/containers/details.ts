@@ -1,9 +1,9 @@
 import { type Client, splitPins } from "@flotilla/client";
 import { type DockerDetails, describeContainer, type ImageConfig } from "@flotilla/client/docker";
+import { ifAbsent } from "@flotilla/deploy/internal";
+import { concurrently } from "@flotilla/internal";
 import { type ContainerSection, loadUnit, parseUnitFile, type UnitModel } from "@flotilla/units";
-import { concurrently } from "../cluster-units/concurrently.js";
 import { exitCodeOf, isStopped } from "../projects/containers.js";
-import { ifAbsent } from "../projects/ownership.js";
 import type { DockerContainer } from "./names.js";
 
 /** A container with its definition and its context. */

@@ -5,9 +5,9 @@ import {
   isExpired,
   matchContainers,
 } from "@flotilla/client/docker";
+import { readSnapshot, type Snapshot } from "@flotilla/deploy/internal";
 import { CliError } from "../errors.js";
 import { printable } from "../output/printable.js";
-import { readSnapshot, type Snapshot } from "../projects/cluster-poller.js";
 
 export { type DockerContainer, isExpired };
 

@@ -1,6 +1,7 @@
 /** Keeps the units that depend on each other on one machine, whose supervisor has systemd's semantics. */
+
+import { isWithin } from "@flotilla/deploy/internal";
 import { type Diagnostic, pathMatch, type UnitModel } from "@flotilla/units";
-import { isWithin } from "../projects/data/linked-paths.js";
 import type { Draft } from "./draft.js";
 import { draftsOf, type Folder, type FolderUnit } from "./folder.js";
 import { type Edge, type Graph, isJob } from "./graph.js";

@@ -1,5 +1,7 @@
 /** The code for bind mounts speaks of Compose files. This gives its messages a folder's keys and commands. */
+
 import { ComposeError } from "@flotilla/compose";
+import { DeployError } from "@flotilla/deploy/internal";
 import { CliError } from "../errors.js";
 
 const TERMS: readonly (readonly [RegExp, string])[] = [
@@ -21,7 +23,8 @@ export function inFolderTerms(text: string): string {
 
 /** For `catch`: rethrows an error in a folder's terms. */
 export function rethrowInFolderTerms(error: unknown): never {
-  if (!(error instanceof CliError) && !ComposeError.is(error)) throw error;
+  if (!(error instanceof CliError) && !DeployError.is(error) && !ComposeError.is(error))
+    throw error;
   throw new CliError(inFolderTerms(error.message), {
     code: error.code,
     details: error.details.map(inFolderTerms),

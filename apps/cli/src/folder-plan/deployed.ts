@@ -1,8 +1,8 @@
 /** Finds a folder's units in the cluster. Each has an [X-Folder] section, and there is no other record. */
 import { resolve } from "node:path";
 import { type Client, splitPins, type UnitDetail } from "@flotilla/client";
+import { concurrently } from "@flotilla/internal";
 import { parseUnitFile, parseUnitName } from "@flotilla/units";
-import { concurrently } from "../cluster-units/concurrently.js";
 import { CliError } from "../errors.js";
 import { Draft } from "../folder-compiler/draft.js";
 import { folderNameOf, unitFilesIn } from "../folder-compiler/listing.js";

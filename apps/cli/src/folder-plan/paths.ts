@@ -1,16 +1,16 @@
 /** Gives the paths that a folder mounts their treatments, and writes the resulting lines into its units. */
+
 import type { Conversion, ConvertedService, StoredFile } from "@flotilla/compose/convert";
+import type { StoredFiles } from "@flotilla/deploy/internal";
+import { isWithin, type PlannedBind, ProjectData, scan } from "@flotilla/deploy/internal";
 import { parseUnitFile } from "@flotilla/units";
 import type { Context } from "../command-context.js";
 import type { Folder } from "../folder-compiler/folder.js";
 import type { Group } from "../folder-compiler/groups.js";
 import { addMountOption, type PathMount } from "../folder-compiler/mounts.js";
-import { bindRow, type PlannedBind } from "../projects/data/bind-rows.js";
-import { ProjectData } from "../projects/data/index.js";
-import { scan } from "../projects/data/job-inputs.js";
-import { isWithin } from "../projects/data/linked-paths.js";
+import { deployContext } from "../projects/deploy-context.js";
 import { printNotices } from "../projects/notices.js";
-import type { StoredFiles } from "../projects/stored-files.js";
+import { bindRow } from "../projects/up/bind-rows.js";
 import { inFolderTerms, rethrowInFolderTerms } from "./compose-terms.js";
 import { type Deployed, SECTION } from "./deployed.js";
 import { deployedStandIns, findStandIns, type PathUser, standInProject } from "./stand-ins.js";
@@ -49,7 +49,9 @@ export async function planPaths(given: Context, inputs: PathInputs): Promise<Pla
   const project = standInProject(folder, standIns, { machines, deployed });
   const earlier = deployedStandIns(standIns, deployed);
   const state = { stored, machines, units: [], states: [], deployed: earlier };
-  const data = await ProjectData.open({ context }, project, state).catch(rethrowInFolderTerms);
+  const data = await ProjectData.open(deployContext(context), project, state).catch(
+    rethrowInFolderTerms,
+  );
   const { conversion } = data;
   printNotices(context, conversion.notices);
 

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { basename } from "node:path";
 import type { DesiredState } from "@flotilla/client";
 import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
+import { StoredFiles } from "@flotilla/deploy/internal";
 import { labelOf } from "@flotilla/internal/node";
 import { formatDiagnostic } from "@flotilla/units";
 import type { Context } from "../command-context.js";
@@ -18,7 +19,6 @@ import { Graph } from "../folder-compiler/graph.js";
 import { findGroups, type Group, modelOf, tieGroup } from "../folder-compiler/groups.js";
 import { loadFolder } from "../folder-compiler/load-folder.js";
 import { printable } from "../output/printable.js";
-import { StoredFiles } from "../projects/stored-files.js";
 import {
   refuseTakenNames,
   reportProblems,

@@ -1,13 +1,14 @@
 import { readFile } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 import type { BuildSettings } from "@flotilla/client";
+import { implicitBuildArgs, sentContexts, type TransferObserver } from "@flotilla/deploy/internal";
 import type { LocalContextOptions } from "@flotilla/image/build/context";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import type { Environment } from "../options/global-options.js";
 import { TransferProgress } from "../output/transfer-progress.js";
-import { implicitBuildArgs, sentContexts } from "./build-inputs.js";
+import { warningPrinter } from "../output/warnings.js";
 import { assignments, credentialsFor, showImages } from "./shared.js";
 
 /** Options of `image build`. */
@@ -38,7 +39,7 @@ export async function build(
 ): Promise<void> {
   const { tag: tags = [], file, target, platform, network, pull, quiet = false } = options;
   const buildArgs = {
-    ...(await implicitBuildArgs(context, environment)),
+    ...(await implicitBuildArgs(warningPrinter(context), environment)),
     ...assignments(options.buildArg, environment),
   };
   const contexts = parseContexts(options.buildContext);
@@ -60,14 +61,18 @@ export async function build(
   };
   using progress = new TransferProgress(process.stderr, { quiet });
   const { api } = context;
+  const observer: TransferObserver = {
+    onProgress: progress.onProgress,
+    count: (upload) => progress.count("sending the context", upload),
+  };
   const built = source
     ? (await import("./send-build.js")).sendBuild(api, {
         body,
         source,
         environment,
-        progress,
+        progress: observer,
       })
-    : api.images.build(body, progress.count("sending the context", process.stdin), progress);
+    : api.images.build(body, observer.count(process.stdin), progress);
   await showImages(context, "Built", await built, quiet);
 }
 

@@ -1,9 +1,10 @@
 import { ClientError, type CredentialsByRegistry, type ImageInfo } from "@flotilla/client";
+import { DeployError, findCredentials } from "@flotilla/deploy/internal";
 import { familiarReference, tryParseReference } from "@flotilla/image/reference";
-import { messageOf } from "@flotilla/internal";
 import type { Context } from "../command-context.js";
-import { CliError } from "../errors.js";
+import { CliError, fromDeployError } from "../errors.js";
 import type { Environment } from "../options/global-options.js";
+import { warningPrinter } from "../output/warnings.js";
 import { printable, printableOutput } from "./printable.js";
 
 /** Collects the values of a repeated option. */
@@ -45,31 +46,18 @@ export function showImages(
   return output.show(images, () => lines.map((line) => `${line}\n`).join(""));
 }
 
-/** Looks up the user's Docker logins for the registries of these references, and no others. */
-export async function credentialsFor(
+/** Looks up the user's Docker logins for these images, and warns of one that cannot be read. */
+export function credentialsFor(
   references: readonly string[],
   environment: Environment,
-  { warn }: Context,
+  context: Context,
 ): Promise<CredentialsByRegistry> {
-  const parsed = references.flatMap((each) => tryParseReference(each) ?? []);
-  const registries = new Set(parsed.flatMap(({ scheme, registry }) => (scheme ? [] : registry)));
-  if (registries.size === 0) return {};
-  const lookUp = (await import("./docker-config.js")).dockerCredentials({ environment });
-  const logins = [];
-  for (const registry of registries) {
-    try {
-      const login = await lookUp(registry);
-      if (login !== undefined) logins.push([registry, login]);
-    } catch (error) {
-      // The image may be public or in the cluster already.
-      warn(`warning: cannot read your login for ${registry}: ${messageOf(error)}`);
-    }
-  }
-  return Object.fromEntries(logins);
+  return findCredentials(references, environment, warningPrinter(context));
 }
 
 /** Converts an error for display. Its text may come from an image or a registry. */
 export function toCliError(error: unknown): unknown {
+  if (DeployError.is(error)) return fromDeployError(error);
   if (ClientError.is(error) && error.code === "bad-endpoint") return error;
   if (!ClientError.is(error) && (error as Error | undefined)?.name !== "ImageError") return error;
   const { code, message, hint, details = [] } = error as ClientError;

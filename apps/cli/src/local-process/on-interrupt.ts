@@ -1,3 +1,8 @@
+import { Exit } from "../errors.js";
+
+/** The shell's exit code for SIGINT. */
+const SIGINT_EXIT = 130;
+
 /** Until it is disposed, SIGINT and SIGTERM first run `action`, and then end the process as usual. */
 export function onInterrupt(action: () => unknown): Disposable {
   const signals = ["SIGINT", "SIGTERM"] as const;
@@ -11,4 +16,16 @@ export function onInterrupt(action: () => unknown): Disposable {
   }
   for (const signal of signals) process.on(signal, handle);
   return { [Symbol.dispose]: dispose };
+}
+
+/** Runs `work` with a signal that SIGINT and SIGTERM abort. They end the process once it has cleaned up. */
+export async function interruptibly<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const interrupted = new AbortController();
+  const result = work(interrupted.signal);
+  using _interruption = onInterrupt(() => {
+    // The reason prints nothing, in case the process survives its signal, as the first of a container does.
+    interrupted.abort(new Exit(SIGINT_EXIT));
+    return result.catch(() => undefined);
+  });
+  return await result.finally(() => interrupted.signal.throwIfAborted());
 }

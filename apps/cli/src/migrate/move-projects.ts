@@ -1,10 +1,10 @@
 // The course of both directions: continue an interrupted switch, or else plan, confirm and run a move.
 import { VOLUME_IMPORT_CAPABILITY } from "@flotilla/client";
+import { keepsSources } from "@flotilla/deploy/internal";
 import { CliError } from "../errors.js";
 import { onInterrupt } from "../local-process/on-interrupt.js";
 import type { Invocation } from "../projects/invocation.js";
 import { migrateDirectory } from "../projects/remembered.js";
-import { keepsSources } from "../projects/source/recorded.js";
 import { projectOfUnit } from "./cluster/projects.js";
 import { noRoomError } from "./data/index.js";
 import { planArrival } from "./from-docker/plan.js";

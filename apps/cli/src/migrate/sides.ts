@@ -1,7 +1,7 @@
 import { type Client, splitPins } from "@flotilla/client";
+import { deployedServices } from "@flotilla/deploy/internal";
 import { type ContainerSection, loadUnit, parseUnitFile } from "@flotilla/units";
 import { CliError } from "../errors.js";
-import { deployedServices } from "../projects/deployed.js";
 import type { DockerClient } from "./docker/client.js";
 import { composeLabel } from "./docker/labels.js";
 import type { DockerContainer } from "./docker/types.js";

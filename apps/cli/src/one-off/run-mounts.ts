@@ -1,11 +1,10 @@
 import { realpath, stat } from "node:fs/promises";
 import { posix, resolve } from "node:path";
-import { makeDirectories } from "@flotilla/internal/node";
+import { isWindowsPath, makeDirectories, withSlashes } from "@flotilla/internal/node";
 import { isDockerSocket } from "@flotilla/units";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { printable } from "../output/printable.js";
-import { isWindowsPath, withSlashes } from "../windows.js";
 
 /** A value of `run -v`. */
 export interface RunMount {

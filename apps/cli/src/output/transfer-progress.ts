@@ -63,6 +63,12 @@ export class TransferProgress implements Disposable {
     this.#bar.clear();
   }
 
+  /** Shows how many bytes have passed, for a caller that counts them. */
+  showCount(label: string, current: number, isComplete: boolean): void {
+    if (isComplete) this.#bar.clear();
+    else this.#show(label, current, undefined);
+  }
+
   [Symbol.dispose](): void {
     this.#bar.clear();
     if (this.#isMidLine) this.#write("\n");

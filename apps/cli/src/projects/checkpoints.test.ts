@@ -1,5 +1,6 @@
+import { withEstimate } from "@flotilla/deploy/internal";
 import { expect, it } from "vitest";
-import { checkpointText, pauseWarning, withEstimate } from "./checkpoints.js";
+import { checkpointText, pauseWarning } from "./checkpoints.js";
 
 const db = { name: "shop_db", machineName: "n1", method: "copy", pause: "freeze", writers: ["db"] };
 const planOf = (more = {}) => ({ checkpoint: { revision: 1, data: [db], omitted: [], ...more } });

@@ -1,12 +1,9 @@
-import { isDeepStrictEqual } from "node:util";
-import type { CheckpointData, DeploymentPlan, LeaveOutOffer, OmittedData } from "@flotilla/client";
+import type { CheckpointData, LeaveOutOffer, OmittedData } from "@flotilla/client";
+import type { CheckpointChanges } from "@flotilla/deploy/internal";
 import { describePause, downtimeWarning } from "@flotilla/internal/compose";
 import { numberOption } from "../options/number-option.js";
 import { printable } from "../output/printable.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
-
-/** The part of a plan that concerns checkpoints. */
-export type CheckpointChanges = Pick<DeploymentPlan, "checkpoint" | "dropsCheckpoints">;
 
 /** Formats the checkpoint that a deployment takes, and those that it deletes. */
 export function checkpointText({ checkpoint, dropsCheckpoints = [] }: CheckpointChanges): string {
@@ -32,18 +29,6 @@ export function offersText(offers: readonly LeaveOutOffer[] = []): string {
     `  hint: to go without it, add --leave-out ${shellWord(name)}`,
   ]);
   return lines.map((line) => `${printable(line)}\n`).join("");
-}
-
-/** A submitted plan has no estimate and no offers. Those of the printed plan apply if the data is the same. */
-export function withEstimate<Plan extends CheckpointChanges>(
-  submitted: Plan,
-  printed: CheckpointChanges,
-): Plan {
-  const { checkpoint } = submitted;
-  const { data, pauseMs, offers } = printed.checkpoint ?? {};
-  if (checkpoint === undefined || !isDeepStrictEqual(checkpoint.data, data)) return submitted;
-  const measured = { ...(pauseMs !== undefined && { pauseMs }), ...(offers && { offers }) };
-  return { ...submitted, checkpoint: { ...checkpoint, ...measured } };
 }
 
 /** Returns the warning about the services that a checkpoint stops, or freezes for long. */

@@ -1,43 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Client, ClientError, type UnitInfo, type UnitStateInfo } from "@flotilla/client";
-
-/** The cluster's units, and states that are at least as new. */
-export interface Snapshot {
-  readonly units: readonly UnitInfo[];
-  readonly states: readonly UnitStateInfo[];
-}
+import { type Client, withRetries } from "@flotilla/client";
+import { readSnapshot, type Snapshot } from "@flotilla/deploy/internal";
 
 const POLL_MS = 200;
 /** After a poll, the next waits for this many times its duration. */
 const PAUSE_FACTOR = 3;
-/** How long the API may be unavailable, as during a restart of flotillad. */
-const OUTAGE_MS = 60_000;
-
-/** Reads the cluster once. */
-export async function readSnapshot(api: Client): Promise<Snapshot> {
-  const units = await api.units();
-  return { units, states: await api.states() };
-}
-
-/** Repeats a read while the cluster is unavailable, or fails with one of `codes`, for at most a minute. */
-export async function withRetries<T>(
-  read: () => Promise<T>,
-  codes: readonly string[] = [],
-): Promise<T> {
-  const deadline = performance.now() + OUTAGE_MS;
-  for (;;) {
-    try {
-      return await read();
-    } catch (error) {
-      const isOutage =
-        ClientError.is(error) &&
-        (["unreachable", ...codes].includes(error.code) || error.status === 503);
-      if (!isOutage || performance.now() > deadline) throw error;
-      await sleep(POLL_MS);
-    }
-  }
-}
-
 /**
  * Polls the units and their states. Callers share a poll. The cluster's events start a poll early. They
  * are only a hint, so a stream that fails or is refused costs nothing but time.

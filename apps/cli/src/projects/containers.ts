@@ -6,12 +6,18 @@ import {
   type UnitInfo,
   type UnitStateInfo,
 } from "@flotilla/client";
+import {
+  type DeployedService,
+  deployedServices,
+  readSnapshot,
+  replicaOf,
+  type Snapshot,
+} from "@flotilla/deploy/internal";
 import { isOneOf } from "@flotilla/internal";
 import { getMachine } from "../cluster/find-machine.js";
 import { CliError } from "../errors.js";
 import { numberOption } from "../options/number-option.js";
-import { readSnapshot, type Snapshot } from "./cluster-poller.js";
-import { type DeployedService, deployedServices, replicaOf, selectDeployed } from "./deployed.js";
+import { selectDeployed } from "./deployed.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { loadComposeProject } from "./load-project.js";
 import { type Status, statesOf, statusOf } from "./status.js";

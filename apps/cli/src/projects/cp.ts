@@ -2,12 +2,11 @@ import { lstat } from "node:fs/promises";
 import { basename, resolve } from "node:path";
 import { packPath, unpackPath } from "@flotilla/image/build/context";
 import { messageOf } from "@flotilla/internal";
-import { chunksOf, freeingChunks } from "@flotilla/internal/node";
+import { chunksOf, freeingChunks, isWindowsPath, withSlashes } from "@flotilla/internal/node";
 import { CliError } from "../errors.js";
 import { standardInput, writeStandard } from "../local-process/standard-streams.js";
 import { printable } from "../output/printable.js";
 import { TransferProgress } from "../output/transfer-progress.js";
-import { isWindowsPath, withSlashes } from "../windows.js";
 import { type ChoiceOptions, type Container, chooseContainers, machineOf } from "./containers.js";
 import type { Invocation } from "./invocation.js";
 

@@ -1,5 +1,5 @@
 import { type Client, ClientError } from "@flotilla/client";
-import { concurrently } from "../cluster-units/concurrently.js";
+import { concurrently } from "@flotilla/internal";
 import { CliError } from "../errors.js";
 import { ClusterPoller } from "./cluster-poller.js";
 

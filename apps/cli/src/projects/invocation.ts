@@ -1,9 +1,9 @@
-import type { Project } from "@flotilla/compose";
+import { type LoadProject, type Selection, selectServices } from "@flotilla/deploy/internal";
 import type { Command } from "commander";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import type { Environment } from "../options/global-options.js";
-import { loadComposeProject } from "./load-project.js";
+import { loadComposeProject, printLoadWarnings } from "./load-project.js";
 
 /** One run of a `flotilla compose` command. */
 export interface Invocation {
@@ -30,18 +30,17 @@ export async function projectNameOf({ command, environment }: Invocation): Promi
   });
 }
 
-/**
- * Loads the whole project, and the names of the given services and their dependencies. A service's
- * unit depends on the other services, so it must not be converted from a selection.
- */
+/** Returns the function that loads the command's files without printing their warnings. */
+export function loaderOf({ command, environment }: Invocation): LoadProject {
+  return (choice) => loadComposeProject(command, environment, { ...choice, quiet: true });
+}
+
+/** Loads the whole project and prints its warnings, and finds the given services and their dependencies. */
 export async function loadWithSelection(
-  { command, environment }: Invocation,
+  invocation: Invocation,
   services: readonly string[],
-): Promise<{ readonly project: Project; readonly selected: ReadonlySet<string> }> {
-  const quiet = services.length > 0;
-  const selection = await loadComposeProject(command, environment, { services, quiet });
-  const selected = new Set(Object.keys(selection.services));
-  if (services.length === 0) return { project: selection, selected };
-  const profiles = Object.values(selection.services).flatMap((service) => service.profiles ?? []);
-  return { project: await loadComposeProject(command, environment, { profiles }), selected };
+): Promise<Selection> {
+  const selection = await selectServices(loaderOf(invocation), services);
+  await printLoadWarnings(selection.project);
+  return selection;
 }

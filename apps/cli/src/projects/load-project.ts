@@ -26,7 +26,7 @@ export async function loadComposeProject(
   } = {},
 ): Promise<Project> {
   const options = command.parent?.opts<ComposeOptions>() ?? {};
-  const { formatLocation, loadProject } = await import("@flotilla/compose");
+  const { loadProject } = await import("@flotilla/compose");
   const project = await withComposeErrors(() =>
     loadProject({
       cwd: process.cwd(),
@@ -44,11 +44,17 @@ export async function loadComposeProject(
       ...overrides,
     }),
   );
-  for (const { message, location } of quiet ? [] : project.warnings) {
+  if (!quiet) await printLoadWarnings(project);
+  return project;
+}
+
+/** Prints the warnings about a project's files. */
+export async function printLoadWarnings({ warnings }: Project): Promise<void> {
+  const { formatLocation } = await import("@flotilla/compose");
+  for (const { message, location } of warnings) {
     const place = location === undefined ? "" : `${formatLocation(location)}: `;
     process.stderr.write(`WARNING: ${printable(place + message)}\n`);
   }
-  return project;
 }
 
 /** Returns the options that a move from Docker has remembered, as far as the command gives none. */

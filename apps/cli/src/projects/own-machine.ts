@@ -1,5 +1,5 @@
+import { localMachine } from "@flotilla/deploy/internal";
 import type { Context } from "../command-context.js";
-import { localMachine } from "./data/local-machine.js";
 
 /** Returns the ID of the machine that this command runs on, if it is one of the cluster's. */
 export async function ownMachine(context: Context): Promise<string | undefined> {

@@ -1,10 +1,10 @@
 // Finds and reports the containers that a command has missed, because their machines are down.
 
 import type { Client, DownMachine, ReachedContainer } from "@flotilla/client";
+import { requireUpdated } from "@flotilla/deploy/internal";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { printable } from "../output/printable.js";
-import { requireUpdated } from "../require-updated.js";
 import type { Container } from "./containers.js";
 import { shownName } from "./deployed.js";
 

@@ -1,11 +1,11 @@
 import type { Client, ScalePlan, UnitInfo } from "@flotilla/client";
 import { ClientError } from "@flotilla/client";
+import { requireUpdated } from "@flotilla/deploy/internal";
 import type { UnitContext } from "../cluster-units/outcome.js";
 import { podPathOf, withTheirContainers } from "../cluster-units/pod-arguments.js";
 import { poll, type WaitOptions } from "../cluster-units/wait.js";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
-import { requireUpdated } from "../require-updated.js";
 import { instanceDropIns } from "../unit-files/local-drop-ins.js";
 import { unitArgument } from "../unit-files/unit-argument.js";
 import { dropInOwner, hasContainerSection, readUnitFile } from "../unit-files/unit-source.js";

@@ -1,5 +1,6 @@
 import type { DeploymentPlan, DownRequest } from "@flotilla/client";
 import type { Project, Service } from "@flotilla/compose";
+import { ifAbsent } from "@flotilla/deploy/internal";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
@@ -9,7 +10,6 @@ import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { deploy } from "../../projects/deployment/submit.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 import { loadComposeProject } from "../../projects/load-project.js";
-import { ifAbsent } from "../../projects/ownership.js";
 import { warnOfOtherDirectory } from "../../projects/source/other-directory.js";
 import { stopTimeoutOf } from "../../projects/timeout-option.js";
 import { track, warnOfUnconfirmed } from "../../projects/unreachable.js";

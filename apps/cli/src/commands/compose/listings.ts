@@ -1,12 +1,12 @@
 import { createRequire } from "node:module";
 import { type ProcessInfo, splitPins } from "@flotilla/client";
+import { ifAbsent, readSnapshot, replicaOf } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
 import { shortDigest } from "../../images/printable.js";
 import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
 import { table } from "../../output/table.js";
 import { ago, bytes, longTime } from "../../output/times.js";
-import { readSnapshot } from "../../projects/cluster-poller.js";
 import {
   type ChoiceOptions,
   chooseContainers,
@@ -17,10 +17,9 @@ import {
   oneOffsOf,
   readTargets,
 } from "../../projects/containers.js";
-import { replicaOf, selectDeployed } from "../../projects/deployed.js";
+import { selectDeployed } from "../../projects/deployed.js";
 import { portsText, readPorts } from "../../projects/endpoints.js";
 import { type Invocation, isAsDocker } from "../../projects/invocation.js";
-import { ifAbsent } from "../../projects/ownership.js";
 import { containerOf } from "./unit-details.js";
 
 interface ListOptions {

@@ -5,18 +5,25 @@ import {
   type ConvertedService,
   type OneOffOptions,
 } from "@flotilla/compose/convert";
+import type { PlannedBind } from "@flotilla/deploy/internal";
+import {
+  checkCluster,
+  checkConfinement,
+  checkOwners,
+  deployedServices,
+  fetchImages,
+  type ImageOptions,
+  ProjectData,
+  planImages,
+  requireUpdated,
+  resourcesOf,
+  StoredFiles,
+} from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import type { PlannedBind } from "../../projects/data/bind-rows.js";
-import { ProjectData } from "../../projects/data/index.js";
-import { deployedServices } from "../../projects/deployed.js";
+import { deployContext } from "../../projects/deploy-context.js";
 import type { Invocation } from "../../projects/invocation.js";
-import { checkOwners, resourcesOf } from "../../projects/ownership.js";
-import { StoredFiles } from "../../projects/stored-files.js";
-import { checkConfinement } from "../../projects/up/confinement.js";
-import { fetchImages, type ImageOptions, planImages } from "../../projects/up/images.js";
-import { checkCluster } from "../../projects/up/preflight.js";
-import { requireUpdated } from "../../require-updated.js";
+import { loaderOf } from "../../projects/invocation.js";
 
 /** A one-off container of a service. */
 export interface OneOffRequest {
@@ -44,10 +51,10 @@ export async function provideService(
   invocation: Invocation,
   original: Project,
   request: OneOffRequest,
-  options: ImageOptions,
+  options: ImageOptions & { readonly quiet?: boolean },
 ): Promise<ProvidedService> {
   const { service: name, unit, change } = request;
-  const { context } = invocation;
+  const { context, environment } = invocation;
   const { api } = context;
   await requireUpdated(api, `run a container of ${name}`);
   const [stored, machines, images, units, states] = await Promise.all([
@@ -57,14 +64,15 @@ export async function provideService(
     api.units(),
     api.states(),
   ]);
-  const state = { stored, machines, units, states };
+  const steps = { ...deployContext(context, options), environment };
+  const state = { stored, machines, units, states, load: loaderOf(invocation) };
   // A volume outlasts the container, so only the services themselves decide which paths get one.
   const treated =
     bindMountsOf(original).length > 0
-      ? (await ProjectData.open(invocation, original, state)).conversion.binds
+      ? (await ProjectData.open(steps, original, state)).conversion.binds
       : [];
   const project = change(treated);
-  const data = await ProjectData.open(invocation, project, { ...state, binds: treated });
+  const data = await ProjectData.open(steps, project, { ...state, binds: treated });
   const { services } = data.conversion;
   const service = services.find((one) => one.service === name)!;
   // It adds a container to those of the service.
@@ -79,11 +87,11 @@ export async function provideService(
       one.kind === "volume" ? data.hasVolume(one.name) : stored.has(one.kind, one.name),
   });
   await data.check([name]);
-  await checkOwners(context, project, [oneOff]);
+  await checkOwners(steps, project, [oneOff]);
   await api.projects.addResources(project.name, resourcesOf(project, [oneOff]));
   // Another service may be the one that builds the image.
   const users = services.filter(({ image }) => image.reference === service.image.reference);
-  await fetchImages(invocation, planImages(users, images, options), users, {
+  await fetchImages(steps, planImages(users, images, options), users, {
     ...options,
     project: project.name,
   });

@@ -7,12 +7,12 @@ import {
   withComposeNames,
 } from "@flotilla/client";
 import { dockerId, dockerName } from "@flotilla/client/docker";
+import type { Snapshot } from "@flotilla/deploy/internal";
 import { withoutUnitPrefix } from "@flotilla/internal/compose";
 import { machineNames } from "../../output/machine-names.js";
 import { table } from "../../output/table.js";
 import { formatRows, type TemplateRow } from "../../output/template-rows.js";
 import { ago, longTime } from "../../output/times.js";
-import type { Snapshot } from "../../projects/cluster-poller.js";
 import {
   type Container,
   containersOf,

@@ -4,9 +4,8 @@ import { join } from "node:path";
 import { splitPins, withPins } from "@flotilla/client";
 import { loadProject } from "@flotilla/compose";
 import { convertProject, hostPathsOf, localFiles } from "@flotilla/compose/convert";
+import { deploymentsOf, hostPathRows } from "@flotilla/deploy/internal";
 import { expect, it, onTestFinished } from "vitest";
-import { hostPathRows } from "../../projects/data/host-path-rows.js";
-import { deploymentsOf } from "../../projects/up/pods.js";
 import { accessRows } from "./restored-access.js";
 
 const SOCKET = "/var/run/docker.sock:/var/run/docker.sock";

@@ -7,11 +7,10 @@ import {
   withPins,
 } from "@flotilla/client";
 import { hostPathsOf, serviceFacts } from "@flotilla/compose/convert";
+import { hostPathRows, isTimer, type ServiceFile } from "@flotilla/deploy/internal";
 import { parseUnitFile, podContainerFiles, readComposeSection } from "@flotilla/units";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
-import { hostPathRows, type ServiceFile } from "../../projects/data/host-path-rows.js";
-import { isTimer } from "../../projects/deployed.js";
 import { socketRows } from "../../projects/up/socket-rows.js";
 
 /**

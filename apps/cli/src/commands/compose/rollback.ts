@@ -4,6 +4,7 @@ import type {
   RollbackRequest,
   SubmittedDeployment,
 } from "@flotilla/client";
+import { requireUpdated } from "@flotilla/deploy/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../options/number-option.js";
@@ -16,7 +17,6 @@ import { printWarnings } from "../../projects/deployment/plan.js";
 import { submitInTurn } from "../../projects/deployment/submit.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 import { changesText, containersText } from "../../projects/up/plan-text.js";
-import { requireUpdated } from "../../require-updated.js";
 import { accessRows } from "./restored-access.js";
 import { givenProfiles } from "./selection.js";
 

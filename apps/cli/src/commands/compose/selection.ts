@@ -1,16 +1,12 @@
 // Reads the facts from which the cluster selects the services of a command for existing containers.
 import type { CommandScope, ServiceSelection } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
+import { fetchSourceInfo, keepsSources, loadsWithoutOptions } from "@flotilla/deploy/internal";
 import { messageOf } from "@flotilla/internal";
 import { printable } from "../../output/printable.js";
 import type { Invocation } from "../../projects/invocation.js";
 import { type ComposeOptions, loadComposeProject } from "../../projects/load-project.js";
 import { loadUnderOwnName } from "../../projects/source/other-directory.js";
-import {
-  fetchSourceInfo,
-  keepsSources,
-  loadsWithoutOptions,
-} from "../../projects/source/recorded.js";
 
 /** Returns the fields of a request for the named services, or for the active ones if none is named. */
 export async function readSelection(

@@ -5,13 +5,14 @@ import {
   convertProject,
   localFiles,
 } from "@flotilla/compose/convert";
+import { digestOf, fetchImages } from "@flotilla/deploy/internal";
 import { tryParseReference } from "@flotilla/image/reference";
 import { Exit, errorText } from "../../errors.js";
 import { transfer } from "../../images/manage.js";
 import { assignments, toCliError } from "../../images/shared.js";
 import { printable } from "../../output/printable.js";
+import { deployContext } from "../../projects/deploy-context.js";
 import { type Invocation, loadWithSelection } from "../../projects/invocation.js";
-import { digestOf, fetchImages } from "../../projects/up/images.js";
 
 /** The options that `pull`, `build` and `push` share. */
 interface TransferOptions {
@@ -106,10 +107,11 @@ export async function build(
   const actions = [...builders].map(
     ([reference, { service }]) => ({ action: "build", reference, services: [service] }) as const,
   );
-  await fetchImages(muted(invocation, options), actions, [...builders.values()], {
+  const { context, environment } = muted(invocation, options);
+  const steps = { ...deployContext(context, { quiet: options.quiet }), environment };
+  await fetchImages(steps, actions, [...builders.values()], {
     project: project.name,
     ...(options.pull && { pull: "always" }),
-    ...(options.quiet && { quiet: true }),
   });
   if (builders.size === 0) invocation.context.warn("warning: no services to build");
   if (options.push) await push(invocation, names, selection);

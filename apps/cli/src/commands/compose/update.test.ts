@@ -48,6 +48,6 @@ it("plans and submits --no-checkpoint, and then offers a rollback without data",
   const { plan, submit, printed } = await run({ checkpoint: false });
   const request = { action: "update", images: { [TAG]: NEW }, checkpoint: false };
   expect(plan).toHaveBeenCalledWith("shop", request);
-  expect(submit).toHaveBeenCalledWith("shop", expect.any(String), { request });
+  expect(submit).toHaveBeenCalledWith("shop", expect.any(String), { request }, expect.anything());
   expect(printed.at(-1)).toMatch(/To undo it: flotilla compose -p shop rollback 3$/);
 });

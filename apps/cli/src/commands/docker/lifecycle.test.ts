@@ -63,9 +63,14 @@ it("has the planner restart only the named container, and does not stop it itsel
   const { invocation, api, stopped } = cluster(units, [running(web)]);
   await restart(invocation, ["shop-web-1"], {});
   expect(stopped).toEqual(new Set());
-  expect(api.deployments.submit).toHaveBeenCalledExactlyOnceWith("shop", expect.any(String), {
-    request: { action: "restart", units: [web.name], scope: {} },
-  });
+  expect(api.deployments.submit).toHaveBeenCalledExactlyOnceWith(
+    "shop",
+    expect.any(String),
+    {
+      request: { action: "restart", units: [web.name], scope: {} },
+    },
+    expect.anything(),
+  );
 });
 
 it("refuses to remove a part of a pod before it stops that part", async () => {

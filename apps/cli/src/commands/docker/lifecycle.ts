@@ -1,4 +1,5 @@
 import { type ContainerChange, refusalOf } from "@flotilla/client/docker";
+import { requireUpdated } from "@flotilla/deploy/internal";
 import type { Context } from "../../command-context.js";
 import {
   type DockerContainer,
@@ -24,7 +25,6 @@ import {
   warnOfUnconfirmed,
   withoutReport,
 } from "../../projects/unreachable.js";
-import { requireUpdated } from "../../require-updated.js";
 import { warnOfLocalEdits } from "./local-edits.js";
 import { forEach, type Verb } from "./shared.js";
 

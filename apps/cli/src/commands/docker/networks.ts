@@ -7,14 +7,13 @@ import {
   NETWORK_RECORD_SUFFIX,
   networkId,
 } from "@flotilla/client/docker";
+import { createdNetworks, ifAbsent } from "@flotilla/deploy/internal";
 import type { Context } from "../../command-context.js";
 import { withDetails } from "../../containers/details.js";
 import { checkName, listContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { hasProcess } from "../../projects/containers.js";
-import { createdNetworks } from "../../projects/created-networks.js";
-import { ifAbsent } from "../../projects/ownership.js";
 import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
 import { readOwners } from "./owners.js";
 import { forEach, refuseName, type Verb } from "./shared.js";

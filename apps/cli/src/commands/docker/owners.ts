@@ -1,5 +1,5 @@
 import type { Client } from "@flotilla/client";
-import { ifAbsent } from "../../projects/ownership.js";
+import { ifAbsent } from "@flotilla/deploy/internal";
 
 /** Returns a function that gives the project of a network or a volume. */
 export async function readOwners(

@@ -2,12 +2,12 @@ import { devNull } from "node:os";
 import { Readable } from "node:stream";
 import { loadProject, type Project } from "@flotilla/compose";
 import { convertProject, localFiles } from "@flotilla/compose/convert";
+import { externalRestrictions } from "@flotilla/deploy/internal";
 import { Option } from "commander";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { type MountPlan, writesToCopies } from "../../one-off/run-mounts.js";
 import { printable } from "../../output/printable.js";
-import { externalRestrictions } from "../../projects/external-networks.js";
 import type { ProcessOptions } from "./exec.js";
 import { SERVICE_KEYS } from "./service-keys.js";
 

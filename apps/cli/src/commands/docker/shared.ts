@@ -1,4 +1,5 @@
 import { ClientError } from "@flotilla/client";
+import { DeployError } from "@flotilla/deploy/internal";
 import type { Context } from "../../command-context.js";
 import { CliError, Exit, errorText } from "../../errors.js";
 import { toCliError } from "../../images/shared.js";
@@ -22,7 +23,8 @@ export async function forEach(
     try {
       await action(name);
     } catch (error) {
-      if (!(error instanceof CliError || (ClientError.is(error) && error.status))) throw error;
+      const isRefusal = ClientError.is(error) ? error.status : DeployError.is(error);
+      if (!(error instanceof CliError || isRefusal)) throw error;
       warn(errorText(toCliError(error)));
       hasFailed = true;
     }

@@ -3,23 +3,29 @@
 import { createHash } from "node:crypto";
 import { type Client, isActiveDeployment, oneOffOf, type UnitInfo } from "@flotilla/client";
 import type { Project, Service } from "@flotilla/compose";
+import type { UpSettings } from "@flotilla/deploy/internal";
+import {
+  checkPlan,
+  deployedFiles,
+  ifAbsent,
+  type PlannedUp,
+  planUp,
+  queueTicket,
+  type ReadProject,
+  readProject,
+  submitUp,
+} from "@flotilla/deploy/internal";
 import { Command } from "commander";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
+import { interruptibly } from "../../local-process/on-interrupt.js";
 import type { Environment } from "../../options/global-options.js";
-import { deployedFiles } from "../../projects/deployed-files.js";
+import { deployContext } from "../../projects/deploy-context.js";
 import { follow } from "../../projects/deployment/follow.js";
-import { QueueTicket } from "../../projects/deployment/queue-ticket.js";
 import { deploy } from "../../projects/deployment/submit.js";
 import { type Invocation, loadWithSelection } from "../../projects/invocation.js";
 import { loadComposeProject, withComposeErrors } from "../../projects/load-project.js";
-import { ifAbsent } from "../../projects/ownership.js";
 import { requireStopped, track } from "../../projects/unreachable.js";
-import type { UpOptions } from "../../projects/up/options.js";
-import { type PlannedUp, planUp } from "../../projects/up/plan.js";
-import { type ReadProject, readProject } from "../../projects/up/read-project.js";
-import { review } from "../../projects/up/review.js";
-import { submitUp } from "../../projects/up/submit.js";
 import type { ProjectOptions } from "../journal/records.js";
 
 /** A project's files, and the number of containers of each service that has any. */
@@ -30,7 +36,7 @@ export interface Deployable {
 }
 
 /** The options of an `up` that only creates containers, from the images that the cluster has. */
-export const CREATE_ONLY: UpOptions = {
+export const CREATE_ONLY: UpSettings = {
   deps: false,
   start: false,
   pull: "never",
@@ -43,8 +49,8 @@ export function convert(context: Context, project: Deployable): Promise<ReadProj
   return withComposeErrors(async () => {
     const invocation = invocationOf(context, project);
     const { names, options } = await argumentsOf(invocation, project);
-    const loaded = await loadWithSelection(invocation, names);
-    return readProject(invocation, { ...loaded, names }, options);
+    const selection = await loadWithSelection(invocation, names);
+    return readProject(deployContext(invocation.context), selection, options);
   });
 }
 
@@ -66,8 +72,9 @@ export function requireInPlace({ binds }: ReadProject): void {
 
 /** Plans the creation of a project's containers. It changes nothing, and throws if they could not run. */
 export async function planCreation(context: Context, project: Deployable): Promise<PlannedUp> {
-  const planned = await planUp(silent(context), await convert(context, project), CREATE_ONLY);
-  await review(silent(context), planned.read, planned.plan, CREATE_ONLY);
+  const steps = deployContext(silent(context));
+  const planned = await planUp(steps, await convert(context, project), CREATE_ONLY);
+  await checkPlan(steps, planned, CREATE_ONLY);
   return planned;
 }
 
@@ -78,9 +85,13 @@ export async function createProject(
   earlier?: PlannedUp,
 ): Promise<void> {
   const planned = earlier ?? (await planCreation(context, project));
-  const invocation = invocationOf(context, project);
-  await using ticket = new QueueTicket(invocation.context, project.options.name);
-  await follow(invocation.context, await submitUp(invocation, planned, ticket, CREATE_ONLY));
+  const { environment } = project;
+  const submitted = await interruptibly(async (signal) => {
+    const steps = { ...deployContext(silent(context), { signal }), environment };
+    await using ticket = queueTicket(steps, project.options.name);
+    return await submitUp(steps, planned, ticket, CREATE_ONLY);
+  });
+  await follow(silent(context), submitted);
 }
 
 /** Starts these units, and records the `completed` ones as such. All others stay stopped. */
@@ -146,14 +157,16 @@ async function cancelDeployments(api: Client, project: string): Promise<void> {
 async function argumentsOf(
   { command, environment }: Invocation,
   { replicas }: Deployable,
-): Promise<{ names: string[]; options: UpOptions }> {
+): Promise<{ names: string[]; options: UpSettings }> {
   const { services } = await loadComposeProject(command, environment, { quiet: true });
   const differing = Object.entries(services).filter(
     ([name, service]) => replicasOf(service) !== (replicas[name] ?? 0),
   );
   const isPartial = differing.some(([name]) => !replicas[name]);
-  const scale = differing.flatMap(([name]) => (replicas[name] ? `${name}=${replicas[name]}` : []));
-  const options = { ...CREATE_ONLY, ...(scale.length > 0 && { scale }) };
+  const scaled = differing.flatMap(([name]) =>
+    replicas[name] ? [[name, replicas[name]] as const] : [],
+  );
+  const options = { ...CREATE_ONLY, ...(scaled.length > 0 && { replicas: new Map(scaled) }) };
   return { names: isPartial ? Object.keys(replicas) : [], options };
 }
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { VolumeInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
-import { isWithin } from "../../projects/data/linked-paths.js";
+import { isWithin } from "@flotilla/deploy/internal";
 import { composeLabel, nameOf } from "../docker/labels.js";
 import type { DockerContainer, DockerVolume } from "../docker/types.js";
 import type { Direction, Pair, Remark, Sides } from "../sides.js";

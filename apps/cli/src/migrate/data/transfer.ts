@@ -1,5 +1,4 @@
-import { messageOf } from "@flotilla/internal";
-import { concurrently } from "../../cluster-units/concurrently.js";
+import { concurrently, messageOf } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import { bytes } from "../../output/times.js";
 import type { Direction, Sides } from "../sides.js";

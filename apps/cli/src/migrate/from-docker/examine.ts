@@ -3,9 +3,9 @@ import { existsSync } from "node:fs";
 import { posix } from "node:path";
 import type { MachineInfo } from "@flotilla/client";
 import type { Mount, Project } from "@flotilla/compose";
+import type { ReadProject } from "@flotilla/deploy/internal";
+import { checkOwners } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
-import { checkOwners } from "../../projects/ownership.js";
-import type { ReadProject } from "../../projects/up/read-project.js";
 import {
   convert,
   countByService,

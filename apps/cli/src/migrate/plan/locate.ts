@@ -1,7 +1,7 @@
 // Finds a project's files from the labels of its containers.
 import { posix } from "node:path";
+import { isWithin } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
-import { isWithin } from "../../projects/data/linked-paths.js";
 import { composeLabel, nameOf } from "../docker/labels.js";
 import type { DockerContainer } from "../docker/types.js";
 import { isManager, mountsSocket } from "./roles.js";

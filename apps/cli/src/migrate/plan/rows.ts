@@ -1,5 +1,6 @@
 import { ClientError } from "@flotilla/client";
 import { ComposeError } from "@flotilla/compose";
+import { DeployError } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { bytes } from "../../output/times.js";
@@ -42,7 +43,11 @@ export function rowOfRemark({ project, message, hint, refuses }: Remark): Row {
 
 /** Turns an error about one project into its refusal. Rethrows one that concerns all, such as an outage. */
 export function refusalOfError(project: string, error: unknown): Row {
-  const isExplained = error instanceof CliError || ComposeError.is(error) || ClientError.is(error);
+  const isExplained =
+    error instanceof CliError ||
+    DeployError.is(error) ||
+    ComposeError.is(error) ||
+    ClientError.is(error);
   if (!isExplained || error.code.endsWith("unreachable")) throw error;
   const details = error.details.map((detail) => detail.trim());
   return refusal(project, [error.message, ...details].join("; "), error.hint);

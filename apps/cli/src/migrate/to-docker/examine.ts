@@ -2,14 +2,11 @@
 import { existsSync } from "node:fs";
 import { composeCommand, type ServicePlan } from "@flotilla/client";
 import { bindVolumePrefix } from "@flotilla/compose/convert";
+import type { ReadProject } from "@flotilla/deploy/internal";
+import { fetchSourceInfo, isInEffect, isTimer, upRequest } from "@flotilla/deploy/internal";
 import type { Detailed } from "../../containers/details.js";
 import { CliError } from "../../errors.js";
 import { isStopped } from "../../projects/containers.js";
-import { isInEffect } from "../../projects/data/groups.js";
-import { isTimer } from "../../projects/deployed.js";
-import { fetchSourceInfo } from "../../projects/source/recorded.js";
-import type { ReadProject } from "../../projects/up/read-project.js";
-import { upRequest } from "../../projects/up/request.js";
 import {
   CREATE_ONLY,
   convert,

@@ -1,10 +1,9 @@
 // Refuses the projects that Docker would run without their isolation or their data.
 import { hostPathsOf } from "@flotilla/compose/convert";
+import { ifAbsent, isInEffect } from "@flotilla/deploy/internal";
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import type { Detailed } from "../../containers/details.js";
 import { CliError } from "../../errors.js";
-import { isInEffect } from "../../projects/data/groups.js";
-import { ifAbsent } from "../../projects/ownership.js";
 import type { Sides } from "../sides.js";
 
 /** Throws for a copy. Its files are those of its source, and only the cluster keeps it from the source's paths. */

@@ -6,8 +6,8 @@
  * 3. The journal records the step `start`. Only then do Docker's containers get their restart policies.
  */
 
+import { ifAbsent } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
-import { ifAbsent } from "../../projects/ownership.js";
 import { forProjects } from "../all-settled.js";
 import { reserveAtBoot } from "../boot-routes.js";
 import { releaseSubnets } from "../cluster/networks.js";

@@ -1,5 +1,5 @@
 import { isIPv4 } from "node:net";
-import { concurrently } from "../../cluster-units/concurrently.js";
+import { concurrently } from "@flotilla/internal";
 import type { DockerContainer } from "../docker/types.js";
 import { overlaps } from "../plan/networks.js";
 import { ephemeralPorts, listenersOf } from "./listeners.js";

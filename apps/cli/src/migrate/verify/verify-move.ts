@@ -1,6 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { messageOf } from "@flotilla/internal";
-import { concurrently } from "../../cluster-units/concurrently.js";
+import { concurrently, messageOf } from "@flotilla/internal";
 import type { VolumeMove } from "../data/index.js";
 import type { MovedImage } from "../images/index.js";
 import type { Direction, Sides } from "../sides.js";

@@ -11,14 +11,14 @@ const TIMED_OUT = 124;
 
 /**
  * Explains a deployment that has failed or was cancelled. It prints the state that the project is left
- * in and all failures but the first. Returns the first as the command's error.
+ * in and all failures but the first. Returns the first, if there is one, as the command's error.
  */
 export async function explainFailure(
   context: Context,
   deployment: DeploymentInfo,
   editedPaths?: ReadonlyMap<string, readonly string[]>,
-): Promise<CliError> {
-  const { project, action, services } = deployment;
+): Promise<CliError | undefined> {
+  const { services } = deployment;
   // A failure of the checkpoint, copy or restore comes before any change to a service.
   if (deployment.data !== "failed") printOutcome(context, deployment);
 
@@ -31,11 +31,7 @@ export async function explainFailure(
   }
 
   const firstFailure = failures[0] ?? deployment.failure;
-  if (firstFailure !== undefined) return errorOf(context, firstFailure);
-  return new CliError(`the ${action} of project ${project} was cancelled`, {
-    code: "cancelled",
-    hint: `flotilla compose -p ${project} ps shows the result`,
-  });
+  return firstFailure && errorOf(context, firstFailure);
 }
 
 /** Adds the edits that no revert undoes to a service's failure, and says how to recover. */

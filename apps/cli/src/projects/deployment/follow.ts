@@ -1,11 +1,13 @@
 import type { DeploymentInfo } from "@flotilla/client";
+import { DeployError, followToEnd } from "@flotilla/deploy/internal";
 import type { Context } from "../../command-context.js";
+import { fromDeployError } from "../../errors.js";
 import { onInterrupt } from "../../local-process/on-interrupt.js";
 import { printable } from "../../output/printable.js";
+import { deployContext } from "../deploy-context.js";
 import { type FindUnconfirmed, stopLine } from "../unreachable.js";
 import { explainFailure } from "./explain-failure.js";
 import { lastLines } from "./last-lines.js";
-import { printWarning } from "./plan.js";
 import { type ProgressLine, ProgressLines, type ProgressOptions } from "./progress-lines.js";
 
 /** A deployment to follow. */
@@ -14,39 +16,56 @@ export interface Followed extends ProgressOptions {
   readonly findUnconfirmed?: FindUnconfirmed;
   /** By service, the paths in place that have changed since its containers started. */
   readonly editedPaths?: ReadonlyMap<string, readonly string[]>;
-  /** Gets each state of the deployment, including the last. */
-  readonly onProgress?: (state: DeploymentInfo) => void;
 }
 
 /** Prints a deployment's progress until it has ended. Rejects with its first failure. */
 export async function follow(context: Context, followed: Followed): Promise<DeploymentInfo> {
-  const { api, warn } = context;
-  const { project, id, action } = followed.deployment;
-  using _interruption = onInterrupt(() => {
-    warn("Interrupted. The cluster continues the deployment.");
-    warn(`  hint: flotilla compose -p ${project} follow shows its progress`);
-    warn(`  hint: flotilla compose -p ${project} cancel stops it`);
+  using printer = new ProgressPrinter(context, followed);
+  const steps = deployContext(context, {
+    onEvent: (event) => (event.type === "progress" ? printer.print(event.deployment) : undefined),
   });
+  return await followToEnd(steps, followed).catch((error: unknown) => printer.rethrow(error));
+}
 
-  // Print the plan's warnings while the user can still cancel. An `up` has shown them with its plan.
-  const earlyWarnings = action === "up" ? [] : (followed.plan?.warnings ?? []);
-  for (const warning of earlyWarnings) printWarning(context, warning);
+/** Prints the states of one deployment. Until it is disposed, Ctrl-C says that the deployment continues. */
+export class ProgressPrinter implements Disposable {
+  readonly #context: Context;
+  readonly #followed: Followed;
+  readonly #lines: ProgressLines;
+  readonly #interruption: Disposable;
 
-  const progress = new ProgressLines(followed);
-  let latest = followed.deployment;
-  for await (const state of api.deployments.follow(project, id)) {
-    latest = state;
-    followed.onProgress?.(state);
-    for (const line of progress.next(state)) {
-      await printProgress(context, line, followed.findUnconfirmed);
+  constructor(context: Context, followed: Followed) {
+    const { warn } = context;
+    const { project } = followed.deployment;
+    this.#context = context;
+    this.#followed = followed;
+    this.#lines = new ProgressLines(followed);
+    this.#interruption = onInterrupt(() => {
+      warn("Interrupted. The cluster continues the deployment.");
+      warn(`  hint: flotilla compose -p ${project} follow shows its progress`);
+      warn(`  hint: flotilla compose -p ${project} cancel stops it`);
+    });
+  }
+
+  /** Prints what has changed since the previous state. */
+  async print(state: DeploymentInfo): Promise<void> {
+    for (const line of this.#lines.next(state)) {
+      await printProgress(this.#context, line, this.#followed.findUnconfirmed);
     }
   }
 
-  for (const warning of latest.warnings) {
-    if (!earlyWarnings.includes(warning)) printWarning(context, warning);
+  /** Throws an error again. If it is the deployment's failure, it is first explained. */
+  async rethrow(error: unknown): Promise<never> {
+    if (!DeployError.is(error) || error.deployment === undefined) throw error;
+    const { editedPaths } = this.#followed;
+    throw (
+      (await explainFailure(this.#context, error.deployment, editedPaths)) ?? fromDeployError(error)
+    );
   }
-  if (latest.phase !== "done") throw await explainFailure(context, latest, followed.editedPaths);
-  return latest;
+
+  [Symbol.dispose](): void {
+    this.#interruption[Symbol.dispose]();
+  }
 }
 
 /** Prints a line of progress, followed by the journal lines that explain it. */

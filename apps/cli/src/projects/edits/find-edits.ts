@@ -1,13 +1,14 @@
 // Finds the edits that deployed services lack. It asks the cluster for the plan of an `up`, so that it
 // cannot disagree with one.
+
 import type { ServicePlan } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { BindPlan, ConvertedService } from "@flotilla/compose/convert";
-import { deployedFiles } from "../deployed-files.js";
+import { deployedFiles, type ReadProject, readProject, upRequest } from "@flotilla/deploy/internal";
+import { deployContext } from "../deploy-context.js";
 import type { Invocation } from "../invocation.js";
+import { loaderOf } from "../invocation.js";
 import { loadComposeProject } from "../load-project.js";
-import { type ReadProject, readProject } from "../up/read-project.js";
-import { upRequest } from "../up/request.js";
 
 /** The edits that one service lacks. */
 export interface ServiceEdits {
@@ -60,10 +61,10 @@ async function compare(
 ): Promise<Comparison> {
   const { api } = invocation.context;
   const options = { deps: true, checkpoint: false };
-  const selected = new Set(names);
+  const selection = { project, names, selected: new Set(names), load: loaderOf(invocation) };
   // The changes that `up` adds to a container that it recreates anyway are no edits.
   const readOptions = { ...options, recreate: false };
-  const read = await readProject(invocation, { project, names, selected }, readOptions);
+  const read = await readProject(deployContext(invocation.context), selection, readOptions);
   const request = upRequest({ ...read, recreates: () => false }, options);
   const [plan, deployed] = await Promise.all([
     api.deployments.plan(project.name, request),

@@ -1,10 +1,10 @@
 import { stat } from "node:fs/promises";
 import type { SourceInfo } from "@flotilla/client";
+import { fetchSourceInfo, loadsWithoutOptions } from "@flotilla/deploy/internal";
 import { Command } from "commander";
 import type { Invocation } from "../invocation.js";
 import type { ComposeOptions } from "../load-project.js";
 import { loadUnderOwnName } from "../source/other-directory.js";
-import { fetchSourceInfo, loadsWithoutOptions } from "../source/recorded.js";
 
 /**
  * Returns an invocation that loads the files of a deployed project, if this computer has them. The

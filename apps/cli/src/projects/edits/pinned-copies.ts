@@ -3,8 +3,8 @@ import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { Client } from "@flotilla/client";
 import type { BindPlan } from "@flotilla/compose/convert";
-import { ifAbsent } from "../ownership.js";
-import type { ReadProject } from "../up/read-project.js";
+import type { ReadProject } from "@flotilla/deploy/internal";
+import { ifAbsent } from "@flotilla/deploy/internal";
 
 /** The most entries of one pinned directory that are examined. */
 const ENTRIES_MAX = 2_000;

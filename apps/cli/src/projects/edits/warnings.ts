@@ -1,14 +1,12 @@
 // Names the local edits that `start`, `restart` or an `up` of some services does not apply.
 import { composeCommand } from "@flotilla/client";
+import type { ReadProject, UpSettings } from "@flotilla/deploy/internal";
+import { deployedServices, pathInProject, portablePath } from "@flotilla/deploy/internal";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
-import { deployedServices } from "../deployed.js";
 import type { Invocation } from "../invocation.js";
 import type { ComposeOptions } from "../load-project.js";
-import { pathInProject, portablePath } from "../source/paths.js";
-import type { UpOptions } from "../up/options.js";
-import type { ReadProject } from "../up/read-project.js";
 import { type Comparison, findEdits } from "./find-edits.js";
 import { locateFiles } from "./locate-files.js";
 import { editedPinnedPaths } from "./pinned-copies.js";
@@ -38,7 +36,7 @@ export async function warnOfUnappliedEdits(
 export async function warnOfOmittedEdits(
   invocation: Invocation,
   read: ReadProject,
-  options: UpOptions,
+  options: UpSettings,
 ): Promise<void> {
   const { context, command } = invocation;
   // `run` only starts its dependencies, and nobody expects it to update other services.

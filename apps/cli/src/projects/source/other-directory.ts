@@ -1,9 +1,8 @@
 import type { Project } from "@flotilla/compose";
+import { ifAbsent, portablePath } from "@flotilla/deploy/internal";
 import { printable } from "../../output/printable.js";
 import type { Invocation } from "../invocation.js";
 import { type ComposeOptions, loadComposeProject } from "../load-project.js";
-import { ifAbsent } from "../ownership.js";
-import { portablePath } from "./paths.js";
 
 /** Warns if `-p` or `COMPOSE_PROJECT_NAME` applies the files of another project to an existing one. */
 export async function warnOfOtherDirectory(

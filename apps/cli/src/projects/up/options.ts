@@ -1,40 +1,35 @@
-import type { UpRequest } from "@flotilla/client";
+import type { UpSettings } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
 import { boolean, type Environment } from "../../options/global-options.js";
+import { numberOption } from "../../options/number-option.js";
 import { spanOption } from "../../options/span-option.js";
 import { timeoutOption } from "../timeout-option.js";
-import type { CopyOptions } from "./copy.js";
-import type { ImageOptions } from "./images.js";
+import type { CopyOptions } from "./copy-options.js";
+import { copyRequest } from "./copy-options.js";
 
 /** Options of `flotilla compose up`. */
-export interface UpOptions extends ImageOptions, CopyOptions {
-  readonly dryRun?: boolean;
-  /** Overrides the file's `x-flotilla.checkpoints` for this deployment. */
-  readonly checkpoint?: boolean;
-  /** The volumes and paths that this checkpoint leaves out. */
-  readonly leaveOut?: readonly string[];
+export interface UpOptions extends Omit<UpSettings, "replicas" | "limits" | "copy">, CopyOptions {
+  readonly quiet?: boolean;
   readonly detach?: boolean;
-  /** If false, containers need only start, unless another service waits for more. */
-  readonly wait?: boolean;
-  readonly deps: boolean;
-  /** If false, new and changed containers are left stopped. */
-  readonly start?: boolean;
-  /** The services that must become healthy or complete. Others need only start. Default: all. */
-  readonly awaited?: ReadonlySet<string>;
-  /** It starts the dependencies of a one-off command, which must not remove a standby or a backup. */
-  readonly keepsProtection?: boolean;
-  /** The services whose exit is the result. They run even if they have before, and are not rolled back. */
-  readonly watched?: readonly string[];
-  readonly forceRecreate?: boolean;
-  /** If false, containers that exist are kept even if they differ. */
-  readonly recreate?: boolean;
-  readonly removeOrphans?: boolean;
   readonly scale?: readonly string[];
   readonly waitTimeout?: string;
   readonly timeout?: string;
   readonly abortOnContainerExit?: boolean;
   readonly abortOnContainerFailure?: boolean;
   readonly exitCodeFrom?: string;
+}
+
+/** Parses the options. Throws for one that is not valid. */
+export function settingsOf(options: UpOptions): UpSettings {
+  const limits = checkOptions(options);
+  const replicas = options.scale && new Map(options.scale.map(parseScale));
+  return { ...options, limits, ...(replicas && { replicas }), ...copyRequest(options) };
+}
+
+/** Parses `SERVICE=COUNT`. */
+function parseScale(assignment: string): [string, number] {
+  const [service = "", count = ""] = assignment.split("=");
+  return [service, numberOption("--scale", count)];
 }
 
 /** Returns the option that keeps `up` in the foreground until a container exits, if there is one. */
@@ -50,12 +45,6 @@ export function withWaitSetting(options: UpOptions, environment: Environment): U
   const isDecided = options.wait !== undefined || foregroundOption(options) !== undefined;
   if (!setting || isDecided) return options;
   return { ...options, wait: boolean("FLOTILLA_WAIT", setting) };
-}
-
-/** Returns the state that the containers must reach before the deployment is done. */
-export function goalOf({ start, awaited, wait }: UpOptions): NonNullable<UpRequest["until"]> {
-  if (start === false) return "created";
-  return awaited || wait === false ? "started" : "ready";
 }
 
 /** Returns the time limits that the options give. Throws for options that contradict each other. */

@@ -1,34 +1,13 @@
-import type {
-  CopyPlan,
-  DeploymentPlan,
-  PlannedContainer,
-  ProtectionChange,
-  ServicePlan,
-} from "@flotilla/client";
+import type { CopyPlan, DeploymentPlan, ServicePlan } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
+import { isTimer, type ProjectPlan } from "@flotilla/deploy/internal";
 import { composeKeysText } from "@flotilla/internal/compose";
 import { printable } from "../../output/printable.js";
-import { type CheckpointChanges, checkpointText, dataRows } from "../checkpoints.js";
-import { bindRow, type PlannedBind } from "../data/bind-rows.js";
-import { isTimer, shownName } from "../deployed.js";
-import { copyRows } from "./copy.js";
-import type { ImageAction } from "./images.js";
+import { longTime } from "../../output/times.js";
+import { checkpointText, dataRows } from "../checkpoints.js";
+import { shownName } from "../deployed.js";
+import { bindRow } from "./bind-rows.js";
 import { protectionRow } from "./protection-rows.js";
-
-/** Everything that `up` will do. `-o json` prints it, so it has no values of secrets or variables. */
-export interface ProjectPlan extends CheckpointChanges {
-  readonly project: string;
-  readonly images: readonly ImageAction[];
-  /** The secrets, config files and uploads that the cluster lacks. */
-  readonly uploads: readonly string[];
-  readonly binds: readonly PlannedBind[];
-  readonly services: readonly ServicePlan[];
-  /** The effect of `services` and `orphans` on each container, with the images that the cluster has. */
-  readonly containers: readonly PlannedContainer[];
-  readonly orphans: readonly { readonly service: string; readonly remove: boolean }[];
-  readonly copy?: CopyPlan;
-  readonly protection?: readonly ProtectionChange[];
-}
 
 /** Formats a plan as aligned lines: verb, object, explanation. */
 export function planText(
@@ -139,4 +118,16 @@ function changeText(changed: readonly string[]): string {
   return changed.includes("its pod")
     ? "a service joins or leaves its pod, so all of their containers are recreated"
     : `changed: ${composeKeysText(changed)}`;
+}
+
+/** Returns a copy's rows of the plan: verb, object, explanation. */
+function copyRows({ from, allowEgress, expiresAt, changes }: CopyPlan): string[][] {
+  const egress = allowEgress
+    ? ["allow", "egress", `it can reach whatever ${from} can, with the same credentials`]
+    : ["block", "egress", "it reaches only its own services; --allow-egress lifts that"];
+  return [
+    ...changes.map((row) => [...row]),
+    egress,
+    ...(expiresAt ? [["expire", longTime(expiresAt), "the copy and its data are removed"]] : []),
+  ];
 }

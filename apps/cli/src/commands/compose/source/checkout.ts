@@ -1,11 +1,11 @@
 import { resolve } from "node:path";
 import { composeCommand, SOURCE_LIMITS, type SourceInfo } from "@flotilla/client";
+import { portablePath } from "@flotilla/deploy/internal";
 import { messageOf } from "@flotilla/internal";
 import { CliError } from "../../../errors.js";
 import { numberOption } from "../../../options/number-option.js";
 import { printable } from "../../../output/printable.js";
 import { type Invocation, projectNameOf } from "../../../projects/invocation.js";
-import { portablePath } from "../../../projects/source/paths.js";
 import { OUTSIDE_FOLDER, placeInFolder, type WrittenFile, writeSource } from "./write-source.js";
 
 /** `flotilla compose checkout`. It writes the files that a project was deployed from into a folder. */

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { composeCommand } from "@flotilla/client";
 import { formatProject, loadProject } from "@flotilla/compose";
+import { readSource } from "@flotilla/deploy/internal";
 import { expect, it, onTestFinished } from "vitest";
-import { readSource } from "../../../projects/source/read-source.js";
 import { writeSource } from "./write-source.js";
 
 function folderWith(files = {}) {

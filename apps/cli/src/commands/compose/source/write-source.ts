@@ -3,9 +3,9 @@ import type { Stats } from "node:fs";
 import { lstat, open, readFile, rename, stat } from "node:fs/promises";
 import { dirname, join, posix, sep } from "node:path";
 import type { ProjectSource } from "@flotilla/client";
+import { pathInProject } from "@flotilla/deploy/internal";
 import { makeDirectories } from "@flotilla/internal/node";
 import { CliError } from "../../../errors.js";
-import { pathInProject } from "../../../projects/source/paths.js";
 
 /** The subfolder for files that were not in the project directory. */
 export const OUTSIDE_FOLDER = ".outside";

@@ -1,30 +1,15 @@
-import { isActiveDeployment, type SubmittedDeployment } from "@flotilla/client";
-import type { Context } from "../../../command-context.js";
-import { pauseWarning, withEstimate } from "../../../projects/checkpoints.js";
-import { readSnapshot } from "../../../projects/cluster-poller.js";
-import { follow } from "../../../projects/deployment/follow.js";
-import { QueueTicket } from "../../../projects/deployment/queue-ticket.js";
-import { isOvertaken } from "../../../projects/deployment/submit.js";
-import { warnOfOmittedEdits } from "../../../projects/edits/warnings.js";
-import { type Invocation, loadWithSelection } from "../../../projects/invocation.js";
+import { reportFailure, runUp, type Up } from "@flotilla/deploy/internal";
+import { interruptibly } from "../../../local-process/on-interrupt.js";
+import { deployContext } from "../../../projects/deploy-context.js";
+import { type Invocation, loadWithSelection, projectNameOf } from "../../../projects/invocation.js";
 import { warnOfOtherDirectory } from "../../../projects/source/other-directory.js";
-import { warnOfOmittedFiles } from "../../../projects/source/read-source.js";
 import {
-  checkOptions,
   foregroundOption,
+  settingsOf,
   type UpOptions,
   withWaitSetting,
 } from "../../../projects/up/options.js";
-import { type PlannedUp, planUp, projectPlan } from "../../../projects/up/plan.js";
-import { revisedText } from "../../../projects/up/plan-text.js";
-import { deploymentsOf } from "../../../projects/up/pods.js";
-import { readProject, type Selection } from "../../../projects/up/read-project.js";
-import { review } from "../../../projects/up/review.js";
-import { needsPreparation, submitUp } from "../../../projects/up/submit.js";
-import { readAhead } from "../../../read-ahead.js";
-import { reportFailure } from "./report-failure.js";
-import { printSummary, readEndpoints } from "./summary.js";
-import { WaitHint } from "./wait-hint.js";
+import { UpPrinter } from "./up-printer.js";
 
 /** `flotilla compose up`. */
 export function upCommand(
@@ -41,139 +26,52 @@ export async function up(
   names: readonly string[],
   options: UpOptions,
 ): Promise<void> {
-  const beganMs = performance.now();
-  const selection = await loadSelection(invocation, names, options);
-  if (foregroundOption(options) === undefined) {
-    return deployInTurn(invocation, selection, options, beganMs);
-  }
+  const parsed = await parse(invocation, names, options);
+  if (foregroundOption(options) === undefined) return runAndPrint(invocation, parsed, options);
 
   // In the foreground, the deployment only starts the services. A container's exit is the result.
   const { untilExit } = await import("./until-exit.js");
-  return untilExit(invocation, selection, options, (watched) => {
-    const startOnly = { ...options, awaited: new Set<string>(), watched };
-    return deployInTurn(invocation, selection, startOnly, beganMs);
+  return untilExit(invocation, parsed.selection, options, (watched) => {
+    const settings = { ...parsed.settings, awaited: new Set<string>(), watched };
+    return runAndPrint(invocation, { ...parsed, settings }, options);
   });
 }
 
-/** Checks the options and loads the Compose files. */
-async function loadSelection(
+/** Parses the options and loads the Compose files. */
+async function parse(
   invocation: Invocation,
   names: readonly string[],
   options: UpOptions,
-): Promise<Selection> {
+): Promise<Up> {
+  const beganMs = performance.now();
   try {
-    checkOptions(options);
-    const loaded = await loadWithSelection(invocation, names);
-    return { ...loaded, names };
-  } catch (error) {
-    await reportFailure(invocation, names, options, error);
-    throw error;
-  }
-}
-
-/**
- * Deploys the selected services once the project has no other deployment. The conversion depends on
- * what is deployed, so each wait is followed by a whole new attempt.
- */
-async function deployInTurn(
-  invocation: Invocation,
-  selection: Selection,
-  options: UpOptions,
-  beganMs: number,
-): Promise<void> {
-  const { context } = invocation;
-  const project = selection.project.name;
-  await using ticket = new QueueTicket(context, project, beganMs);
-  try {
+    const settings = settingsOf(options);
+    const selection = await loadWithSelection(invocation, names);
     await warnOfOtherDirectory(invocation, selection.project);
-    for (;;) {
-      const outcome = await attemptDeployment(invocation, selection, options, ticket);
-      if (outcome === "done") return;
-      await ticket.wait();
-    }
+    return { selection, settings, beganMs };
   } catch (error) {
-    if (!ticket.isUsed)
-      await reportFailure(invocation, selection.names, options, error, { project, id: ticket.id });
+    const failed = { findProject: () => projectNameOf(invocation), services: names, error };
+    if (!options.dryRun) await reportFailure(invocation.context, failed);
     throw error;
   }
 }
 
-/** Converts, plans, submits and follows a deployment. Returns `busy` if another one comes first. */
-async function attemptDeployment(
+/** Runs the steps of `@flotilla/deploy`, and prints their events and their result. */
+async function runAndPrint(
   invocation: Invocation,
-  selection: Selection,
-  options: UpOptions,
-  ticket: QueueTicket,
-): Promise<"done" | "busy"> {
-  const { context } = invocation;
-  const read = await readProject(invocation, selection, options);
-  if (read.deployments.some(isActiveDeployment) && !options.dryRun) return "busy";
-
-  // Read the summary's endpoints during the planning. They are used only if nothing changes.
-  const endpoints = readAhead(readEndpoints(context.api, read.services));
-
-  const planned = await planUp(context, read, options);
-  const { plan, isLimited } = planned;
-  await review(context, planned.read, plan, options);
-  warnOfOmittedFiles(context, read.source);
-  await warnOfOmittedEdits(invocation, read, options);
-  if (options.dryRun) return "done";
-
-  const isUpToDate = planned.isSettled && !needsPreparation(plan);
-  if (isUpToDate) {
-    if (options.start === false) await context.output.show(plan, () => "");
-    else
-      await printSummary(context, plan, planned.read.services, {
-        isLimited,
-        containers: [],
-        endpoints,
-        wait: options.wait,
-      });
-    return "done";
-  }
-
-  let submitted: SubmittedDeployment;
-  try {
-    submitted = await submitUp(invocation, planned, ticket, options);
-  } catch (error) {
-    if (isOvertaken(error)) return "busy";
-    throw error;
-  }
-  await followToSummary(context, planned, submitted, options);
-  return "done";
-}
-
-/** Prints how the submitted plan differs from the printed one, then the progress, and then the summary. */
-async function followToSummary(
-  context: Context,
-  planned: PlannedUp,
-  submitted: SubmittedDeployment,
-  options: UpOptions,
+  parsed: Up,
+  { quiet }: UpOptions,
 ): Promise<void> {
-  const { api, output } = context;
-  const { read, plan: printed, isLimited } = planned;
-  const { services, data } = read;
-
-  // An image that was built or pulled meanwhile can change the plan.
-  const revised = withEstimate(projectPlan(read, submitted.plan, options), printed);
-  await output.say(revisedText(printed, revised, deploymentsOf(services)));
-  const pause = pauseWarning(revised);
-  if (pause && pause !== pauseWarning(printed)) context.warn(pause);
-
-  const onlyCreates = options.start === false;
-  const editedPaths = read.outdatedMounts;
-  using hint = new WaitHint(context, services, options);
-  const { containers } = await follow(context, {
-    ...submitted,
-    onlyCreates,
-    editedPaths,
-    onProgress: (state) => hint.observe(state),
+  const { context, environment } = invocation;
+  using printer = new UpPrinter(invocation, parsed.settings);
+  const running = interruptibly((signal) => {
+    const steps = deployContext(context, {
+      signal,
+      quiet,
+      onEvent: (event) => printer.onEvent(event),
+    });
+    return runUp({ ...steps, environment }, { ...parsed, observer: printer });
   });
-
-  // The result lists the images and uploads that this command has sent.
-  const result = { ...revised, images: printed.images, uploads: printed.uploads };
-  if (onlyCreates) return output.show(result, () => "");
-  if (data.conversion.hostPaths.length > 0)
-    await data.warnOfSplitPaths(services, await readSnapshot(api));
-  await printSummary(context, result, services, { isLimited, containers, wait: options.wait });
+  const outcome = await running.catch((error: unknown) => printer.rethrow(error));
+  await printer.printResult(outcome);
 }

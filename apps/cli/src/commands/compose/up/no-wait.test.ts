@@ -1,5 +1,6 @@
+import { goalOf } from "@flotilla/deploy/internal";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { checkOptions, goalOf, withWaitSetting } from "../../../projects/up/options.js";
+import { checkOptions, withWaitSetting } from "../../../projects/up/options.js";
 import { WaitHint } from "./wait-hint.js";
 
 it.each([

@@ -7,12 +7,12 @@ import {
   type UnitStateInfo,
 } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
+import type { ProjectPlan } from "@flotilla/deploy/internal";
 import type { Context } from "../../../command-context.js";
 import { printable } from "../../../output/printable.js";
 import { ClusterPoller } from "../../../projects/cluster-poller.js";
 import { shownName } from "../../../projects/deployed.js";
 import { publishedPorts } from "../../../projects/endpoints.js";
-import type { ProjectPlan } from "../../../projects/up/plan-text.js";
 import { ingressUrls } from "../unit-details.js";
 
 /** The cluster's state, as far as it decides where a project can be reached. */

@@ -1,3 +1,4 @@
+import type { Selection } from "@flotilla/deploy/internal";
 import { CliError, Exit } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import { ClusterPoller } from "../../../projects/cluster-poller.js";
@@ -13,7 +14,6 @@ import { timerOf } from "../../../projects/deployed.js";
 import type { Invocation } from "../../../projects/invocation.js";
 import { warnOfUnconfirmed } from "../../../projects/unreachable.js";
 import type { UpOptions } from "../../../projects/up/options.js";
-import type { Selection } from "../../../projects/up/read-project.js";
 import { logs } from "../logs.js";
 import { requestStop } from "../stop.js";
 

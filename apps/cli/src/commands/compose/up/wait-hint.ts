@@ -1,7 +1,7 @@
 import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
+import { goalOf, type UpSettings } from "@flotilla/deploy/internal";
 import type { Context } from "../../../command-context.js";
-import { goalOf, type UpOptions } from "../../../projects/up/options.js";
 
 /** A wait counts as long after this time, in milliseconds. */
 const LONG_MS = 10_000;
@@ -17,7 +17,7 @@ export class WaitHint implements Disposable {
   constructor(
     { warn }: Pick<Context, "warn">,
     services: readonly Pick<ConvertedService, "dependencies">[],
-    options: UpOptions,
+    options: UpSettings,
   ) {
     const needed = services
       .flatMap(({ dependencies }) => dependencies)

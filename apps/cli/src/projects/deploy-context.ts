@@ -1,0 +1,81 @@
+// Connects the steps of @flotilla/deploy to a command's output.
+
+import type { DeployContext, DeployEvent, Transfer } from "@flotilla/deploy/internal";
+import type { Context } from "../command-context.js";
+import { printable } from "../output/printable.js";
+import { shortTime } from "../output/times.js";
+import { TransferProgress } from "../output/transfer-progress.js";
+import { warningPrinter } from "../output/warnings.js";
+import { printNotices } from "./notices.js";
+
+/** How a command runs the steps. */
+export interface PrintOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Leaves out the progress of builds and pulls. */
+  readonly quiet?: boolean | undefined;
+  /** Takes the events that are not printed here: `planned`, `submitted` and `progress`. */
+  readonly onEvent?: DeployContext["report"];
+}
+
+/** Returns the context for the steps of a deployment. It prints their warnings, waits and transfers. */
+export function deployContext(context: Context, options: PrintOptions = {}): DeployContext {
+  const { api, hasSocket } = context;
+  const { signal, quiet = false, onEvent } = options;
+  const transfers = new Map<Transfer, TransferProgress>();
+
+  const report: DeployContext["report"] = async (event) => {
+    switch (event.type) {
+      case "notices":
+        return printNotices(context, event.notices);
+      case "queued":
+        return printWait(context, event);
+      case "transfer-started":
+        transfers.set(event.transfer, await announce(context, event.transfer, quiet));
+        return;
+      case "transfer-sent": {
+        const label = event.transfer.kind === "copy" ? "copying" : "sending the context";
+        return transfers.get(event.transfer)?.showCount(label, event.bytes, event.isComplete);
+      }
+      case "transfer-progress":
+        return transfers.get(event.transfer)?.onProgress(event.progress);
+      case "transfer-ended":
+        transfers.get(event.transfer)?.[Symbol.dispose]();
+        transfers.delete(event.transfer);
+        return;
+      default:
+        return onEvent?.(event);
+    }
+  };
+  return { api, hasSocket, signal, warn: warningPrinter(context), report };
+}
+
+/** Prints the heading of a transfer, and returns the display of its progress. */
+async function announce(
+  { output }: Context,
+  transfer: Transfer,
+  quiet: boolean,
+): Promise<TransferProgress> {
+  if (transfer.kind === "copy") {
+    const { path, volume, hasContent } = transfer;
+    if (hasContent) await output.say(`Copying ${printable(path)} to volume ${volume}\n`);
+    return new TransferProgress(process.stderr, { quiet: !hasContent });
+  }
+  const { kind, reference } = transfer;
+  if (kind === "build") {
+    await output.say(`Building ${reference}\n`);
+    return new TransferProgress(process.stderr, { quiet });
+  }
+  await output.say(`Pulling ${reference}\n`);
+  return new TransferProgress(process.stderr, { quiet, name: reference });
+}
+
+/** Prints which deployment the command waits for. */
+function printWait(
+  { warn }: Context,
+  { project, active, ahead }: Extract<DeployEvent, { type: "queued" }>,
+): void {
+  const { action, author, at } = active;
+  const more = ahead === 0 ? "" : `, and for ${ahead} more in the queue`;
+  warn(printable(`Waiting for the ${action} that ${author} began at ${shortTime(at)}${more}.`));
+  warn(`  hint: flotilla compose -p ${project} cancel stops it`);
+}

@@ -1,0 +1,57 @@
+import type { PostRelocation } from "@flotilla/client";
+import type { PlannedBind } from "@flotilla/deploy/internal";
+
+/** Explains the treatment of a local path: verb, object, explanation. */
+export function bindRow(bind: PlannedBind, isChanged: boolean): string[] {
+  const { action, shown, reason, volume, source, subpath, isNew, machine, linkedPath } = bind;
+  if (bind.relocation !== undefined) return ["move", shown, relocationText(bind, bind.relocation)];
+  if (action === "host") return ["mount", shown, `${source} of the machine (${reason})`];
+  if (bind.mountedOn !== undefined) return ["keep", shown, `used in place on ${bind.mountedOn}`];
+  if (action === "upload" && !bind.isShared) {
+    const writes = bind.isWritable
+      ? "; writes stay in each container's copy, and are not kept after a new upload or a move"
+      : "";
+    return isChanged
+      ? ["upload", shown, `${reason}; local edits need another up${writes}`]
+      : ["keep", shown, `uploaded, unchanged${writes}`];
+  }
+  if (bind.isCopied) return ["copy", shown, `the source's data, to volume ${volume}`];
+  const verbIfNew = bind.inPlace ? "mount" : action;
+  const verb = isNew ? verbIfNew : "keep";
+  const place = machine ?? "one machine";
+  if (subpath !== undefined) {
+    const unread = bind.inPlace || isNew ? "" : "; the local path is not read";
+    return [verb, shown, `${reason}, in volume ${volume}${unread}`];
+  }
+  if (bind.isShared) {
+    const text = `shared on ${place} in volume ${volume}; writes are not kept after a new upload`;
+    return [verb, shown, isNew ? `${reason}; ${text}` : `unchanged; ${text}`];
+  }
+  if (linkedPath !== undefined) {
+    const text = `${linkedPath} on ${place} is used in place, as volume ${volume}`;
+    return [verb, shown, isNew ? `${reason}; ${text}, and its services stay there` : text];
+  }
+  if (!isNew) {
+    const unread = "the local path is not read; compose cp copies in and out";
+    return [verb, shown, `pinned on ${place} in volume ${volume}; ${unread}`];
+  }
+  const start = bind.hasContent ? ", which starts as a copy" : "";
+  return [
+    verb,
+    shown,
+    `${reason}; kept on ${place} in volume ${volume}${start}; writes do not reach the local path`,
+  ];
+}
+
+function relocationText(
+  { volume, machine, linkedPath }: PlannedBind,
+  relocation: PostRelocation,
+): string {
+  const path = `${linkedPath} on ${machine}`;
+  const pause = "its services stop meanwhile";
+  if (relocation.to === "volume")
+    return `${path} is copied to volume ${volume}, and no longer used; ${pause}`;
+  if (relocation.prefer === "path")
+    return `${path} replaces volume ${volume}, whose files are kept; ${pause}`;
+  return `volume ${volume} moves to ${path}, whose files are kept beside it; ${pause}`;
+}

@@ -1,0 +1,54 @@
+import { stat } from "node:fs/promises";
+import { join } from "node:path";
+import type { VolumeInfo } from "@flotilla/client";
+import { DeployError } from "../errors.js";
+import type { PlannedBind } from "./planned-bind.js";
+
+/**
+ * Finds the volumes of this machine that are other paths than the Compose file names now, as after the
+ * project directory was copied. Either path may have the newer data, so only the user can choose.
+ * Throws, or returns a warning if deployed services use those volumes already.
+ */
+export async function checkLinkedPaths(
+  project: string,
+  binds: readonly PlannedBind[],
+  volumes: readonly VolumeInfo[],
+): Promise<string | undefined> {
+  const found = new Map<VolumeInfo, string>();
+  const changing = new Set(binds.filter(({ isNew }) => isNew).map(({ volume }) => volume));
+  for (const { action, volume, source, subpath = "", shown } of binds) {
+    if (action !== "pin" || changing.has(volume)) continue;
+    const linked = volumes.find(({ name }) => name === volume);
+    if (linked?.path === undefined || found.has(linked)) continue;
+    const path = join(linked.path, subpath);
+    const [before, now] = await Promise.all([identityOf(path), identityOf(source)]);
+    if (before === undefined || before === now) continue;
+    found.set(linked, `${shown} is ${source}, but the project keeps its data in ${path}`);
+  }
+  if (found.size === 0) return undefined;
+  const facts = [...found.values()].join("; ");
+  const forget = `flotilla volume rm ${[...found.keys()].map(({ name }) => name).join(" ")}`;
+  if ([...found.keys()].some(({ units }) => units.length > 0)) {
+    return `${facts}; to switch, run flotilla compose -p ${project} down, then ${forget}, which deletes no files, and up again`;
+  }
+  throw new DeployError(
+    "data-conflict",
+    `cannot run project ${project} from this directory: ${facts}`,
+    {
+      hint: `to switch, run ${forget}, which deletes no files; or run up in the earlier directory`,
+    },
+  );
+}
+
+/** Tells whether a path is a directory or lies below it. */
+export function isWithin(directory: string, path: string): boolean {
+  return `${path}/`.startsWith(directory.endsWith("/") ? directory : `${directory}/`);
+}
+
+/** Returns a text that is equal for all paths to one file or directory, or undefined if it is missing. */
+export function identityOf(path: string): Promise<string | undefined> {
+  return stat(path, { bigint: true }).then(
+    ({ dev, ino }) => `${dev}:${ino}`,
+    (error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? undefined : path),
+  );
+}

@@ -1,0 +1,109 @@
+import { isAbsolute } from "node:path";
+import type { Client, DeploymentInfo } from "@flotilla/client";
+import { loadProject } from "@flotilla/compose";
+import type { DeployContext } from "./context.js";
+import { reportFailure } from "./deployment/report-failure.js";
+import { DeployError } from "./errors.js";
+import { observe } from "./observe.js";
+import type { DeployOptions } from "./options.js";
+import { type LoadProject, type Selection, selectServices } from "./project/selection.js";
+import type { ProjectPlan } from "./up/project-plan.js";
+import { runUp, type UpOutcome } from "./up/run-up.js";
+import type { UpSettings } from "./up/settings.js";
+
+/** The result of {@link deployProject}. */
+export interface DeployResult {
+  /** The plan that was carried out. */
+  readonly plan: ProjectPlan;
+  /** The last state of the deployment. It is absent if the project was up to date. */
+  readonly deployment: DeploymentInfo | undefined;
+}
+
+/**
+ * Deploys a Compose project, as `flotilla compose up` does. It loads the files, waits for the project's
+ * other deployments, builds and pulls images, uploads secrets and local paths, and follows the deployment
+ * until the containers are healthy.
+ *
+ * Rejects with a {@link DeployError}, with a `ComposeError` for a faulty file, or with a `ClientError` for
+ * a failed request or build.
+ *
+ * @example
+ * ```ts
+ * const { plan } = await deployProject(client, { directory: "/srv/shop", onEvent: console.log });
+ * ```
+ */
+export async function deployProject(client: Client, options: DeployOptions): Promise<DeployResult> {
+  const { plan, deployment } = await loadAndRun(client, options, settingsOf(options));
+  return { plan, deployment };
+}
+
+/**
+ * Returns what {@link deployProject} would do now, after the same checks. It changes nothing, and does not
+ * wait for other deployments.
+ *
+ * @example
+ * ```ts
+ * const { services } = await planProject(client, { directory: "/srv/shop" });
+ * ```
+ */
+export async function planProject(client: Client, options: DeployOptions): Promise<ProjectPlan> {
+  const { plan } = await loadAndRun(client, options, { ...settingsOf(options), dryRun: true });
+  return plan;
+}
+
+function loadAndRun(api: Client, options: DeployOptions, settings: UpSettings): Promise<UpOutcome> {
+  const beganMs = performance.now();
+  const { environment = {}, hasSocket } = options;
+  return observe(api, options, async (context) => {
+    const selection = await loadSelection(context, options, settings);
+    return runUp({ ...context, environment, hasSocket }, { selection, settings, beganMs });
+  });
+}
+
+/** Loads the files and reports their warnings. */
+async function loadSelection(
+  context: DeployContext,
+  options: DeployOptions,
+  { dryRun }: UpSettings,
+): Promise<Selection> {
+  const { directory: cwd, environment, files, name, profiles, envFiles, services = [] } = options;
+  if (typeof cwd !== "string" || !isAbsolute(cwd)) {
+    const message = `cannot load a project from ${JSON.stringify(cwd)}: directory must be an absolute path`;
+    throw new DeployError("invalid-argument", message, { hint: "use resolve() of node:path" });
+  }
+  const load: LoadProject = (choice) =>
+    loadProject({ cwd, environment, files, name, profiles, envFiles, ...choice });
+
+  try {
+    const selection = await selectServices(load, services);
+    for (const { message, location } of selection.project.warnings) {
+      context.warn({ code: "compose-file", message, ...(location && { location }) });
+    }
+    return selection;
+  } catch (error) {
+    const given = name || environment?.["COMPOSE_PROJECT_NAME"];
+    const findProject = async (): Promise<string> => given || (await load({})).name;
+    if (!dryRun) await reportFailure(context, { findProject, services, error });
+    throw error;
+  }
+}
+
+/** Returns the settings that the options give. Throws for a count that is no whole number. */
+function settingsOf(options: DeployOptions): UpSettings {
+  const { build, pull, wait, scale = {}, forceRecreate = false, removeOrphans = false } = options;
+  const replicas = new Map(Object.entries(scale));
+  for (const [service, count] of replicas) {
+    if (Number.isInteger(count) && count >= 0) continue;
+    const message = `cannot scale ${service} to ${count}: the count must be a whole number of at least 0`;
+    throw new DeployError("invalid-scale", message);
+  }
+  return {
+    deps: true,
+    forceRecreate,
+    removeOrphans,
+    ...(build !== undefined && { build }),
+    ...(pull !== undefined && { pull }),
+    ...(wait !== undefined && { wait }),
+    ...(replicas.size > 0 && { replicas }),
+  };
+}

@@ -1,0 +1,51 @@
+import type { DeploymentInfo, DeploymentPlan } from "@flotilla/client";
+import { callOptions, type DeployContext } from "../context.js";
+import { DeployError } from "../errors.js";
+
+/** A deployment of any kind that the cluster has. */
+export interface FollowedDeployment {
+  readonly deployment: Pick<DeploymentInfo, "project" | "id"> & Partial<DeploymentInfo>;
+  /** Absent if another client has submitted the deployment. */
+  readonly plan?: DeploymentPlan;
+}
+
+/** Reports a deployment's progress and warnings until it has ended. Rejects unless it is done. */
+export async function followToEnd(
+  context: DeployContext,
+  { deployment, plan }: FollowedDeployment,
+): Promise<DeploymentInfo> {
+  const { api, report, warn } = context;
+  const { project, id, action } = deployment;
+
+  // Warn while the user can still cancel. An `up` has reported these warnings with its plan.
+  const earlyWarnings = action === "up" ? [] : (plan?.warnings ?? []);
+  for (const message of earlyWarnings) warn({ code: "cluster", message });
+
+  // The stream ends with the outcome, so it has at least one state.
+  let latest!: DeploymentInfo;
+  for await (const state of api.deployments.follow(project, id, callOptions(context))) {
+    latest = state;
+    await report({ type: "progress", deployment: state });
+  }
+  context.signal?.throwIfAborted();
+
+  for (const message of latest.warnings) {
+    if (!earlyWarnings.includes(message)) warn({ code: "cluster", message });
+  }
+  if (latest.phase !== "done") throw errorOf(latest);
+  return latest;
+}
+
+/** Returns the first failure of a deployment as an error. One without a failure was cancelled. */
+function errorOf(deployment: DeploymentInfo): DeployError {
+  const { project, action, phase, services } = deployment;
+  const failure = services.find((service) => service.failure)?.failure ?? deployment.failure;
+  const code = phase === "cancelled" ? "cancelled" : "deployment-failed";
+  if (failure !== undefined) {
+    const { message, hint, details } = failure;
+    return new DeployError(code, message, { hint, details, deployment });
+  }
+  const hint = `flotilla compose -p ${project} ps shows the result`;
+  const message = `the ${action} of project ${project} was cancelled`;
+  return new DeployError(code, message, { hint, deployment });
+}

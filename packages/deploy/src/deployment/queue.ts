@@ -1,0 +1,28 @@
+import { type PutDeployment, QueueTicket, type SubmittedDeployment } from "@flotilla/client";
+import { callOptions, type DeployContext } from "../context.js";
+
+/**
+ * Returns a ticket for a project's queue, which reports each deployment that it waits for. The queue is
+ * in the order of `beganMs`, a time from `performance.now()`.
+ */
+export function queueTicket(
+  context: DeployContext,
+  project: string,
+  beganMs: number = performance.now(),
+): QueueTicket {
+  return new QueueTicket(context.api, project, {
+    ...callOptions(context),
+    beganMs,
+    onWait: (active, ahead) => void context.report({ type: "queued", project, active, ahead }),
+  });
+}
+
+/** Submits a request of any kind as soon as the project has no other deployment. */
+export async function submitQueued(
+  context: DeployContext,
+  project: string,
+  body: PutDeployment,
+): Promise<SubmittedDeployment> {
+  await using ticket = queueTicket(context, project);
+  return await ticket.submitInTurn(body);
+}

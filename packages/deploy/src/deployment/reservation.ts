@@ -1,0 +1,81 @@
+import {
+  type CallOptions,
+  type Client,
+  ClientError,
+  isActiveDeployment,
+  type PostPreparation,
+} from "@flotilla/client";
+import { anySignal } from "@flotilla/internal";
+import type { DeployContext } from "../context.js";
+import { DeployError } from "../errors.js";
+
+/** The cluster ends a reservation after 30 s without renewal. */
+const RENEWAL_MS = 5_000;
+
+/** Keeps other deployments of a project waiting while this one builds and uploads. */
+export interface Reservation extends AsyncDisposable {
+  /** Aborts with the caller's signal, or once the reservation is found to be cancelled or expired. */
+  readonly signal: AbortSignal;
+  /** The cluster has taken over, so disposal no longer cancels the deployment. */
+  handOver(): void;
+}
+
+/** Sends a preparation. It is repeated without `services` for a manager of 0.5.0, which refuses them. */
+export async function prepare(
+  api: Client,
+  project: string,
+  id: string,
+  { services = [], ...body }: PostPreparation,
+  options?: CallOptions,
+): Promise<void> {
+  if (services.length > 0) {
+    try {
+      await api.deployments.prepare(project, id, { ...body, services }, options);
+      return;
+    } catch (error) {
+      if (!ClientError.is(error) || error.code !== "bad-request") throw error;
+    }
+  }
+  await api.deployments.prepare(project, id, body, options);
+}
+
+/** Reserves a project. Rejects with `deployment-in-progress` unless `after` is its newest deployment. */
+export async function reserve(
+  { api, signal }: Pick<DeployContext, "api" | "signal">,
+  project: string,
+  id: string,
+  body: Pick<PostPreparation, "after" | "copy" | "services">,
+): Promise<Reservation> {
+  await prepare(api, project, id, body);
+  // If a renewal or the cancellation fails, the reservation expires, which the submission reports.
+  const quietly = (call: Promise<unknown>): Promise<unknown> => call.catch(() => undefined);
+  const lost = new AbortController();
+  async function renew(): Promise<void> {
+    const deployment = await api.deployments.prepare(project, id);
+    if (isActiveDeployment(deployment)) return;
+    const message = deployment.failure?.message ?? `the up of project ${project} was cancelled`;
+    lost.abort(new DeployError("cancelled", message));
+  }
+  const renewal = setInterval(() => quietly(renew()), RENEWAL_MS);
+  let cancelling: Promise<unknown> | undefined;
+  function cancel(): Promise<unknown> {
+    cancelling ??= quietly(api.deployments.cancel(project, id));
+    return cancelling;
+  }
+  // Free the project at once, even if the step in progress takes longer to stop.
+  signal?.addEventListener("abort", cancel);
+  let isHeld = true;
+  const handOver = (): void => {
+    isHeld = false;
+    clearInterval(renewal);
+    signal?.removeEventListener("abort", cancel);
+  };
+  return {
+    signal: anySignal([signal, lost.signal]),
+    handOver,
+    async [Symbol.asyncDispose]() {
+      if (isHeld) await cancel();
+      handOver();
+    },
+  };
+}

@@ -1,0 +1,73 @@
+import type { DeploymentInfo } from "@flotilla/client";
+
+/** The kinds of failure that `@flotilla/deploy` reports. Later releases may add to them. */
+export type DeployErrorCode =
+  /** An option is not valid. */
+  | "invalid-argument"
+  /** A count of `scale` is refused, or is for a service that has no replicas. */
+  | "invalid-scale"
+  /** The cluster lacks something that a service needs, such as a machine or an external secret. */
+  | "cannot-run"
+  /** The caller is limited to the project, and may not run one of its services. */
+  | "not-allowed"
+  /** An image is missing, and may be neither pulled nor built. */
+  | "no-image"
+  /** The deployment would lose or replace data, or remove its protection. */
+  | "data-conflict"
+  /** Docker runs the same project on the same data. */
+  | "project-conflict"
+  /** A local path could not be copied to its volume. */
+  | "copy-failed"
+  /** A machine must be updated first. */
+  | "update-conflict"
+  /** The cluster has tried the deployment, and it has failed. */
+  | "deployment-failed"
+  /** Another client has cancelled the deployment, or its reservation has expired. */
+  | "cancelled";
+
+/** Options of the {@link DeployError} constructor. */
+export interface DeployErrorOptions extends ErrorOptions {
+  /** What the user can do about the error. */
+  readonly hint?: string | undefined;
+  /** Further lines to print below the message. */
+  readonly details?: readonly string[] | undefined;
+  /** The last state of the deployment. */
+  readonly deployment?: DeploymentInfo | undefined;
+}
+
+const BRAND = Symbol.for("@flotilla/deploy.DeployError");
+
+/**
+ * The error class of `@flotilla/deploy`. A faulty file causes a `ComposeError` instead, and a failed
+ * request or build a `ClientError`.
+ *
+ * @example
+ * ```ts
+ * if (DeployError.is(error)) console.error(error.code, error.deployment?.services);
+ * ```
+ */
+export class DeployError extends Error {
+  /** The kind of failure. `message` is for people and may change. */
+  readonly code: DeployErrorCode;
+  /** What the user can do about the error. */
+  readonly hint: string | undefined;
+  /** Further lines to print below the message. */
+  readonly details: readonly string[];
+  /** The last state of a deployment that was followed to its end, with each service's failure. */
+  readonly deployment: DeploymentInfo | undefined;
+
+  constructor(code: DeployErrorCode, message: string, options: DeployErrorOptions = {}) {
+    super(message, options);
+    Object.defineProperty(this, BRAND, { value: true });
+    this.name = "DeployError";
+    this.code = code;
+    this.hint = options.hint;
+    this.details = options.details ?? [];
+    this.deployment = options.deployment;
+  }
+
+  /** Returns true for a DeployError from any copy of this package. */
+  static is(error: unknown): error is DeployError {
+    return typeof error === "object" && error !== null && BRAND in error;
+  }
+}

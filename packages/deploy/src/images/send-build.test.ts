@@ -1,0 +1,51 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { ClientError } from "@flotilla/client";
+import { expect, it, onTestFinished } from "vitest";
+import { sendBuild } from "./send-build.js";
+
+/** Builds twice, and returns the kind of each upload. */
+async function uploads(refuse, body = {}, content = "FROM scratch\nCOPY . /") {
+  const HOME = mkdtempSync(join(tmpdir(), "send-build-"));
+  onTestFinished(() => rmSync(HOME, { recursive: true }));
+  const source = { directory: mkdtempSync(join(HOME, "context-")), dockerfile: { content } };
+  const kinds = [];
+  const build = async ({ contextCache }) => {
+    const kind = contextCache?.base ? "changes" : "kept";
+    kinds.push(contextCache?.isPartial ? "partial" : contextCache ? kind : "plain");
+    refuse(contextCache);
+  };
+  const api = { images: { build }, machines: async () => [{ name: "n1" }] };
+  const options = { body, source, environment: { HOME }, progress: { count: (tar) => tar } };
+  await sendBuild(api, options);
+  await sendBuild(api, options);
+  return kinds;
+}
+
+it("sends changes from the second build on, except with --no-cache", async () => {
+  expect(await uploads(() => {})).toEqual(["kept", "changes"]);
+  expect(await uploads(() => {}, { noCache: true })).toEqual(["kept", "kept"]);
+});
+
+it("sends everything if the builder has lost the context", async () => {
+  const refuse = ({ base }) => {
+    if (base) throw new ClientError("context-not-cached", "");
+  };
+  expect(await uploads(refuse)).toEqual(["kept", "changes", "kept"]);
+});
+
+it("asks for an update if a release before 0.5.0 refuses the request", async () => {
+  const refuse = (contextCache) => {
+    if (contextCache) throw new ClientError("bad-request", "contextCache: Invalid key");
+  };
+  await expect(uploads(refuse)).rejects.toThrow("n1 still runs a release before 0.5.0");
+});
+
+it("sends the paths that the Dockerfile does not name if the builder needs them", async () => {
+  const refuse = ({ isPartial }) => {
+    if (isPartial) throw new ClientError("context-incomplete", "");
+  };
+  const kinds = await uploads(refuse, {}, "FROM base\nCOPY a /");
+  expect(kinds).toEqual(["partial", "kept", "partial", "kept"]);
+});

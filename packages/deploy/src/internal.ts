@@ -1,0 +1,53 @@
+/**
+ * The parts of a deployment that the `flotilla` command uses singly. This entry point carries no promise:
+ * any release may change or remove its names.
+ *
+ * @module
+ */
+export type { DeployContext, Warn } from "./context.js";
+export { isInEffect } from "./data/groups.js";
+export { hostPathRows, type ServiceFile } from "./data/host-path-rows.js";
+export { ProjectData } from "./data/index.js";
+export { scan } from "./data/job-inputs.js";
+export { isWithin } from "./data/linked-paths.js";
+export { localMachine } from "./data/local-machine.js";
+export type { PlannedBind } from "./data/planned-bind.js";
+export { followToEnd } from "./deployment/follow.js";
+export { queueTicket, submitQueued } from "./deployment/queue.js";
+export { reportFailure } from "./deployment/report-failure.js";
+export { DeployError } from "./errors.js";
+export type { DeployEvent, Transfer } from "./events.js";
+export { implicitBuildArgs, sentContexts } from "./images/build-inputs.js";
+export { findCredentials } from "./images/credentials.js";
+export { fetchImages } from "./images/fetch-images.js";
+export { digestOf, type ImageOptions, planImages } from "./images/plan-images.js";
+export { sendBuild } from "./images/send-build.js";
+export { createdNetworks } from "./project/created-networks.js";
+export { deployedFiles } from "./project/deployed-files.js";
+export {
+  type DeployedService,
+  deployedServices,
+  isTimer,
+  replicaOf,
+} from "./project/deployed-services.js";
+export { externalRestrictions } from "./project/external-networks.js";
+export { checkOwners, ifAbsent, resourcesOf } from "./project/ownership.js";
+export { deploymentsOf } from "./project/pods.js";
+export { type LoadProject, type Selection, selectServices } from "./project/selection.js";
+export { readSnapshot, type Snapshot } from "./project/snapshot.js";
+export { StoredFiles } from "./project/stored-files.js";
+export { requireUpdated } from "./require-updated.js";
+export { pathInProject, portablePath } from "./source/paths.js";
+export { readSource } from "./source/read-source.js";
+export { fetchSourceInfo, keepsSources, loadsWithoutOptions } from "./source/recorded.js";
+export type { TransferObserver } from "./transfer.js";
+export { checkPlan, plannedDeployments } from "./up/check-plan.js";
+export { checkConfinement } from "./up/confinement.js";
+export { type PlannedUp, planUp } from "./up/plan.js";
+export { checkCluster } from "./up/preflight.js";
+export { type CheckpointChanges, type ProjectPlan, withEstimate } from "./up/project-plan.js";
+export { type ReadProject, readProject } from "./up/read-project.js";
+export { upRequest } from "./up/request.js";
+export { runUp, type Up, type UpObserver, type UpOutcome } from "./up/run-up.js";
+export { goalOf, type UpSettings } from "./up/settings.js";
+export { submitUp } from "./up/submit.js";

@@ -1,0 +1,34 @@
+import type { Client } from "@flotilla/client";
+import { abortable, anySignal } from "@flotilla/internal";
+import type { DeployContext } from "./context.js";
+import type { DeployEvent } from "./events.js";
+import type { ObserveOptions } from "./options.js";
+
+/**
+ * Runs `work` with a context that passes its events to the caller. An error of the caller's handler aborts
+ * the work. An aborted call rejects with the reason, whichever error the interrupted step has made of it.
+ */
+export async function observe<T>(
+  api: Client,
+  options: ObserveOptions,
+  work: (context: DeployContext) => Promise<T>,
+): Promise<T> {
+  const handlerFailed = new AbortController();
+  const signal = anySignal([options.signal, handlerFailed.signal]);
+  async function report(event: DeployEvent): Promise<void> {
+    if (signal.aborted) return;
+    try {
+      await abortable(Promise.resolve(options.onEvent?.(event)), signal);
+    } catch (error) {
+      handlerFailed.abort(error);
+    }
+  }
+  const warn: DeployContext["warn"] = (warning) => void report({ type: "warning", ...warning });
+
+  signal.throwIfAborted();
+  try {
+    return await work({ api, signal, report, warn });
+  } finally {
+    signal.throwIfAborted();
+  }
+}

@@ -1,0 +1,50 @@
+import type { DeployContext } from "../context.js";
+import { digestOf } from "../images/plan-images.js";
+import { type Deployment, deploymentsOf } from "../project/pods.js";
+import { warnOfUnknownNetworks } from "./networks.js";
+import type { PlannedUp } from "./plan.js";
+import { checkCluster } from "./preflight.js";
+import type { ProjectPlan } from "./project-plan.js";
+import type { ReadProject } from "./read-project.js";
+import type { UpSettings } from "./settings.js";
+
+/** Throws if the cluster cannot run a plan, and reports its notices and warnings. It changes nothing. */
+export async function checkPlan(
+  context: DeployContext,
+  { read, plan }: PlannedUp,
+  settings: UpSettings,
+): Promise<void> {
+  const { project, services, data, stored, machines, images, snapshot } = read;
+  const { notices } = data.conversion;
+  if (notices.length > 0) await context.report({ type: "notices", notices });
+
+  checkCluster(project, plannedDeployments(read, plan), plan.services, {
+    machines,
+    units: snapshot.units,
+    has: ({ kind, name }) => (kind === "volume" ? data.hasVolume(name) : stored.has(kind, name)),
+  });
+  const changing = plan.services
+    .filter(({ action }) => action !== "none")
+    .map(({ service }) => service);
+  await data.check(changing);
+  if (settings.start !== false) await data.refuseDockerWriters(changing, read.binds);
+
+  await data.warnOfAnonymousVolumes(services, (image) => digestOf(image, images) !== undefined);
+  await data.warnOfSplitPaths(services);
+  data.warnOfUnsentPaths(plan.binds);
+  const names = services.map(({ service }) => service);
+  await warnOfUnknownNetworks(context, project, names);
+  if (plan.orphans.length > 0 && !settings.removeOrphans) {
+    const list = plan.orphans.map(({ service }) => service).join(", ");
+    const message = `not in the Compose file: ${list}; --remove-orphans removes them`;
+    context.warn({ code: "orphans", message });
+  }
+}
+
+/** Returns the services and pods with the plan's instances. An autoscaler overrides the count in the file. */
+export function plannedDeployments({ services }: ReadProject, plan: ProjectPlan): Deployment[] {
+  return deploymentsOf(services).map((deployment) => {
+    const planned = plan.services.find(({ service }) => service === deployment.service);
+    return { ...deployment, instances: planned?.instances ?? deployment.instances };
+  });
+}

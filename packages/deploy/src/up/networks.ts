@@ -1,0 +1,30 @@
+import type { Project } from "@flotilla/compose";
+import type { DeployContext } from "../context.js";
+import { createdNetworks } from "../project/created-networks.js";
+
+/** Every cluster has these. */
+const PREDEFINED = ["bridge", "default", "host", "none"];
+
+/** Warns of the external networks of these services that nobody has created. Docker would refuse them. */
+export async function warnOfUnknownNetworks(
+  { api, warn }: Pick<DeployContext, "api" | "warn">,
+  project: Project,
+  services: readonly string[],
+): Promise<void> {
+  const external = services
+    .flatMap((service) => Object.keys(project.services[service]?.networks ?? {}))
+    .flatMap((key) => (project.networks[key]?.external ? project.networks[key].name : []))
+    .filter((name) => !PREDEFINED.includes(name));
+  if (external.length === 0) return;
+  const [{ networks = [] }, created] = await Promise.all([api.network(), createdNetworks(api)]);
+  for (const name of new Set(external)) {
+    const known = networks.find((network) => network.name === name);
+    if (created.includes(name) || (known && !known.down)) continue;
+
+    const restrictions = known
+      ? "it keeps the restrictions of the project that defines it"
+      : "if it was internal or had IPv6, first deploy a project that defines it";
+    const message = `the external network ${name} does not exist, and becomes an overlay network; if it had a subnet or was a macvlan, first run flotilla docker network create with those options; ${restrictions}`;
+    warn({ code: "unknown-network", message });
+  }
+}

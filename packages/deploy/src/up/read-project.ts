@@ -1,0 +1,171 @@
+import type {
+  DeploymentInfo,
+  ImageInfo,
+  MachineInfo,
+  PathMount,
+  ProjectSource,
+  UnitInfo,
+} from "@flotilla/client";
+import type { Project } from "@flotilla/compose";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import { readAhead } from "@flotilla/internal";
+import type { DeployContext } from "../context.js";
+import { ProjectData } from "../data/index.js";
+import { type JobFiles, readJobFiles } from "../data/job-inputs.js";
+import type { PlannedBind } from "../data/planned-bind.js";
+import { DeployError } from "../errors.js";
+import {
+  type DeployedService,
+  deployedServices,
+  isInOthersPod,
+} from "../project/deployed-services.js";
+import { deployedPods, withPodMembers } from "../project/pods.js";
+import type { LoadProject, Selection } from "../project/selection.js";
+import type { Snapshot } from "../project/snapshot.js";
+import { StoredFiles } from "../project/stored-files.js";
+import { refuseOutdated } from "../require-updated.js";
+import { readSource } from "../source/read-source.js";
+import { imagesOf } from "./copy.js";
+import type { UpSettings } from "./settings.js";
+
+/** A project, converted for the cluster as it is now. */
+export interface ReadProject {
+  readonly project: Project;
+  readonly source: ProjectSource;
+  readonly data: ProjectData;
+  readonly services: readonly ConvertedService[];
+  readonly binds: readonly PlannedBind[];
+  /** The treatments of the services' local paths, if the cluster can store them. */
+  readonly paths: readonly PathMount[] | undefined;
+  /** By service, the paths in place that have changed under its running containers. */
+  readonly outdatedMounts: ReadonlyMap<string, readonly string[]>;
+  readonly orphans: readonly DeployedService[];
+  /** Services that are not selected, and are deployed only because they share a pod, or have done so. */
+  readonly inactive: readonly string[];
+  /** The command names only some of the services. */
+  readonly isPartial: boolean;
+  /** Tells whether a service gets new containers even if its unit is unchanged. */
+  readonly recreates: (service: string) => boolean;
+  /** By job, the files that it mounts in place. */
+  readonly jobFiles: ReadonlyMap<string, JobFiles>;
+  readonly stored: StoredFiles;
+  readonly machines: readonly MachineInfo[];
+  readonly images: readonly ImageInfo[];
+  readonly snapshot: Snapshot;
+  /** The project's last deployments, oldest first. */
+  readonly deployments: readonly DeploymentInfo[];
+}
+
+/** Reads the cluster and converts the selected services. It changes nothing. */
+export async function readProject(
+  context: DeployContext,
+  { names, selected, load, ...loaded }: Selection,
+  settings: UpSettings,
+): Promise<ReadProject> {
+  const { api } = context;
+  const { name } = loaded.project;
+  // The stored files take two round trips, and only the conversion needs them.
+  const stored = readAhead(StoredFiles.open(api, name));
+  const listings = readAhead(
+    Promise.all([
+      api.deployments.list(name),
+      imagesOf(api, name, settings.copy?.from),
+      api.units(),
+      api.states(),
+    ]),
+  );
+
+  // An outdated machine would explain a failure of the other reads, so its error comes first.
+  const machines = await api.machines();
+  refuseOutdated(machines, `deploy project ${name}`);
+  const [deployments, images, units, states] = await listings;
+
+  // A deployed pod keeps its members of inactive profiles. Without them, it would be replaced.
+  const pods = deployedPods(units, name);
+  const inactiveMembers = inactivePodMembers(loaded.project, pods);
+  const extended = await withServices(load, loaded.project, inactiveMembers);
+  const project = scaled(extended, settings.replicas ?? new Map());
+
+  // Convert the whole project, because each service's unit depends on the others.
+  const isNamed = (service: string): boolean =>
+    names.length === 0 ? !inactiveMembers.includes(service) : names.includes(service);
+  const isForced = (service: string): boolean =>
+    settings.forceRecreate === true && isNamed(service);
+  const { copy } = settings;
+  const endsOverrides = settings.recreate !== false;
+  const state = { units, states, stored, machines, recreates: isForced, copy, endsOverrides, load };
+  const data = await ProjectData.open(context, project, state);
+
+  // Select the services to deploy. A pod is deployed as a whole.
+  const isSelected = settings.deps ? (service: string): boolean => selected.has(service) : isNamed;
+  const services = withPodMembers(data.conversion.services, isSelected, pods);
+  const inactive = services.map(({ service }) => service).filter((service) => !isSelected(service));
+
+  // Find the local paths whose edits recreate a container, or run a job again.
+  const binds = await data.binds(services);
+  const outdatedMounts = data.outdatedMounts(binds);
+  const inputs = settings.start === false ? [] : data.inPlaceHere(binds);
+  const jobFiles = await readJobFiles({ project, services, binds: inputs, units });
+
+  return {
+    project,
+    source: await readSource(project, data.wholeProject),
+    data,
+    services,
+    binds,
+    orphans: findOrphans(project, units),
+    inactive,
+    stored: await stored,
+    machines,
+    images,
+    deployments,
+    isPartial: names.length > 0,
+    recreates: (service) => isForced(service) || outdatedMounts.has(service),
+    paths: data.treatments(services),
+    outdatedMounts,
+    jobFiles,
+    snapshot: { units, states },
+  };
+}
+
+/** Returns the deployed services that the Compose files no longer define. */
+function findOrphans(project: Project, units: readonly UnitInfo[]): DeployedService[] {
+  const defined = [...Object.keys(project.services), ...project.disabledServices];
+  const deployed = [...deployedServices(units, project.name).values()];
+  const undefinedServices = deployed.filter(({ service }) => !defined.includes(service));
+  // The update of a pod removes the containers that its file no longer has.
+  return undefinedServices.filter((service) => !isInOthersPod(service));
+}
+
+/** Returns the services of inactive profiles that share a deployed pod with an active service. */
+function inactivePodMembers(
+  { services, disabledServices }: Project,
+  pods: readonly (readonly string[])[],
+): string[] {
+  const active = pods.filter((pod) => pod.some((member) => Object.hasOwn(services, member)));
+  return [...new Set(active.flat())].filter((member) => disabledServices.includes(member));
+}
+
+/** Adds services of inactive profiles, unless they cannot be loaded, as for lack of an `env_file`. */
+async function withServices(
+  load: LoadProject,
+  project: Project,
+  added: readonly string[],
+): Promise<Project> {
+  if (added.length === 0) return project;
+  const services = [...Object.keys(project.services), ...added];
+  return load({ services }).catch(() => project);
+}
+
+/** Gives services other numbers of replicas than their files do. */
+function scaled(project: Project, replicas: ReadonlyMap<string, number>): Project {
+  const services = { ...project.services };
+  for (const [name, scale] of replicas) {
+    const service = Object.hasOwn(services, name) ? services[name] : undefined;
+    if (service === undefined || service.deploy?.mode === "global") {
+      throw new DeployError("invalid-scale", `${name} is not a replicated service`);
+    }
+    services[name] = { ...service, scale };
+  }
+  return { ...project, services };
+}

@@ -1,0 +1,147 @@
+import {
+  type CheckpointPolicy,
+  type DeclaredHostConfig,
+  HOST_CONFIG_CAPABILITY,
+  SHARED_DATA_CAPABILITY,
+  type UpRequest,
+  type WantedService,
+} from "@flotilla/client";
+import type { Service } from "@flotilla/compose";
+import { resourcesOf } from "../project/ownership.js";
+import { type Deployment, deploymentsOf } from "../project/pods.js";
+import { keepsSources } from "../source/recorded.js";
+import type { ReadProject } from "./read-project.js";
+import { goalOf, type UpSettings } from "./settings.js";
+
+/** Returns the request that asks the cluster for these services. */
+export function upRequest(read: ReadProject, settings: UpSettings): UpRequest {
+  const { project, services, orphans, inactive } = read;
+  const { awaited, removeOrphans } = settings;
+  return {
+    action: "up",
+    services: deploymentsOf(services).map((deployment) =>
+      wantedService(deployment, read, settings),
+    ),
+    remove: removeOrphans ? orphans.map(({ service }) => service) : [],
+    inactive,
+    ...(read.isPartial && { partial: true }),
+    declared: declaredServices(read),
+    ...(keepsSources(read.machines) && { source: read.source }),
+    ...(read.paths && { paths: read.paths }),
+    until: goalOf(settings),
+    awaited: [...(awaited ?? [])],
+    checkpointPolicy: checkpointPolicy(read),
+    ...(settings.checkpoint !== undefined && { checkpoint: settings.checkpoint }),
+    ...(settings.leaveOut && { leaveOut: settings.leaveOut }),
+    ...settings.limits,
+    ...(settings.copy && { copy: settings.copy }),
+    ...resourcesOf(project, services),
+  };
+}
+
+/** Returns the file's policy. A manager of an earlier release refuses `include`, and keeps shared data anyway. */
+function checkpointPolicy({ data, machines }: ReadProject): CheckpointPolicy {
+  const { include: _include, ...olderPolicy } = data.conversion.checkpoints;
+  const hasOlderManager = machines.some(
+    ({ capabilities = [] }) =>
+      capabilities.includes("deployments") && !capabilities.includes(SHARED_DATA_CAPABILITY),
+  );
+  return hasOlderManager ? olderPolicy : data.conversion.checkpoints;
+}
+
+/** Returns the part of the request for one service, or for a pod with all of its members. */
+function wantedService(
+  deployment: Deployment,
+  read: ReadProject,
+  settings: UpSettings,
+): WantedService {
+  const { service, unit, content, instances, timer, update, onePerMachine } = deployment;
+  const members = deployment.members ?? [deployment];
+  const names = members.map((member) => member.service);
+
+  // A completed job runs again if its exit is the command's result, or if its input has changed.
+  const isWatched = names.some((name) => settings.watched?.includes(name));
+  const files = read.jobFiles.get(service);
+  const hasCompleted = read.snapshot.units.some(
+    ({ name, finished }) => finished && instances.includes(name),
+  );
+  const rerun = hasCompleted && (isWatched || files?.haveChanged === true);
+
+  const recreate = recreatePolicy(names, read, settings);
+  const restartTriggers = deployment.dependencies.filter((dependency) => dependency.restart);
+  const backups = members.flatMap(({ service, backups = [] }) =>
+    backups.map((setting) => ({ service, ...setting })),
+  );
+
+  return {
+    unit,
+    content,
+    instances,
+    onePerMachine,
+    ...(timer && { timer }),
+    update: {
+      atOnce: update.atOnce,
+      healthyMs: Math.ceil(update.healthyMs),
+      deadlineMs: Math.ceil(update.deadlineMs),
+      revert: update.revert && !isWatched,
+      surge: update.surge,
+      strict: names.some((name) => definesFailure(read.project.services[name])),
+    },
+    scaled: settings.replicas?.has(service) === true,
+    restartsAfter: restartTriggers.map((dependency) => dependency.service),
+    ...(recreate && { recreate }),
+    ...(rerun && { rerun }),
+    ...(files && { files: files.digest }),
+    ...(backups.length > 0 && { backups }),
+  };
+}
+
+/** Returns whether containers are always or never recreated. By default, only those that differ are. */
+function recreatePolicy(
+  services: readonly string[],
+  read: ReadProject,
+  settings: UpSettings,
+): WantedService["recreate"] {
+  if (settings.recreate === false) return "never";
+  return services.some(read.recreates) ? "always" : undefined;
+}
+
+/** Tells whether a service says how long its start may take, or what follows a failure. */
+function definesFailure(service: Service | undefined): boolean {
+  const startPeriod = service?.healthcheck?.start_period;
+  const failureAction = service?.deploy?.update_config?.failure_action;
+  return startPeriod !== undefined || failureAction !== undefined;
+}
+
+/** Lists every service with its profiles and exposed ports. A rollback needs those of inactive ones too. */
+function declaredServices({
+  project,
+  data,
+  machines,
+}: ReadProject): NonNullable<UpRequest["declared"]> {
+  const takesHostConfig = machines.every(({ capabilities }) =>
+    capabilities?.includes(HOST_CONFIG_CAPABILITY),
+  );
+  const known = new Map(Object.entries({ ...data.wholeProject?.services, ...project.services }));
+  return [...Object.keys(project.services), ...project.disabledServices].map((service) => {
+    const definition = known.get(service);
+    if (definition === undefined) return { service };
+    const { profiles = [], expose: exposed = [] } = definition;
+    const hostConfig = takesHostConfig ? hostConfigOf(definition) : undefined;
+    return {
+      service,
+      profiles,
+      ...(exposed.length > 0 && { exposed }),
+      ...(hostConfig && { hostConfig }),
+    };
+  });
+}
+
+function hostConfigOf({
+  volumes_from: volumesFrom = [],
+  restart,
+  deploy,
+}: Service): DeclaredHostConfig | undefined {
+  const unlessStopped = (deploy?.restart_policy?.condition ?? restart) === "unless-stopped";
+  return volumesFrom.length > 0 || unlessStopped ? { volumesFrom, unlessStopped } : undefined;
+}

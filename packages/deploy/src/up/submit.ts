@@ -1,0 +1,66 @@
+import type { QueueTicket, SubmittedDeployment } from "@flotilla/client";
+import type { UpContext } from "../context.js";
+import { reserve } from "../deployment/reservation.js";
+import { fetchImages } from "../images/fetch-images.js";
+import type { PlannedUp } from "./plan.js";
+import type { ProjectPlan } from "./project-plan.js";
+import type { UpSettings } from "./settings.js";
+
+/** Tells whether the cluster lacks an image, an upload or a volume that the client must provide. */
+export function needsPreparation({ images, uploads, binds }: ProjectPlan): boolean {
+  return images.length > 0 || uploads.length > 0 || binds.some((bind) => bind.isNew);
+}
+
+/**
+ * Sends everything that only the client has, and submits the deployment. Rejects with
+ * `deployment-in-progress` if another deployment has come since the project was read.
+ */
+export async function submitUp(
+  context: UpContext,
+  { read, request, plan }: PlannedUp,
+  ticket: QueueTicket,
+  settings: UpSettings,
+): Promise<SubmittedDeployment> {
+  const { api } = context;
+  const { services, data, stored } = read;
+  const { project } = plan;
+  const { id } = ticket;
+  const after = read.deployments.at(-1)?.id ?? "";
+  const files = services.flatMap((service) => service.files);
+  if (!needsPreparation(plan) && stored.keepsAll(files)) {
+    return ticket.submit({ request, after });
+  }
+
+  // Reserve the project, so that no other deployment retags or deletes what is sent.
+  const { copy } = request;
+  const preparation = { after, services: changingServices(plan), ...(copy && { copy }) };
+  await using reservation = await reserve(context, project, id, preparation);
+  const { signal } = reservation;
+  ticket.markUsed();
+
+  if (plan.images.length > 0) {
+    const imageOptions = { ...settings, project, deployment: id };
+    await fetchImages({ ...context, signal }, plan.images, services, imageOptions);
+    await data.warnOfAnonymousVolumes(services, () => true);
+  }
+  signal.throwIfAborted();
+  await stored.store(files, signal);
+
+  // The submitted plan chooses the machine of each new volume. The deployment waits until they are filled.
+  const hasNewVolumes = plan.binds.some((bind) => bind.isNew);
+  const submitted = await ticket.submit({ request, hold: hasNewVolumes });
+  if (hasNewVolumes) {
+    await data.createVolumes(plan.binds, submitted.plan.homes);
+    context.signal?.throwIfAborted();
+    await api.deployments.start(project, id);
+  }
+  reservation.handOver();
+  return submitted;
+}
+
+/** Returns the services that get a new file, or whose image is built or pulled. */
+function changingServices({ services, images }: ProjectPlan): string[] {
+  const planned = services.filter(({ action }) => action === "create" || action === "update");
+  const imageUsers = images.flatMap((image) => image.services);
+  return [...new Set([...planned.map(({ service }) => service), ...imageUsers])];
+}
