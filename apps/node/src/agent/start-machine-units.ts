@@ -4,14 +4,15 @@ import { isElsewhere } from "../state/ordering/dependencies.js";
 import { ClusterView } from "../state/view/cluster-view.js";
 import { FirstStarts } from "./health/first-starts.js";
 import { startUnitHost } from "./host/unit-host.js";
-import { MachineUnits, type MachineUnitsOptions } from "./machine-units.js";
+import { MachineUnits } from "./machine-units.js";
 import { readLastState } from "./offline/last-state.js";
 import { recoverEarlierRuns } from "./runs/earlier-runs.js";
 import { RunLog } from "./runs/run-log.js";
-import { HeldStarts } from "./starts/held-starts.js";
 import { HostUnits } from "./starts/host-units.js";
 import { PreparationFailures } from "./starts/preparation-failures.js";
+import { StartGate } from "./starts/start-gate.js";
 import { CreationLog } from "./status/creation-log.js";
+import type { MachineUnitsOptions } from "./unit-context.js";
 
 /** The options of {@link startMachineUnits}. */
 export interface StartMachineUnitsOptions extends MachineUnitsOptions {
@@ -38,7 +39,7 @@ export async function startMachineUnits(options: StartMachineUnitsOptions): Prom
   const lastState = runLog.isNew ? await readLastState(directory.path, log) : undefined;
 
   // Create the parts that the supervisor consults before it starts a unit.
-  const heldStarts = new HeldStarts();
+  const startGate = new StartGate();
   const failures = new PreparationFailures();
   const hostUnits = new HostUnits({
     isInCluster: (name) => view.units.has(name),
@@ -59,7 +60,7 @@ export async function startMachineUnits(options: StartMachineUnitsOptions): Prom
       const recording = units?.recordStart(name);
       return recording === undefined ? true : recording.then(() => true);
     };
-    const answer = heldStarts.ask(name, signal);
+    const answer = startGate.ask(name, signal);
     return typeof answer === "boolean" ? recordIfAllowed(answer) : answer.then(recordIfAllowed);
   }
 
@@ -83,7 +84,7 @@ export async function startMachineUnits(options: StartMachineUnitsOptions): Prom
     host,
     runLog,
     creations,
-    heldStarts,
+    startGate,
     failures,
     hostUnits,
     firstStarts,

@@ -1,5 +1,5 @@
 import type { ClusterInfo, Health } from "@flotilla/client";
-import { HANDOVER_SECONDS } from "../agent/machine-units.js";
+import { HANDOVER_SECONDS } from "../agent/presence/handover.js";
 import { machineCapacity } from "../agent/presence/machine-capacity.js";
 import { moveUnitsAway } from "../agent/presence/move-away.js";
 import { type Closer, closeAll } from "../closers.js";

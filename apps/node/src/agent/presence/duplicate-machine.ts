@@ -34,6 +34,11 @@ export function refuseDuplicate(
   });
 }
 
+/** Tells whether an error is that of {@link refuseDuplicate}. */
+export function isDuplicate(error: unknown): error is NodeError {
+  return NodeError.is(error) && error.code === "duplicate-machine";
+}
+
 /**
  * Whether a record may be that of a running daemon of which this one is a copy. The data directory's
  * lock excludes that only at the same location. After a reboot, the old record expires within a TTL.

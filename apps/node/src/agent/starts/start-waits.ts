@@ -37,7 +37,7 @@ export class StartWaits {
   readonly #workers: ReadonlyMap<string, UnitWorker>;
   readonly #templates: ConnectionTemplates;
   /** The time at which each unit began waiting for dependencies on other machines. */
-  readonly #heldSince = new Map<string, number>();
+  readonly #waitingSince = new Map<string, number>();
   /** The time at which each unit that ran before began waiting for its WaitFor= conditions. */
   readonly #returningSince = new Map<string, number>();
 
@@ -60,7 +60,7 @@ export class StartWaits {
 
   /** Forgets the waits of units that this machine no longer has. */
   keepOnly(targets: ReadonlyMap<string, UnitTarget>): void {
-    for (const since of [this.#heldSince, this.#returningSince]) {
+    for (const since of [this.#waitingSince, this.#returningSince]) {
       for (const name of since.keys()) if (!targets.has(name)) since.delete(name);
     }
   }
@@ -90,7 +90,7 @@ export class StartWaits {
     const isNext = starts && loaded !== undefined && loaded.launch === undefined;
     const model = isNext ? models.get(name, target).model : undefined;
     if (model === undefined) {
-      this.#heldSince.delete(name);
+      this.#waitingSince.delete(name);
       this.#returningSince.delete(name);
       return false;
     }
@@ -107,10 +107,10 @@ export class StartWaits {
     const { needed, earlier } = awaitedElsewhere(model, machineId, view, isSettled);
     const onHost = this.#options.hostUnits?.starting(model) ?? [];
     if (needed.length + earlier.length + onHost.length === 0) return false;
-    const since = this.#heldSince.get(name);
+    const since = this.#waitingSince.get(name);
     const now = performance.now();
     if (since === undefined) {
-      this.#heldSince.set(name, now);
+      this.#waitingSince.set(name, now);
       log.info({ unit: name, needed, earlier, onHost }, "waiting for dependencies");
     }
     return needed.length > 0 || now - (since ?? now) < EARLIER_MS;

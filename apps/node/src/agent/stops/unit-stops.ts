@@ -5,6 +5,7 @@ import { launchOf } from "../../state/runs/launch.js";
 import type { PodMonitor } from "../health/pod-monitor.js";
 import { finishRequests } from "../traffic/requests-in-progress.js";
 import { serverOf } from "../traffic/unit-server.js";
+import type { UnitTraffic } from "../traffic/unit-traffic.js";
 import { DependantsFirst } from "./dependants-first.js";
 import { type PlannedStop, Replacements, type ReplacementsOptions } from "./replacements.js";
 import { workersHaveStopped } from "./workers-first.js";
@@ -12,12 +13,9 @@ import { workersHaveStopped } from "./workers-first.js";
 /** The dependencies of {@link UnitStops}. */
 export interface UnitStopsOptions extends ReplacementsOptions {
   readonly pods: Pick<PodMonitor, "podOf" | "containersOf">;
+  readonly traffic: Pick<UnitTraffic, "whileWithdrawn" | "pause">;
   /** Returns the hash of the file that a unit was loaded with. */
   readonly loadedHash: (name: string) => string | undefined;
-  /** Takes one unit out of all traffic, and resolves once that has taken effect. */
-  readonly withdraw: (name: string) => Promise<unknown>;
-  /** Resolves once the new connections of a withdrawn container or pod wait for its successor. */
-  readonly pause: (name: string) => Promise<void>;
   /** Saves the view on disk. */
   readonly saveState: (() => Promise<void>) | undefined;
 }
@@ -36,8 +34,6 @@ export class UnitStops implements Disposable {
   readonly #order = new DependantsFirst();
   /** The restarts that have not stopped their unit yet. */
   readonly #restarts = new Map<string, Promise<JobResult>>();
-  /** The units that each stop in preparation has taken out of traffic. */
-  readonly #withdrawn = new Set<readonly string[]>();
 
   constructor(options: UnitStopsOptions) {
     this.#options = options;
@@ -65,11 +61,6 @@ export class UnitStops implements Disposable {
     const restart = this.#restarts.get(name) ?? this.#restart(name, mayStartFirst);
     this.#restarts.set(name, restart);
     return restart;
-  }
-
-  /** Tells whether a unit is about to stop, and must not return to traffic. */
-  hasWithdrawn(name: string): boolean {
-    return [...this.#withdrawn].some((units) => units.includes(name));
   }
 
   [Symbol.dispose](): void {
@@ -116,29 +107,23 @@ export class UnitStops implements Disposable {
   }
 
   /** A pod and its containers share an address, so they leave traffic together. */
-  async #leaveTraffic(name: string, stop: PlannedStop | undefined): Promise<void> {
-    const { pods, withdraw } = this.#options;
+  #leaveTraffic(name: string, stop: PlannedStop | undefined): Promise<void> {
+    const { pods, traffic } = this.#options;
     const pod = pods.podOf(name);
     const containers = pods.containersOf(name);
     const related = pod === undefined ? containers : [pod];
-    const units = [name, ...related];
-    const withdrawals = units.map(withdraw);
-    this.#withdrawn.add(units);
-    try {
-      await Promise.all(withdrawals);
-      await Promise.all([name, ...containers].map((unit) => this.#finishRequests(unit, stop)));
-    } finally {
-      this.#withdrawn.delete(units);
-    }
+    return traffic.whileWithdrawn([name, ...related], () =>
+      Promise.all([name, ...containers].map((unit) => this.#finishRequests(unit, stop))),
+    );
   }
 
   /** A stop that a user has asked for waits for no request. */
   async #finishRequests(name: string, stop: PlannedStop | undefined): Promise<void> {
-    const { view, files, pods, machineId, pause } = this.#options;
+    const { view, files, pods, machineId, traffic } = this.#options;
     const isReplaced = stop !== undefined && view.records.replacement.has(`${name}/${machineId}`);
     // An extra instance is destroyed when its work is done.
     const isRemovedBackend = !view.units.has(name) && files.hasIngress(name);
-    if (isReplaced) await pause(pods.podOf(name) ?? name);
+    if (isReplaced) await traffic.pause(pods.podOf(name) ?? name);
     if (isReplaced || isRemovedBackend) await finishRequests(await serverOf(name, this.#options));
   }
 

@@ -1,9 +1,9 @@
 /**
- * Holds starts until their unit may run on this machine. The supervisor checks every start here,
+ * Delays starts until their unit may run on this machine. The supervisor checks every start here,
  * because sockets, OnFailure= and Upholds= start units long after the agent has looked at them. The
  * supervisor keeps at most one waiting start per unit, for a bounded time.
  */
-export class HeldStarts {
+export class StartGate {
   readonly #waiting = new Set<() => void>();
   /**
    * Undefined until the agent exists. Starts begun by the previous flotillad arrive before that.
@@ -16,7 +16,7 @@ export class HeldStarts {
     this.lookAgain();
   }
 
-  /** Re-evaluates the held starts. */
+  /** Re-evaluates the waiting starts. */
   lookAgain(): void {
     for (const look of [...this.#waiting]) look();
   }

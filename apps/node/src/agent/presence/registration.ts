@@ -1,0 +1,170 @@
+import { messageOf, sleep } from "@flotilla/internal";
+import { NodeError } from "../../errors.js";
+import { limited } from "../../limited.js";
+import { RetryDelay } from "../../retry-delay.js";
+import { decodeRecord, encodeRecord, type MachineRecord } from "../../state/records.js";
+import { putOp, unchanged } from "../../state/writes/registry.js";
+import type { ResizableLease } from "../../store/resizable-lease.js";
+import { ResizableLeases } from "../../store/resizable-leases.js";
+import { isDuplicate, refuseDuplicate } from "./duplicate-machine.js";
+import type { LeaseSizing, LeaseSizingOptions } from "./lease-sizing.js";
+import { isLeaseLost, type MachineLease, RETRY_MS } from "./machine-lease.js";
+import type { OwnRecord, OwnRecordOptions } from "./own-record.js";
+
+/** The settings of {@link Registration}. */
+export interface RegistrationOptions extends OwnRecordOptions, LeaseSizingOptions {
+  /**
+   * Whether this process is the store's only member. A copy of its data directory then has a store
+   * of its own, so the record in this one is never that of a running original.
+   */
+  readonly isOnlyMember?: () => boolean;
+}
+
+/** The state that a registration and the heartbeats share. */
+export interface PresenceParts {
+  readonly record: OwnRecord;
+  readonly lease: MachineLease;
+  readonly sizing: LeaseSizing;
+}
+
+/** Stores the machine's record under a new lease, and takes it over from the previous process. */
+export class Registration {
+  readonly #options: RegistrationOptions;
+  readonly #parts: PresenceParts;
+  readonly #leases: ResizableLeases;
+  readonly #listeners = new Set<(lease: bigint) => void>();
+  /** The previous process's lease, to which that process's keys are still attached. */
+  #predecessor: bigint | undefined;
+  #replaced: MachineRecord | undefined;
+  /** The TTL of a record that another process has left under this machine's ID, as far as this one's may grow. */
+  #foundTtlSeconds = 0;
+  /** The revision of this process's last registration. */
+  #registeredAt = 0;
+
+  constructor(options: RegistrationOptions, parts: PresenceParts) {
+    this.#options = options;
+    this.#parts = parts;
+    this.#leases = options.adaptive?.leases ?? new ResizableLeases({ store: options.store });
+  }
+
+  /** The previous process's record, if the first registration has taken one over. */
+  get replaced(): MachineRecord | undefined {
+    return this.#replaced;
+  }
+
+  /** Calls `listener` with each new lease. */
+  onRegistered(listener: (lease: bigint) => void): void {
+    this.#listeners.add(listener);
+  }
+
+  /**
+   * Registers for the first time, and retries while the store is unavailable. A duplicate ID is
+   * retried for two TTLs, then rejected.
+   */
+  async registerFirst(signal: AbortSignal): Promise<void> {
+    const { ttlSeconds, log } = this.#options;
+    const { lease, sizing } = this.#parts;
+    const began = performance.now();
+    const retry = new RetryDelay(RETRY_MS);
+    for (;;) {
+      try {
+        return await this.#register(signal, "first");
+      } catch (error) {
+        signal.throwIfAborted();
+        lease.problem = messageOf(error);
+
+        const waitedMs = performance.now() - began;
+        const duplicateWaitMs = Math.max(ttlSeconds, this.#foundTtlSeconds) * 2_000;
+        if (isDuplicate(error) && waitedMs > duplicateWaitMs) throw error;
+        if (isLeaseLost(error)) sizing.measure(began);
+
+        log.warn({ reason: messageOf(error) }, "cannot register the machine; retrying");
+        await sleep(retry.next(lease.intervalMs / 2), signal);
+      }
+    }
+  }
+
+  /** Makes one attempt to register after the lease has expired. */
+  registerAgain(signal: AbortSignal): Promise<void> {
+    return this.#register(signal, "again");
+  }
+
+  /** Revokes the previous process's lease, if it had one. */
+  async forgetPredecessor(): Promise<void> {
+    const lease = this.#predecessor;
+    this.#predecessor = undefined;
+    if (lease === undefined) return;
+    const signal = AbortSignal.timeout(5_000);
+    // If this fails, the lease expires by itself.
+    await this.#options.store.leaseRevoke(lease, { signal }).catch(() => undefined);
+  }
+
+  async #register(signal: AbortSignal, which: "first" | "again"): Promise<void> {
+    const { store, keys, adaptive, isOnlyMember, log } = this.#options;
+    const { record, lease, sizing } = this.#parts;
+    const machine = record.value.id;
+    const isFirst = which === "first";
+    const attempt = limited(signal, lease.writeMs);
+
+    const known = await store.get(keys.machine(machine), { signal: attempt });
+    const other = known === null ? undefined : decodeRecord("machine", known.value);
+    if (known !== null && other !== undefined) {
+      this.#foundTtlSeconds = Math.min(other.ttlSeconds ?? 0, adaptive?.maxSeconds ?? 0);
+      refuseDuplicate(other, record.value, {
+        isFirst,
+        isRestored: known.modRevision < this.#registeredAt,
+        isStoreShared: isOnlyMember?.() !== true,
+      });
+      // The helper may still have a deadline from that lease.
+      sizing.ttl.require(this.#foundTtlSeconds);
+    }
+
+    if (isFirst && adaptive !== undefined) {
+      // The view is still empty.
+      const all = { prefix: true, countOnly: true, serializable: true, signal: attempt };
+      const { count } = await store.range(keys.machine(""), all);
+      sizing.ttl.noteSize(count + Number(known === null));
+    }
+
+    const sent = performance.now();
+    const granted = await this.#writeRecord(known?.modRevision ?? 0, attempt);
+    if (known !== null && known.lease !== 0n) this.#predecessor = known.lease;
+    // On the first time, this process has yet to adopt its units.
+    if (isFirst) this.#replaced = other;
+    else await this.forgetPredecessor();
+
+    lease.current = granted;
+    lease.noteContact(sent);
+    log.info({ machine, ttlSeconds: granted.ttlSeconds }, "registered");
+    for (const listener of this.#listeners) listener(granted.id);
+  }
+
+  /** Stores the record under a new lease, unless its key has changed since `modRevision`. */
+  async #writeRecord(modRevision: number, signal: AbortSignal): Promise<ResizableLease> {
+    const { store, keys } = this.#options;
+    const { record: own, sizing } = this.#parts;
+    const lease = await this.#leases.grant(sizing.ttl.wantedSeconds(), signal);
+    const record = own.change({ ttlSeconds: lease.ttlSeconds });
+    const key = keys.machine(record.id);
+
+    try {
+      const compare = [unchanged(key, modRevision)];
+      const success = [putOp(key, encodeRecord("machine", record), lease.id)];
+      const result = await store.txn({ compare, success }, { signal });
+      if (!result.succeeded) {
+        await lease.revoke(signal);
+        throw new NodeError(
+          "failed",
+          `the record of machine ${record.id} was changed concurrently`,
+        );
+      }
+
+      own.notePublished(record);
+      this.#registeredAt = result.revision;
+      return lease;
+    } catch (error) {
+      lease.abandon();
+      throw error;
+    }
+  }
+}
