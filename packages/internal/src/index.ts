@@ -1,5 +1,6 @@
 export { withoutColours } from "./colours.js";
 export { concurrently } from "./concurrently.js";
+export { isWithin } from "./is-within.js";
 export { MASKED_KERNEL_PATHS, READONLY_KERNEL_PATHS } from "./kernel-paths.js";
 export { printable } from "./printable.js";
 export { readAhead } from "./read-ahead.js";

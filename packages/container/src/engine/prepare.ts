@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import type { Bundle, ContainerState } from "../image/bundle.js";
 import { capabilitiesOf } from "../image/capabilities.js";
 import { enteringState } from "../image/enter.js";
@@ -11,7 +12,7 @@ import { StartFailure } from "../image/start-failure.js";
 import { LOCAL_TIME, zoneFile } from "../image/time-zone.js";
 import { openView } from "../image/view.js";
 import { defaultHostname } from "../oci/launcher.js";
-import { isWithin, resolveInRoot } from "../oci/root.js";
+import { resolveInRoot } from "../oci/root.js";
 import { findProgram } from "../oci/starter.js";
 import type { ContainerSpec, ProcessSpec } from "../runtime.js";
 import { checkSupported, createRequest, ignoredSettings, processFields } from "./config.js";

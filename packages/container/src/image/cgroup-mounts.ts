@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import type { CgroupLayout } from "../cgroup/layout.js";
 import type { SandboxCgroup } from "../cgroup/sandbox-cgroup.js";
 import { readCounters } from "../cgroup/usage.js";
-import { isWithin } from "../oci/root.js";
 import type { MountPlan } from "./mount-plan.js";
 
 export const CGROUP_MOUNT = "/sys/fs/cgroup";

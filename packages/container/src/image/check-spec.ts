@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import { resolve } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import { ContainerError } from "../errors.js";
-import { isWithin } from "../oci/root.js";
 import type { ContainerMount, ContainerRoot, ContainerSpec, PodSpec } from "../runtime.js";
 
 /** Overlayfs allows 500 lower directories, and the runtime adds one. */

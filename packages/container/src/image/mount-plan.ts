@@ -1,8 +1,9 @@
 import type { Stats } from "node:fs";
 import { chmod, chown, copyFile, mkdir, readdir, realpath, stat } from "node:fs/promises";
 import { join, relative, resolve } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import type { OciMount } from "../oci/config.js";
-import { isWithin, resolveInRoot } from "../oci/root.js";
+import { resolveInRoot } from "../oci/root.js";
 import type { Step } from "../oci/steps.js";
 import type { Identity } from "../oci/users.js";
 import type { ContainerDevice, ContainerMount } from "../runtime.js";

@@ -1,5 +1,5 @@
 import { dirname, relative } from "node:path";
-import { isWithin } from "../oci/root.js";
+import { isWithin } from "@flotilla/internal";
 import type { Step } from "../oci/steps.js";
 
 /** No redirects, metadata-only copies or index: the upper directory is a plain layer. */

@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
 import { join, resolve } from "node:path";
 import { unescape as percentDecode } from "node:querystring";
-import { isWithin } from "../oci/root.js";
+import { isWithin } from "@flotilla/internal";
 import type { Step } from "../oci/steps.js";
 import type { ContainerMount } from "../runtime.js";
 import type { Bundle, ContainerState } from "./bundle.js";

@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import type { SandboxCgroup } from "../cgroup/sandbox-cgroup.js";
 import { NOTIFY_MOUNT } from "../oci/config.js";
 import { defaultHostname } from "../oci/launcher.js";
-import { isWithin } from "../oci/root.js";
 import { STARTER_MOUNT, terminalStarter } from "../oci/starter.js";
 import type { Step } from "../oci/steps.js";
 import type { Launch } from "../process/sandbox.js";

@@ -91,8 +91,3 @@ export async function readInRoot(root: string, path: string): Promise<string> {
     await file.close();
   }
 }
-
-/** Whether `path` is `directory` or below it. Both are absolute and normalized. */
-export function isWithin(path: string, directory: string): boolean {
-  return directory === "/" || path === directory || path.startsWith(`${directory}/`);
-}

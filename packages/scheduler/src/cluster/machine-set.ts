@@ -28,7 +28,7 @@ export class MachineSet {
   }
 
   /** Returns true if this set is a subset of the union of `others`. */
-  isWithin(others: readonly MachineSet[]): boolean {
+  isCoveredBy(others: readonly MachineSet[]): boolean {
     for (let i = 0; i < this.words.length; i++) {
       if (wordWithout(this.words[i]!, i, others) !== 0) return false;
     }

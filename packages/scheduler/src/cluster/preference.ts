@@ -86,7 +86,7 @@ export class Preference {
     const { fit } = this.#machines;
     const taken = [...without];
     for (const value of counts.keys()) taken.push(fit.having(key, value));
-    if (!candidates.isWithin(taken)) {
+    if (!candidates.isCoveredBy(taken)) {
       const found = this.#spread(groups, index + 1, candidates, accept, taken);
       if (found >= 0) return found;
     }
@@ -97,7 +97,7 @@ export class Preference {
           if (count === siblings) inside.addAll(fit.having(key, value));
         }
         inside.keepOnly(candidates);
-        if (inside.isWithin(without)) return -1;
+        if (inside.isCoveredBy(without)) return -1;
         return this.#spread(groups, index + 1, inside, accept, without);
       });
       if (found >= 0) return found;

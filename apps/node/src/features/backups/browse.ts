@@ -1,7 +1,8 @@
 import { posix } from "node:path";
 import type { BackupFile } from "@flotilla/client";
+import { isWithin } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
-import { below, DataMap, isWithin, relationOf, subpathIn } from "../data/index.js";
+import { below, DataMap, relationOf, subpathIn } from "../data/index.js";
 import { FILE_ENTRY } from "../volumes/index.js";
 import type { Known } from "./items.js";
 import { findDatabase, suffixesInEffect } from "./journals.js";

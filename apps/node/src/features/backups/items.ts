@@ -6,8 +6,10 @@
  * Excluded data is still an item, with the method `none`. Transient data, such as an upload or the
  * anonymous volume of a one-off container, is no item, and is listed as omitted.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import type { BackupMethod } from "@flotilla/client";
+import { isWithin } from "@flotilla/internal";
 import { parseUnitName } from "@flotilla/units";
 import { hostDataOf } from "../../state/data/local-data.js";
 import { nameOfMachine } from "../../state/membership/roster.js";
@@ -24,7 +26,6 @@ import {
   entriesOf,
   hasChoice,
   isFrozenForCopy,
-  isWithin,
   listUses,
   machineOfData,
   type Nested,

@@ -1,5 +1,6 @@
 import { posix } from "node:path";
-import { below, type DataMap, isWithin, type Place, relationOf, subpathIn } from "../data/index.js";
+import { isWithin } from "@flotilla/internal";
+import { below, type DataMap, type Place, relationOf, subpathIn } from "../data/index.js";
 import type { Item } from "./items.js";
 import type { Snapshot } from "./restic/snapshots.js";
 

@@ -105,15 +105,7 @@ export { EARLIER, NOT_DATA, requireWhole } from "./machine/marks.js";
 export { mountsWithin } from "./machine/mounts.js";
 export { DataMap, type DataRef, isHostPath, machineOfData } from "./map.js";
 export { type Nested, nest } from "./nesting.js";
-export {
-  below,
-  isWithin,
-  type Place,
-  type Relation,
-  relationOf,
-  subpathIn,
-  whyNotData,
-} from "./places.js";
+export { below, type Place, type Relation, relationOf, subpathIn, whyNotData } from "./places.js";
 export {
   type BeforeCommand,
   type Checkpoint,

@@ -1,4 +1,5 @@
 import { posix } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { modelOf } from "../../state/placement/ties.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -6,7 +7,7 @@ import type { FeatureContext } from "../feature.js";
 import { resourceId, shareName } from "../projects/index.js";
 import { allModels, copyKey, keptCopies } from "../volumes/index.js";
 import { overridesOfUnit } from "./overrides.js";
-import { below, isWithin, type Place, type Relation, relationOf } from "./places.js";
+import { below, type Place, type Relation, relationOf } from "./places.js";
 
 /** Names data. The parts of checkpoints and the items of backups have this form. */
 export interface DataRef {

@@ -1,6 +1,7 @@
 import { posix } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import type { DataMap, DataRef } from "./map.js";
-import { isWithin, type Place, subpathIn } from "./places.js";
+import { type Place, subpathIn } from "./places.js";
 
 /** Data, and what it has around it or inside it. */
 export interface Nested<T> {

@@ -1,7 +1,6 @@
 import { posix } from "node:path";
-import { isDataPath, isWithin } from "../../state/data/local-data.js";
-
-export { isWithin };
+import { isWithin } from "@flotilla/internal";
+import { isDataPath } from "../../state/data/local-data.js";
 
 /**
  * Where files are. `path` is a real path of the machine, or else `VOLUME` or `VOLUME/SUBPATH` for a

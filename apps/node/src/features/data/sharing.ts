@@ -1,10 +1,11 @@
 import { posix } from "node:path";
 import type { KnownFinding } from "@flotilla/client";
+import { isWithin } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
 import { shellWord } from "../../shell-word.js";
 import { allModels, keptCopies } from "../volumes/index.js";
 import { DataMap, isHostPath, type Mount, type Overlap } from "./map.js";
-import { below, isConfigurationTarget, isWithin, relationOf, whyNotData } from "./places.js";
+import { below, isConfigurationTarget, relationOf, whyNotData } from "./places.js";
 import { declaredPathOf, type Known, listUses, type Use } from "./uses.js";
 
 // Two programs that each take a directory for their own destroy its data. So does a copy that reaches

@@ -1,5 +1,6 @@
+import { isWithin } from "@flotilla/internal";
 import { type DataMap, type DataRef, isRestarted, type Overlap } from "./map.js";
-import { below, isWithin, subpathIn } from "./places.js";
+import { below, subpathIn } from "./places.js";
 import type { Target } from "./records.js";
 
 /** Returns the data that a target replaces, without the paths that it leaves as they are. */

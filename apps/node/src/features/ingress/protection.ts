@@ -19,7 +19,7 @@ export function protectionOf({ allow, basicAuth, forwardAuth }: IngressOptions):
 /** Returns the protections of `before` that `after` lacks. An `allow` that lets more clients in counts. */
 export function lostProtection(before: IngressOptions, after: IngressOptions): string[] {
   const kept = protectionOf(after);
-  const isWider = after.allow?.some((range) => !isWithin(range, before.allow ?? []));
+  const isWider = after.allow?.some((range) => !isCoveredBy(range, before.allow ?? []));
   return protectionOf(before).filter(
     (name) => !kept.includes(name) || (name === "allow" && isWider),
   );
@@ -35,8 +35,8 @@ export function stricter(rule: IngressRule, other: IngressOptions): IngressRule 
   const { allow, basicAuth, forwardAuth } = { ...other, ...rule };
   const [ours = [], theirs = []] = [rule.allow ?? allow, other.allow ?? allow];
   const common = [
-    ...ours.filter((range) => isWithin(range, theirs)),
-    ...theirs.filter((range) => isWithin(range, ours)),
+    ...ours.filter((range) => isCoveredBy(range, theirs)),
+    ...theirs.filter((range) => isCoveredBy(range, ours)),
   ];
   return {
     ...rule,
@@ -47,7 +47,7 @@ export function stricter(rule: IngressRule, other: IngressOptions): IngressRule 
 }
 
 /** Two ranges in CIDR notation are either nested or disjoint. */
-function isWithin(range: string, ranges: readonly string[]): boolean {
+function isCoveredBy(range: string, ranges: readonly string[]): boolean {
   if (ranges.includes(range)) return true;
   const [address = "", bits] = range.split("/");
   const family = address.includes(":") ? "ipv6" : "ipv4";

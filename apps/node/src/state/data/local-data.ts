@@ -11,13 +11,6 @@ const NOT_DATA = /^(?:\/(?:dev|etc|proc|run|sys|tmp|var\/run|var\/tmp)|%[tTCEV])
 /** Containers share sockets and scratch files in volumes at these paths. */
 const TEMPORARY = /^(?:\/var)?\/(?:run|tmp)(?:\/|$)/;
 
-/** Tells whether `path` is `outer` or lies in it. An empty `outer` is the root of relative paths. */
-export function isWithin(path: string, outer: string): boolean {
-  if (outer === "") return !path.startsWith("/");
-  if (!path.startsWith(outer)) return false;
-  return path.length === outer.length || outer.endsWith("/") || path[outer.length] === "/";
-}
-
 /** Tells whether a path of the host may hold lasting data. */
 export function isDataPath(path: string): boolean {
   return !NOT_DATA.test(path);

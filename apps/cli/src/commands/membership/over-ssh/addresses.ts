@@ -23,7 +23,7 @@ const LOCAL_LINKS = /^(docker|br-|virbr|lx[cd]br|incusbr|podman|cni|flotilla|\*)
 const PRIVATE = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"];
 
 /** Tells whether an IPv4 address is in `ADDRESS/BITS`, or equals `ADDRESS`. */
-export function isWithin(ip: string, network: string): boolean {
+export function isInNetwork(ip: string, network: string): boolean {
   const [address = "", bits = "32"] = network.split("/");
   if (!isIPv4(ip) || !isIPv4(address) || !/^\d+$/.test(bits)) return false;
   const list = new BlockList();
@@ -31,7 +31,7 @@ export function isWithin(ip: string, network: string): boolean {
   return list.check(ip);
 }
 
-const covers = (ip: string) => (route: Route) => isWithin(ip, `${route.address}/${route.bits}`);
+const covers = (ip: string) => (route: Route) => isInNetwork(ip, `${route.address}/${route.bits}`);
 
 /** Reads the output of {@link NETWORK_SCRIPT}. */
 export function parseNetwork(words: (fact: string) => string[]): ServerNetwork {
@@ -43,7 +43,7 @@ export function parseNetwork(words: (fact: string) => string[]): ServerNetwork {
   });
   const local = all.filter(({ link }) => LOCAL_LINKS.test(link));
   const privateAddresses = [...new Set(words("addresses"))].filter(
-    (ip) => PRIVATE.some((network) => isWithin(ip, network)) && !local.some(covers(ip)),
+    (ip) => PRIVATE.some((network) => isInNetwork(ip, network)) && !local.some(covers(ip)),
   );
   const routes = all.filter((route) => route.bits >= 8 && !local.includes(route));
   return { reachedAt, sshPort, privateAddresses, routes };

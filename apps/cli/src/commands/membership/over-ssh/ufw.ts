@@ -1,6 +1,6 @@
 // Finds the ports that ufw blocks, and the commands that open them and close them again.
 import { isOneOf } from "@flotilla/internal";
-import { isWithin } from "./addresses.js";
+import { isInNetwork } from "./addresses.js";
 
 /** One of a server's IPv4 addresses. */
 interface LinkAddress {
@@ -112,7 +112,7 @@ function appliesTo(rule: string, targets: readonly LinkAddress[]): boolean {
   const isNamed = (link: string): boolean =>
     name?.endsWith("+") ? link.startsWith(name.slice(0, -1)) : link === (name ?? link);
   return targets.some(
-    ({ link, address }) => isNamed(link) && isWithin(address, destination ?? address),
+    ({ link, address }) => isNamed(link) && isInNetwork(address, destination ?? address),
   );
 }
 
@@ -135,6 +135,6 @@ function allows(rule: string, { protocol, from }: Opening, port: number): boolea
     option("--sports?") === undefined &&
     (from === undefined
       ? option("--dports?") !== undefined || (option("-s") ?? option("-i")) === undefined
-      : isWithin(from, option("-s") ?? "0.0.0.0/0"))
+      : isInNetwork(from, option("-s") ?? "0.0.0.0/0"))
   );
 }

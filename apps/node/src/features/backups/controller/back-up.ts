@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp } from "../../../state/writes/registry.js";
-import { isWithin } from "../../data/index.js";
 import { errorText } from "../context.js";
 import { openRestic } from "../credentials.js";
 import {

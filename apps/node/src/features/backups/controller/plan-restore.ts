@@ -1,7 +1,8 @@
 import type { PostBackupRestore } from "@flotilla/client";
+import { isWithin } from "@flotilla/internal";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { isTrial } from "../../../state/membership/trial.js";
-import { below, DataMap, isWithin, relationOf, splitName } from "../../data/index.js";
+import { below, DataMap, relationOf, splitName } from "../../data/index.js";
 import { conflict, findVolume, refuseLosingStandby, targetMachine } from "../../volumes/index.js";
 import { missing } from "../browse.js";
 import type { BackupContext } from "../context.js";

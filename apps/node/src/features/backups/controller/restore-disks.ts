@@ -1,4 +1,5 @@
-import { isWithin, splitName } from "../../data/index.js";
+import { isWithin } from "@flotilla/internal";
+import { splitName } from "../../data/index.js";
 import { timeOfId } from "../../volumes/index.js";
 import type { Item } from "../items.js";
 import { type ExpectedDisks, expectedMounts } from "../lost-mounts.js";

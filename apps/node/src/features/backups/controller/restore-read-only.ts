@@ -1,6 +1,7 @@
 import type { PostBackupRestore } from "@flotilla/client";
+import { isWithin } from "@flotilla/internal";
 import { shellWord } from "../../../shell-word.js";
-import { below, isWithin, listUses, type Use } from "../../data/index.js";
+import { below, listUses, type Use } from "../../data/index.js";
 import { conflict } from "../../volumes/index.js";
 import type { Known } from "../items.js";
 import type { Source } from "../layers.js";

@@ -1,7 +1,8 @@
 import { chmod, lstat, mkdtemp, realpath, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
-import { below, isWithin, mountsWithin, resolvePath, subpathIn } from "../../data/index.js";
+import { below, mountsWithin, resolvePath, subpathIn } from "../../data/index.js";
 import { FILE_ENTRY, RESERVE_BYTES, runProgram, type SnapshotPool } from "../../volumes/index.js";
 import type { Layer } from "../layers.js";
 import { walkFiles } from "../restic/files.js";

@@ -1,6 +1,7 @@
 import { lstat, opendir } from "node:fs/promises";
+import { isWithin } from "@flotilla/internal";
 import { listBranches } from "@flotilla/internal/tree-copy";
-import { isWithin, resolvePath } from "../../data/index.js";
+import { resolvePath } from "../../data/index.js";
 import { readMountTable } from "../../volumes/index.js";
 import { pathsTag } from "../lost-mounts.js";
 

@@ -1,8 +1,8 @@
 import { join, relative, resolve } from "node:path";
 import type { Writable } from "node:stream";
-import { anySignal } from "@flotilla/internal";
+import { anySignal, isWithin } from "@flotilla/internal";
 import { FileSystems } from "@flotilla/internal/tree-copy";
-import { isWithin, NOT_DATA, whileInUse } from "../../data/index.js";
+import { NOT_DATA, whileInUse } from "../../data/index.js";
 import { errorText, type Job } from "../context.js";
 import type { Item } from "../items.js";
 import { excludesTag } from "../layers.js";

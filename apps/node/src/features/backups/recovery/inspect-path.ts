@@ -1,10 +1,12 @@
 // The files at a path of the new machine are either the data itself, on a disk that has survived, or others
 // such as a fresh checkout. Times alone cannot tell which, because a checkout is newer than any backup.
+
 import type { Stats } from "node:fs";
 import { lstat, opendir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { BackupFile } from "@flotilla/client";
-import { below, isWithin, requireWhole } from "../../data/index.js";
+import { isWithin } from "@flotilla/internal";
+import { below, requireWhole } from "../../data/index.js";
 import { isEmpty, isMissing } from "../machine/host-paths.js";
 
 /** Counts the regular files of a backup by what a path has in their place. */

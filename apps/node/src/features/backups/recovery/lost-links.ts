@@ -1,7 +1,8 @@
 import { lchown, rename, rmdir, stat, symlink } from "node:fs/promises";
 import { dirname } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import { syncPath } from "@flotilla/internal/node";
-import { below, EARLIER, isWithin, subpathIn } from "../../data/index.js";
+import { below, EARLIER, subpathIn } from "../../data/index.js";
 import { newCopyId } from "../../volumes/index.js";
 import { isEmpty, isMissing } from "../machine/host-paths.js";
 import { createParents } from "../machine/parent-directories.js";

@@ -1,7 +1,8 @@
 import { access, constants } from "node:fs/promises";
 import { dirname, isAbsolute } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
-import { below, InPlace, isWithin, resolvePath, type Source } from "../../data/index.js";
+import { below, InPlace, resolvePath, type Source } from "../../data/index.js";
 import type { Item } from "../items.js";
 import { isEmpty, isMissing } from "../machine/host-paths.js";
 import type { Snapshot } from "../restic/snapshots.js";

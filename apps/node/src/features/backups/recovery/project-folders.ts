@@ -1,6 +1,6 @@
+import { isWithin } from "@flotilla/internal";
 import { shellWord } from "../../../shell-word.js";
 import type { Records } from "../../../state/records.js";
-import { isWithin } from "../../data/index.js";
 import type { Item } from "../items.js";
 import type { RecordEditor } from "./saved-store.js";
 

@@ -1,6 +1,7 @@
 import { join } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import { shellWord } from "../../../shell-word.js";
-import { isWithin, splitName } from "../../data/index.js";
+import { splitName } from "../../data/index.js";
 import { VolumeDisk } from "../../volumes/index.js";
 import { restoreCommand } from "../controller/restore-advice.js";
 import { type Item, volumeKey } from "../items.js";

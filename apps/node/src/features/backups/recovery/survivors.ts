@@ -1,7 +1,8 @@
 import { lstat } from "node:fs/promises";
 import { dirname } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import { shellWord } from "../../../shell-word.js";
-import { below, isWithin, resolvePath } from "../../data/index.js";
+import { below, resolvePath } from "../../data/index.js";
 import { FILE_ENTRY } from "../../volumes/index.js";
 import type { Item } from "../items.js";
 import { hasFiles } from "../layers.js";

@@ -1,8 +1,9 @@
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import type { BackupFile } from "@flotilla/client";
+import { isWithin } from "@flotilla/internal";
 import * as v from "valibot";
-import { below, isWithin, subpathIn } from "../../data/index.js";
+import { below, subpathIn } from "../../data/index.js";
 import { ResticError } from "./errors.js";
 import type { Restic } from "./restic.js";
 import { LONG_MS, ROOT } from "./transfer.js";

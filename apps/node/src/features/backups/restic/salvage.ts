@@ -1,9 +1,9 @@
 import type { BigIntStats } from "node:fs";
 import { lstat, opendir, realpath, rmdir, truncate, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
-import { anySignal } from "@flotilla/internal";
+import { anySignal, isWithin } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
-import { isWithin, subpathIn } from "../../data/index.js";
+import { subpathIn } from "../../data/index.js";
 import { ifMissing } from "../../volumes/index.js";
 import { arePacksDamaged, checkStructure } from "./check.js";
 import { type Failure, failuresIn, hasUnknownBlob } from "./damage-messages.js";

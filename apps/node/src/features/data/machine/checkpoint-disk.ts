@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { mkdir, realpath, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import { makeDirectories } from "@flotilla/internal/node";
 import { NodeError } from "../../../errors.js";
 import {
@@ -12,7 +13,7 @@ import {
   type LocalVolumes,
   type Snapshot,
 } from "../../volumes/index.js";
-import { below, isWithin } from "../places.js";
+import { below } from "../places.js";
 import type { CheckpointRecord, Part, Target } from "../records.js";
 import { type Copy, estimatePause } from "./capture/copy.js";
 import type { Journal } from "./capture/journals.js";

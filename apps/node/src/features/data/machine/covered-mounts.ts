@@ -2,14 +2,16 @@
  * Finds the containers that still use a directory which the host has since covered with a mount, as when a disk is
  * mounted after their start. A capture reads the host's path, so it lacks what they write.
  */
+
 import { opendir } from "node:fs/promises";
 import { posix } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { NodeError } from "../../../errors.js";
 import type { FeatureContext } from "../../feature.js";
 import { type MountTable, readMountTable } from "../../volumes/index.js";
 import { DataMap, type DataRef, type Mount } from "../map.js";
-import { below, hasFiles, isWithin, subpathIn } from "../places.js";
+import { below, hasFiles, subpathIn } from "../places.js";
 import { coveringMount } from "./mounts.js";
 
 type Machine = Pick<FeatureContext, "view" | "models"> & {

@@ -12,10 +12,10 @@ import {
   writeFile,
 } from "node:fs/promises";
 import { basename, dirname, join, relative } from "node:path";
+import { isWithin } from "@flotilla/internal";
 import { makeDirectories } from "@flotilla/internal/node";
 import { NodeError } from "../../../errors.js";
 import { diskUsage, FILE_ENTRY, freeBytes, ifMissing } from "../../volumes/index.js";
-import { isWithin } from "../places.js";
 import { namesIn, systemPath } from "./file-names.js";
 import { copyFiles, erase, isSameFile, move, moveIfFree, syncAll, typeOf } from "./files.js";
 import { dropSpare, freeName, type Keep, keepBelow, moveOut, takenNames } from "./kept-files.js";

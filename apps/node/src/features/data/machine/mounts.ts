@@ -1,5 +1,6 @@
+import { isWithin } from "@flotilla/internal";
 import { type MountTable, readMountTable } from "../../volumes/index.js";
-import { below, isWithin, subpathIn } from "../places.js";
+import { below, subpathIn } from "../places.js";
 
 /**
  * Returns the path of the host that a container has mounted at `destination`, if that is no longer the

@@ -1,11 +1,10 @@
-import { anySignal } from "@flotilla/internal";
+import { anySignal, isWithin } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { Serial } from "../../../serial.js";
 import type { FeatureContext } from "../../feature.js";
 import { isBatchOrOneOff } from "../jobs.js";
 import { DataMap } from "../map.js";
-import { isWithin } from "../places.js";
 import { type Operation, type Report, SESSION_MS, SILENCE_MS_MAX } from "../protocol.js";
 import type { CheckpointRecord, Part, Target } from "../records.js";
 import { replacedBy } from "../targets.js";

@@ -1,5 +1,6 @@
+import { isWithin } from "@flotilla/internal";
 import { parseUnitFile, readComposeSection, type UnitModel } from "@flotilla/units";
-import { isDataPath, isWithin } from "../../../state/data/local-data.js";
+import { isDataPath } from "../../../state/data/local-data.js";
 import { isSticky, volumesOf } from "../../../state/placement/ties.js";
 import { isFromCompose } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";

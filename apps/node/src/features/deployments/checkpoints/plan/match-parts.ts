@@ -1,11 +1,11 @@
 import type { VolumeInfo } from "@flotilla/client";
+import { isWithin } from "@flotilla/internal";
 import { NodeError } from "../../../../errors.js";
 import { downMachines, nameOfMachine } from "../../../../state/membership/roster.js";
 import {
   below,
   type Checkpoint,
   DataMap,
-  isWithin,
   type Part,
   relationOf,
   subpathIn,

@@ -1,9 +1,9 @@
+import { isWithin } from "@flotilla/internal";
 import {
   below,
   DataMap,
   type DataRef,
   isOwnDirectory,
-  isWithin,
   type Known,
   type Place,
   type Relation,

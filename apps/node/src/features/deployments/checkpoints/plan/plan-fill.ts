@@ -1,6 +1,7 @@
 import { relative } from "node:path";
 import type { OmittedData } from "@flotilla/client";
-import { type Checkpoint, isWithin, type Part, type Target } from "../../../data/index.js";
+import { isWithin } from "@flotilla/internal";
+import type { Checkpoint, Part, Target } from "../../../data/index.js";
 import { declarationOf, type StoredRevision, settingsOf } from "../../../projects/index.js";
 import { anonymousName, listVolumes } from "../../../volumes/index.js";
 import type { DataJob, Program } from "../../plan/program.js";

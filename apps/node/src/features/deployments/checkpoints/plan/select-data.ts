@@ -1,4 +1,5 @@
 import type { OmittedData } from "@flotilla/client";
+import { isWithin } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { withContainers } from "../../../../state/units/pods.js";
 import { parseUnit } from "../../../../state/units/unit-models.js";
@@ -11,7 +12,6 @@ import {
   entriesOf,
   hasChoice,
   isFrozenForCopy,
-  isWithin,
   listUses,
   machineOfData,
   nest,
