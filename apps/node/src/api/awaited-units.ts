@@ -1,4 +1,4 @@
-import { heldBackBy } from "../state/ordering/dependencies.js";
+import { awaitedDependencies } from "../state/ordering/dependencies.js";
 import { namesOf, unmetConditions } from "../state/ordering/start-conditions.js";
 import { stoppedDependency } from "../state/ordering/stopped-dependency.js";
 import { modelOf } from "../state/placement/ties.js";
@@ -9,7 +9,7 @@ import type { ClusterView } from "../state/view/cluster-view.js";
 /** Returns the units that a unit waits for before it starts. */
 export function awaitedUnits(name: string, view: ClusterView, models: UnitModels): string[] {
   const model = modelOf(name, view, models);
-  const { needed = [], earlier = [] } = heldBackBy(name, view, models) ?? {};
+  const { needed = [], earlier = [] } = awaitedDependencies(name, view, models) ?? {};
   const unmet = model === undefined ? [] : unmetConditions(model, view);
   // A template is never started itself.
   const instances = unmet

@@ -2,7 +2,7 @@ import { NEEDS, namedBy } from "@flotilla/units";
 import { retryAt } from "../engine/retries/next-retry.js";
 import { nextOf } from "../engine/timers/next-elapse.js";
 import { pastOf } from "../engine/timers/timer-past.js";
-import { heldBackBy } from "../state/ordering/dependencies.js";
+import { awaitedDependencies } from "../state/ordering/dependencies.js";
 import { describeConditions, unmetConditions } from "../state/ordering/start-conditions.js";
 import { stoppedDependency } from "../state/ordering/stopped-dependency.js";
 import { fileOn } from "../state/rollouts/file-on.js";
@@ -54,7 +54,7 @@ export function explainState(
 
 /** Describes the dependencies that keep a loaded unit from starting. */
 export function awaitedBy(name: string, view: ClusterView, models: UnitModels): string | undefined {
-  const { needed = [], earlier = [] } = heldBackBy(name, view, models) ?? {};
+  const { needed = [], earlier = [] } = awaitedDependencies(name, view, models) ?? {};
   if (needed.length > 0)
     return `it requires ${needed.join(", ")}, which must be active on another machine`;
   if (earlier.length > 0) return `it waits until ${earlier.join(", ")} is active`;

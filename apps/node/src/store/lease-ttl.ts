@@ -16,7 +16,7 @@ const SIZES = [7, 15, 100, 300];
 const TTL_PER_DELAY = 4;
 
 /** A TTL is kept for this long after it was last needed, in milliseconds. */
-const HOLD_MS = 30_000;
+const SHRINK_DELAY_MS = 30_000;
 
 /** Chooses a lease's TTL from the cluster's size and the delays of recent renewals. It does no I/O. */
 export class LeaseTtl {
@@ -56,7 +56,7 @@ export class LeaseTtl {
   wantedSeconds(currentSeconds = 0): number {
     let wanted = this.#roundUp(currentSeconds / 2);
     for (const [seconds, neededAt] of this.#neededAt) {
-      if (this.#now() - neededAt < HOLD_MS) wanted = Math.max(wanted, seconds);
+      if (this.#now() - neededAt < SHRINK_DELAY_MS) wanted = Math.max(wanted, seconds);
     }
     return wanted;
   }

@@ -164,8 +164,8 @@ describe("the restore of a project on two machines", { timeout: 60_000 }, () => 
     expect([db, world.tied()]).toEqual([uploads, []]);
     expect(db).not.toEqual(before[0]);
     // The leader finishes what the restore has committed, and until then no unit starts.
-    expect(world.isHeld("web", "m1")).toBe(true);
-    await until(() => world.tick().then(() => !world.isHeld("web", "m1")));
+    expect(world.isBlocked("web", "m1")).toBe(true);
+    await until(() => world.tick().then(() => !world.isBlocked("web", "m1")));
   });
 
   it.for(["stage", "prepare", "quiesce", "stop"])(

@@ -68,15 +68,15 @@ export async function startBackupMachine({
     await hooks[name]?.();
     return result;
   };
-  const holds = {
+  const writerStops = {
     running: (matches) => [modelOf("db.service", cluster.view, cluster.models)].filter(matches),
     block: () => ({ [Symbol.dispose]: () => {} }),
     spawned: nothing,
-    hold: step("stop", { units: [], since: 0, [Symbol.dispose]: step("start") }),
+    stop: step("stop", { units: [], since: 0, [Symbol.dispose]: step("start") }),
   };
   const machine = {
     ...cluster,
-    holds,
+    writerStops,
     flusher: { mustStop: async () => false, flush: step("flush") },
     freeze: step("freeze", { thaw: step("thaw", 1) }),
     layerOf: () => pathOf("layer"),
@@ -108,7 +108,7 @@ export async function startBackupMachine({
     cluster,
     root,
     restic,
-    holds,
+    writerStops,
     supervisor: parts.supervisor,
     steps,
     hooks,

@@ -87,11 +87,11 @@ export async function startCheckpointWorld() {
         if (--pauses === 0) paused.delete(machineId);
       };
     };
-    const holds = {
+    const writerStops = {
       running: () => [],
       spawned: async () => {},
       published: async () => {},
-      hold: async () => ({ units: [], since: 0, [Symbol.dispose]: pause() }),
+      stop: async () => ({ units: [], since: 0, [Symbol.dispose]: pause() }),
       block(filter) {
         filters.add(filter);
         return { [Symbol.dispose]: () => filters.delete(filter) };
@@ -109,12 +109,12 @@ export async function startCheckpointWorld() {
       machineId,
       layerOf,
       disk,
-      holds,
+      writerStops,
       freeze,
       closing: closing.signal,
     };
-    const isHeld = (unit) => [...filters].some((one) => one(modelOf(unit, view, models)));
-    machines[machineId] = { closing, isHeld, sessions: new Sessions(options) };
+    const isBlocked = (unit) => [...filters].some((one) => one(modelOf(unit, view, models)));
+    machines[machineId] = { closing, isBlocked, sessions: new Sessions(options) };
   }
 
   const track = <T>(work: Promise<T>): Promise<T> => {
@@ -209,7 +209,8 @@ export async function startCheckpointWorld() {
     deploy,
     up: (services, more = {}) => deploy({ action: "up", services, ...more }),
     isPreparing: () => preparing > 0,
-    isHeld: (unit: string, machine: string) => machines[machine].isHeld(`shop-${unit}@1.service`),
+    isBlocked: (unit: string, machine: string) =>
+      machines[machine].isBlocked(`shop-${unit}@1.service`),
     /** The contents of the database, the uploads and the notes, as a starting container would see them. */
     data: () => places().map(([disk, key]) => disk.get(key)),
     write(content: string) {

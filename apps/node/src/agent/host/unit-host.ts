@@ -88,7 +88,7 @@ export async function startUnitHost(options: {
     },
   });
   runtime.hold(bound());
-  const stopHolding = presence.onBeat(() => runtime.hold(bound()));
+  const stopExtending = presence.onBeat(() => runtime.hold(bound()));
   const left = runtime.remains?.notes;
   const supervisor = await createSupervisor({
     runtime,
@@ -121,10 +121,10 @@ export async function startUnitHost(options: {
     setSurvivor: (unit, survives) => runtime.setSurvivor(unit, survives),
     async shutdown() {
       // The lease is still renewed meanwhile, so units get their full stop timeout.
-      await supervisor.shutdown().finally(stopHolding);
+      await supervisor.shutdown().finally(stopExtending);
     },
     async detach(ms) {
-      stopHolding();
+      stopExtending();
       runtime.hold(Math.max(0, ms - Math.min(margin(), DETACH_MARGIN_MS_MAX)));
       await supervisor.detach();
     },

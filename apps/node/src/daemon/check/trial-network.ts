@@ -16,7 +16,7 @@ const STATE: HostState = {
   protectedEndpoints: [],
 };
 
-const HOLD = `mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns && ip link set lo up && echo && exec cat`;
+const KEEP_OPEN = `mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns && ip link set lo up && echo && exec cat`;
 
 /** A container's network namespace, connected to a gateway. */
 export interface TrialNetwork extends Disposable {
@@ -30,7 +30,7 @@ export interface TrialNetwork extends Disposable {
  * nothing behind, and does not disturb a running daemon.
  */
 export async function createTrialNetwork(): Promise<TrialNetwork> {
-  const holder = spawn("unshare", ["--net", "--mount", "sh", "-c", HOLD]);
+  const holder = spawn("unshare", ["--net", "--mount", "sh", "-c", KEEP_OPEN]);
   const release = (): void => void holder.stdin.destroy();
   try {
     const [ready] = await Promise.race([

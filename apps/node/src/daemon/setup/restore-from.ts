@@ -4,7 +4,7 @@ import { backendVariables } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { DataDirectory } from "../../config/data-directory.js";
 import { NodeError } from "../../errors.js";
-import { HELD_BACK, type Recovery, recover } from "../../features/backups/index.js";
+import { PAUSED_IN_TRIAL, type Recovery, recover } from "../../features/backups/index.js";
 import { say } from "./report.js";
 
 /** The options of `flotillad init --restore-from`. */
@@ -51,7 +51,7 @@ export async function restoreFrom(
   for (const note of recovery.notes) say(`note: ${note}`);
   say(
     isTrial
-      ? `This is a trial: ${HELD_BACK} are held back. If this cluster is to replace the original, resume them: flotilla backup resume`
+      ? `This is a trial: ${PAUSED_IN_TRIAL} are held back. If this cluster is to replace the original, resume them: flotilla backup resume`
       : "Backups are paused, because the original cluster may still run. To resume them: flotilla backup resume",
   );
   return recovery;

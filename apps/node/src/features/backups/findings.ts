@@ -7,7 +7,7 @@ import { CLUSTER, type Known, listItems } from "./items.js";
 import { ELSEWHERE_HINT, isOnMachine } from "./location.js";
 import { lostMountsHint } from "./lost-mounts.js";
 import { isOverdue, type Result, scheduledSince } from "./schedule.js";
-import { HELD_BACK, isPaused, RESUME_HINT, settingsOf } from "./settings.js";
+import { isPaused, PAUSED_IN_TRIAL, RESUME_HINT, settingsOf } from "./settings.js";
 
 const RETRY_HINT = "fix the cause, then run flotilla backup run";
 
@@ -27,7 +27,7 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
     add(
       "warning",
       "trial-restore",
-      `it is a trial restore: ${HELD_BACK} are held back`,
+      `it is a trial restore: ${PAUSED_IN_TRIAL} are held back`,
       RESUME_HINT,
     );
     return findings;

@@ -24,7 +24,7 @@ import { backupRoutes } from "./routes.js";
 export { requireWholeRecovery } from "./recovery/losses.js";
 export { type Recovery, recover } from "./recovery/recover.js";
 export { resticVersion } from "./restic/program.js";
-export { HELD_BACK, isPaused } from "./settings.js";
+export { isPaused, PAUSED_IN_TRIAL } from "./settings.js";
 
 /** How often the leader looks for work that is due. */
 const SCHEDULE_MS = 5_000;
@@ -74,7 +74,7 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
     log,
     closing: closing.signal,
   };
-  const { holds } = data;
+  const { writerStops } = data;
   let loop: PassLoop | undefined;
   const credentialsOf = (machine: string): string[] =>
     [...view.records.backupOperation.values()]
@@ -89,7 +89,7 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
     advice: backupAdvice(context),
     checks: { cluster: () => backupFindings(context, Date.now()) },
     start({ router, units, engine }) {
-      const runTask = startTasks(router, { ...context, holds, supervisor: units.supervisor });
+      const runTask = startTasks(router, { ...context, writerStops, supervisor: units.supervisor });
       const director = {
         ...context,
         runTask,

@@ -34,7 +34,7 @@ export function requireSettings(view: ClusterView): Settings {
 }
 
 /** The things that a trial restore does not do. */
-export const HELD_BACK = "floating addresses, alerts, pools, timers, ACME orders and backups";
+export const PAUSED_IN_TRIAL = "floating addresses, alerts, pools, timers, ACME orders and backups";
 
 /** The advice for a cluster whose backups are paused. */
 export const RESUME_HINT = "if the original cluster no longer runs, run flotilla backup resume";

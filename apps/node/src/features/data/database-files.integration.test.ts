@@ -68,7 +68,7 @@ it.for([
 it("stops the writer even if the plan is older than its machine's report", async () => {
   const { world, name, report } = await start({});
   const parts = [{ name, machine: "m1", method: "copy", pause: "freeze" }];
-  const machine = { holds: { running: () => [] } };
+  const machine = { writerStops: { running: () => [] } };
   const { signal } = new AbortController();
   const capture = checkpointCapture({ ...world, ...machine }, "id", { parts }, signal);
   await report();

@@ -12,7 +12,7 @@
  * - A *volume copy* is one directory with a volume's data. One of a volume's copies is in effect, and the
  *   others are *orphans*. A *project copy* is what `up --from` makes. No other thing is called a copy here,
  *   except for the stored method `copy`, which means "as files, not as a snapshot".
- * - To *stop* a writer is to restart it and hold its start back (`Holds`). To *freeze* it is to suspend
+ * - To *stop* a writer is to restart it and delay its start (`WriterStops`). To *freeze* it is to suspend
  *   its cgroup. Either is a *pause*. A pause is only in a machine's memory, so a crash ends it.
  * - To *capture* data is to copy it while its writers run, pause them for the last changes, and let them
  *   continue (`machine/capture`). Backups and checkpoints share the class `Capture`.
@@ -60,9 +60,9 @@ import { type Replacement, replaceData } from "./controller/replace-data.js";
 import { Flusher } from "./machine/capture/flusher.js";
 import type { CaptureMachine } from "./machine/capture/writers.js";
 import { CheckpointDisk } from "./machine/checkpoint-disk.js";
-import { Holds } from "./machine/holds.js";
 import { askMachines, sessionRoute } from "./machine/routes.js";
 import { Sessions } from "./machine/sessions.js";
+import { WriterStops } from "./machine/writer-stops.js";
 import { PlaceReports } from "./place-reports.js";
 import {
   CAPTURE_CAPABILITY,
@@ -99,10 +99,10 @@ export { whileInUse } from "./machine/capture/mapped-writes.js";
 export { choosePauseNow } from "./machine/capture/writers.js";
 export { findCoveredMounts } from "./machine/covered-mounts.js";
 export { copyFiles, erase, moveContents, resolvePath, typeOf } from "./machine/files.js";
-export type { Hold } from "./machine/holds.js";
 export { InPlace, type Source } from "./machine/in-place.js";
 export { EARLIER, NOT_DATA, requireWhole } from "./machine/marks.js";
 export { mountsWithin } from "./machine/mounts.js";
+export type { StoppedWriters } from "./machine/writer-stops.js";
 export { DataMap, type DataRef, isHostPath, machineOfData } from "./map.js";
 export { type Nested, nest } from "./nesting.js";
 export { below, type Place, type Relation, relationOf, subpathIn, whyNotData } from "./places.js";
@@ -121,12 +121,12 @@ export {
 export { grantCommand, isOwnDirectory, mountedBy, writersBesideCopy } from "./sharing.js";
 export { replacedBy, restartedOthers, restartWarning } from "./targets.js";
 export { declaredPathOf, type Known, listUses, type Use, usesOfUnit } from "./uses.js";
-export type { Coordinator, Holds };
+export type { Coordinator, WriterStops };
 
 /** The services that the data layer offers to other features. */
 export interface Data extends Feature {
   /** Pauses this machine's units. */
-  readonly holds: Holds;
+  readonly writerStops: WriterStops;
   /** Brings the real paths in the map up to date. */
   readonly places: Pick<PlaceReports, "refresh">;
   /** Has this machine's containers save what they keep in memory. */
@@ -172,10 +172,17 @@ async function openData(
   const closing = new AbortController();
 
   // Every machine pauses its own units, captures and replaces its own data, and reports its real paths.
-  const holds = new Holds(log);
+  const writerStops = new WriterStops(log);
   const disk = new CheckpointDisk(volumes.local, resolve(directory.path));
   const flusher = new Flusher(directory.commands);
-  const machine = { view, models, holds, flusher, freeze: volumes.freeze, layerOf: images.layerOf };
+  const machine = {
+    view,
+    models,
+    writerStops,
+    flusher,
+    freeze: volumes.freeze,
+    layerOf: images.layerOf,
+  };
   const sessions = new Sessions({ ...machine, machineId, log, disk, closing: closing.signal });
   const places = new PlaceReports({
     store,
@@ -201,7 +208,7 @@ async function openData(
 
   return {
     // Services for other features.
-    holds,
+    writerStops,
     places,
     flusher,
     machine,
@@ -212,12 +219,12 @@ async function openData(
 
     // Additions to the core and to volumes.
     capabilities,
-    hooks: [holds],
+    hooks: [writerStops],
     contributions: [VOLUME_WAITS.contribute((model) => sessions.whyWaits(model))],
     checks: { cluster: () => sharingFindings({ view, models, ownership }) },
 
     start({ router, units, engine }) {
-      holds.start(units);
+      writerStops.start(units);
       flusher.start(units.supervisor);
       places.start({ router, units });
 

@@ -153,7 +153,7 @@ export const CHECKPOINT_KINDS = {
     writer: "machine",
     followers: "machine",
   },
-  /** By ID. A machine holds back the units whose data is being replaced. */
+  /** By ID. A machine starts no unit whose data is being replaced. */
   checkpoint: {
     folder: "checkpoints",
     schema: CheckpointSchema,

@@ -19,12 +19,12 @@ export async function loadImageArchive(
   archive: AsyncIterable<Uint8Array>,
 ): Promise<void> {
   const { openImageStore } = await import("@flotilla/image");
-  const { hold } = await import("./service/held.js");
+  const { keepImage } = await import("./service/kept.js");
   await using store = await openImageStore({ directory: join(dataDirectory, "images") });
   await using lease = store.lease();
   await store.load(archive, { lease, platform: "any", mapTag: () => undefined });
   if ((await store.get(digest)) === undefined) {
     throw new NodeError("failed", "the archive has another image");
   }
-  await hold(store, digest);
+  await keepImage(store, digest);
 }

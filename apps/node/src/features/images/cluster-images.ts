@@ -123,7 +123,7 @@ export class ClusterImages {
         hint: `flotilla image tag ${body.reference} REGISTRY/NAME:TAG`,
       });
     }
-    await local.hold(digest, { ...options, credentials: body.credentials });
+    await local.keep(digest, { ...options, credentials: body.credentials });
     const credentials = await logins.for(reference, body.credentials);
     await options.onProgress?.({ type: "status", text: `Pushing ${reference}` });
     const pushed = await service.run("push", { digest, reference, credentials }, options);

@@ -260,7 +260,7 @@ async function openImages(
     layerOf: (unit) => containers.layerOf(unit),
     withoutRegistry: () => imagesWithoutRegistry(view),
     async save(digest, cancel, read) {
-      await local.hold(digest, { signal: cancel });
+      await local.keep(digest, { signal: cancel });
       await service.export([{ image: digest, tags: [] }], cancel, read);
     },
     rolloutGate: new ImageGate(context),

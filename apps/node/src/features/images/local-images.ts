@@ -86,7 +86,7 @@ export class LocalImages {
   }
 
   /** Like `fetch`, and announces the copy. */
-  async hold(digest: string, options: FetchOptions = {}): Promise<void> {
+  async keep(digest: string, options: FetchOptions = {}): Promise<void> {
     await this.fetch(digest, options);
     await this.announce(digest);
   }

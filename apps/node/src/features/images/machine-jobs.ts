@@ -20,7 +20,7 @@ import { buildTrust } from "./trust/base-images.js";
 
 /** The work that a manager can give to any machine, itself included. */
 export interface MachineJobs {
-  /** Fetches an image and announces the copy. */
+  /** Fetches an image and announces the copy (`LocalImages.keep`). Other releases call it by this name. */
   hold: { takes: { digest: string; credentials?: CredentialsByRegistry }; gives: null };
   /** Starts the image service, because a `hold` is about to follow. */
   wake: { takes: null; gives: null };
@@ -70,7 +70,7 @@ export function machineHandlers(parts: MachineParts): MachineHandlers {
     attach,
     wake: () => service.wake().then(() => null),
     async hold({ digest, credentials }, options) {
-      await local.hold(digest, { ...options, credentials });
+      await local.keep(digest, { ...options, credentials });
       return null;
     },
     async build(body, options) {

@@ -16,7 +16,7 @@ export interface ReplicatorOptions {
   readonly models: UnitModels;
   readonly machineId: string;
   readonly catalog: Catalog;
-  readonly local: Pick<LocalImages, "hold" | "announceFailure">;
+  readonly local: Pick<LocalImages, "keep" | "announceFailure">;
   /** Lists the units that may start here at short notice. */
   readonly expected?: () => readonly string[];
   readonly signal: AbortSignal;
@@ -92,7 +92,7 @@ export class Replicator {
     void (async () => {
       const task = backgroundTask(log, `copy the image ${digest} to this machine`);
       try {
-        await local.hold(digest, { reference, signal });
+        await local.keep(digest, { reference, signal });
         this.#retries.delete(digest);
         log.info({ digest }, "image copied to this machine");
         task.succeeded();

@@ -21,7 +21,10 @@ export interface Route {
   readonly isSuspended?: boolean;
 }
 
-/** A protected route that a deployment adds, removes or moves, or whose service `rm` has removed. */
+/**
+ * A protected route that a deployment adds, removes or moves, or whose service `rm` has removed. It stays
+ * closed while no unit serves it.
+ */
 export interface Hold {
   readonly project: string;
   readonly rule: IngressRule;

@@ -16,7 +16,7 @@ export interface Conversion {
   readonly plain: CopyName;
   readonly converted: CopyName;
   /** Tells whether the move keeps units from starting on the plain copy, until it is over. */
-  readonly isHeld: () => boolean;
+  readonly blocksStarts: () => boolean;
 }
 
 /**
@@ -26,7 +26,7 @@ export interface Conversion {
 export async function convertLive(
   { view }: Pick<VolumeContext, "view">,
   local: LocalVolumes,
-  { plain, converted, isHeld }: Conversion,
+  { plain, converted, blocksStarts }: Conversion,
   signal: AbortSignal,
 ): Promise<boolean> {
   const source = await realpath(await local.expect(plain));
@@ -34,7 +34,7 @@ export async function convertLive(
     await local.reportPrecopied(plain, converted.id, signal);
     return false;
   }
-  const isReleased = (): boolean => isHeld() && local.usersOf(plain).length === 0;
+  const isReleased = (): boolean => blocksStarts() && local.usersOf(plain).length === 0;
   await local.disk.pool.reserve((await diskUsage(source, signal)) + RESERVE_BYTES);
   await local.disk.createSubvolume(converted, async (directory) => {
     const sync = (): Promise<string> => runProgram(["sync", "--file-system", directory], signal);

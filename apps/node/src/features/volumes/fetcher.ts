@@ -14,7 +14,7 @@ type MovedVolume = VolumeMove["volumes"][number];
 /** The state that the copies of one move share. */
 interface MoveProgress {
   /** Tells whether the move keeps units from starting, until it is over. */
-  readonly isHeld: () => boolean;
+  readonly blocksStarts: () => boolean;
   /** Lets one volume at a time use the network and the disks. */
   readonly turns: Serial;
   readonly signal: AbortSignal;
@@ -58,17 +58,17 @@ export class Fetcher {
       if (move.to !== machineId || move.failure !== undefined || this.#running.has(id)) continue;
       const abort = new AbortController();
       this.#running.set(id, abort);
-      const isHeld = (): boolean => {
+      const blocksStarts = (): boolean => {
         const current = view.records.volumeMove.get(id)?.value;
         return current !== undefined && !current.warming && current.failure === undefined;
       };
-      this.#copyAll(move, isHeld, abort.signal);
+      this.#copyAll(move, blocksStarts, abort.signal);
     }
   }
 
-  #copyAll(move: VolumeMove, isHeld: () => boolean, signal: AbortSignal): void {
+  #copyAll(move: VolumeMove, blocksStarts: () => boolean, signal: AbortSignal): void {
     const converted = convertedBy(move);
-    const progress = { isHeld, turns: new Serial(), signal };
+    const progress = { blocksStarts, turns: new Serial(), signal };
     // The units stop only when all volumes are precopied, so none can wait for the end of another.
     for (const volume of move.volumes) {
       if (!volume.fetch || volume.snapshot) continue;
@@ -96,35 +96,35 @@ export class Fetcher {
     } while (!signal.aborted);
   }
 
-  async #convert(volume: MovedVolume, { isHeld, signal }: MoveProgress): Promise<void> {
+  async #convert(volume: MovedVolume, { blocksStarts, signal }: MoveProgress): Promise<void> {
     // An earlier daemon may have completed it.
     if (await this.#local.disk.has(volume)) return;
     const plain = { name: volume.name, id: volume.previous!.id };
-    const conversion = { plain, converted: volume, isHeld };
+    const conversion = { plain, converted: volume, blocksStarts };
     if (await convertLive(this.#context, this.#local, conversion, signal)) return;
-    await waitUntil(this.#context.view, signal, isHeld);
+    await waitUntil(this.#context.view, signal, blocksStarts);
     await this.#fetch(volume, signal);
   }
 
   async #transfer(volume: MovedVolume, progress: MoveProgress): Promise<void> {
-    const { isHeld, turns, signal } = progress;
-    if (volume.precopy && !isHeld() && (await this.#tryPrecopy(volume, progress))) return;
-    await waitUntil(this.#context.view, signal, isHeld);
+    const { blocksStarts, turns, signal } = progress;
+    if (volume.precopy && !blocksStarts() && (await this.#tryPrecopy(volume, progress))) return;
+    await waitUntil(this.#context.view, signal, blocksStarts);
     await turns.run(() => this.#fetch(volume, signal));
   }
 
   /** Returns false if the whole volume has to be copied while its units are stopped. */
   async #tryPrecopy(volume: MovedVolume, progress: MoveProgress): Promise<boolean> {
     const { view, log } = this.#context;
-    const { isHeld, turns, signal } = progress;
+    const { blocksStarts, turns, signal } = progress;
     const request = requestFor(volume, signal);
-    const untilHeld = async (): Promise<void> => {
+    const untilStartsAreBlocked = async (): Promise<void> => {
       await this.#retry(volume, signal, () => this.#source.precopied(...request));
-      await waitUntil(view, signal, isHeld);
+      await waitUntil(view, signal, blocksStarts);
     };
 
     try {
-      const options = { source: this.#source, request, turns, untilHeld };
+      const options = { source: this.#source, request, turns, untilStartsAreBlocked };
       await precopy(this.#local, volume, options);
       return true;
     } catch (error) {
@@ -132,7 +132,7 @@ export class Fetcher {
       if (lacksRoom || signal.aborted) throw error;
       log.warn({ volume: volume.name, reason: messageOf(error) }, "cannot copy a volume in use");
     }
-    await untilHeld();
+    await untilStartsAreBlocked();
     return false;
   }
 

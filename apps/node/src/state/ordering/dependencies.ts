@@ -51,7 +51,7 @@ export function awaitedElsewhere(
  * Like {@link awaitedElsewhere}, for a loaded unit whose start is being held back. Undefined for
  * any other unit.
  */
-export function heldBackBy(
+export function awaitedDependencies(
   name: string,
   view: ClusterView,
   models: UnitModels,

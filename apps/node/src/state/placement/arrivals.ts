@@ -1,7 +1,7 @@
 // The one answer to "does a drain still wait for this unit?", for the engine, the API and pools.
 
 import type { UnitModel } from "@flotilla/units";
-import { heldBackBy } from "../ordering/dependencies.js";
+import { awaitedDependencies } from "../ordering/dependencies.js";
 import type { StateRecord } from "../records.js";
 import { isBatch } from "../runs/launch.js";
 import { isClosed, runOf, staysFinished } from "../runs/run.js";
@@ -54,7 +54,7 @@ export function isStarting(unit: string, view: ClusterView, models: UnitModels):
   if (file === undefined || view.desired.get(unit)?.value.state !== "launched") return false;
   const { model } = models.get(unit, file);
   if (model?.fleet.global || staysFinished(runOf(view, unit))) return false;
-  if ((heldBackBy(unit, view, models)?.needed.length ?? 0) > 0) return false;
+  if ((awaitedDependencies(unit, view, models)?.needed.length ?? 0) > 0) return false;
   const machine = view.schedule.get(unit)?.value.machine;
   if (machine === undefined) return view.states.has(unit);
   const beside = (other: string): StateRecord | undefined =>

@@ -76,12 +76,12 @@ describe.runIf(canSave).each(installedBuilds("restic"))(
     });
 
     it("keeps its skeleton through a failed upload and a stop of its writer, but not without its snapshot", async () => {
-      const { backUp, change, hooks, save, holds, restic, parents } = await start();
+      const { backUp, change, hooks, save, writerStops, restic, parents } = await start();
       await backUp();
       await change("echo new >>data/c/1");
       hooks.upload = () => Promise.reject(new Error("unreachable"));
       expect((await save()).data.error).toBe("unreachable");
-      holds.running = () => [];
+      writerStops.running = () => [];
       expect(await backUp()).toBe(1);
 
       await restic.run(["forget", parents["volume:data"]], { signal });

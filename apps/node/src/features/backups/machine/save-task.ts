@@ -1,5 +1,5 @@
 import type { LocalSupervisor } from "@flotilla/supervisor";
-import type { Holds } from "../../data/index.js";
+import type { WriterStops } from "../../data/index.js";
 import type { BackupContext } from "../context.js";
 import type { Item } from "../items.js";
 import type { BackupTags } from "../restic/snapshots.js";
@@ -48,6 +48,6 @@ export type Method = Exclude<Item["method"], "none">;
 
 /** The parts of a machine that saving depends on. */
 export interface SaverParts extends BackupContext {
-  readonly holds: Holds;
+  readonly writerStops: WriterStops;
   readonly supervisor: LocalSupervisor;
 }

@@ -196,14 +196,14 @@ export class Saver {
     }
     await capture.precopy();
 
-    const stopping = machine.holds
+    const stopping = machine.writerStops
       .running((model) => capture.stops(model))
       .map(({ name }) => name.name);
     const serving = stopping.filter((unit) => conditionOf(machine, unit) === "serving");
     if (stopping.length > 0)
       await report({ type: "status", text: `stopping ${stopping.join(", ")}` });
 
-    const hold = await capture.stop();
+    const stop = await capture.stop();
     const frozen = await capture.freeze();
     await capture.snapshot();
     await capture.copyLast();
@@ -212,7 +212,7 @@ export class Saver {
       const seconds = (capture.frozenMs / 1_000).toFixed(1);
       void report({ type: "status", text: `froze ${frozen.join(", ")} for ${seconds} s` });
     }
-    if (hold) await awaitReturn(machine, hold, serving, this.#job);
+    if (stop) await awaitReturn(machine, stop, serving, this.#job);
     // Deployments need not wait for the uploads.
     if (this.#task.drafts?.stops) void report({ type: RESUMED } as never);
     await capture.finish();

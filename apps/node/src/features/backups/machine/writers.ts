@@ -1,6 +1,6 @@
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { unitStatus } from "../../../agent/host/unit-status.js";
-import { DataMap, type Hold } from "../../data/index.js";
+import { DataMap, type StoppedWriters } from "../../data/index.js";
 import { waitUntil } from "../../volumes/index.js";
 import type { BackupContext, Job } from "../context.js";
 import type { Item } from "../items.js";
@@ -14,7 +14,9 @@ const RETURN_MS = 5 * 60_000;
 /** Lists the writers of these items that run on this machine. */
 export function runningWriters(machine: SaverParts, items: readonly Item[]): string[] {
   const map = new DataMap(machine);
-  return machine.holds.running((model) => map.writes(model, items)).map(({ name }) => name.name);
+  return machine.writerStops
+    .running((model) => map.writes(model, items))
+    .map(({ name }) => name.name);
 }
 
 /**
@@ -23,7 +25,7 @@ export function runningWriters(machine: SaverParts, items: readonly Item[]): str
  */
 export async function awaitReturn(
   machine: Machine,
-  { units, since }: Hold,
+  { units, since }: StoppedWriters,
   serving: readonly string[],
   { signal, report }: Job,
 ): Promise<void> {

@@ -26,7 +26,7 @@ function start(delays = {}) {
   const parts = {
     view,
     disk: { measure: async () => ({}) },
-    holds: { block: () => undefined },
+    writerStops: { block: () => undefined },
     closing: new AbortController().signal,
   };
   const sessions = new Map(

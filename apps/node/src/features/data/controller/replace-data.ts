@@ -221,7 +221,7 @@ async function write(
     signal.throwIfAborted();
     const known = view.records.checkpoint.get(id);
     const isOpen = known === undefined ? isNew : known.value.state === "taking";
-    if (!isOpen || !isHeld(view, holder))
+    if (!isOpen || !hasClaim(view, holder))
       throw new NodeError("failed", "the restore was interrupted");
     const compare = [
       unchanged(keys.of("checkpoint", id), known?.modRevision ?? 0),
@@ -236,7 +236,7 @@ async function write(
   throw new NodeError("store-unavailable", "the store does not accept the restore");
 }
 
-function isHeld(view: ClusterView, holder: string): boolean {
+function hasClaim(view: ClusterView, holder: string): boolean {
   return operationsOf(view).some((claim) => claim.holder === holder);
 }
 
@@ -261,7 +261,7 @@ async function discard(
   }
   const known = view.records.checkpoint.get(id)?.value;
   // The leader discards no attempt that has its claim, so a record that is gone was installed.
-  if (known === undefined) return isHeld(view, holder) ? "committed" : "unknown";
+  if (known === undefined) return hasClaim(view, holder) ? "committed" : "unknown";
   if (known.state === "taking") return "unknown";
   return known.staged?.committed ? "committed" : "discarded";
 }

@@ -5,12 +5,12 @@ import { Capture } from "./capture/capture.js";
 import { type Copy, copyInSteps } from "./capture/copy.js";
 import type { CaptureMachine } from "./capture/writers.js";
 import type { CheckpointDisk } from "./checkpoint-disk.js";
-import type { Holds, UnitFilter } from "./holds.js";
+import type { UnitFilter, WriterStops } from "./writer-stops.js";
 
 /** The parts of the daemon that capture a checkpoint. */
 export interface CheckpointMachine extends CaptureMachine {
   readonly disk: CheckpointDisk;
-  readonly holds: CaptureMachine["holds"] & Pick<Holds, "published">;
+  readonly writerStops: CaptureMachine["writerStops"] & Pick<WriterStops, "published">;
 }
 
 /** The reason that a writer shows while its start waits. */

@@ -43,7 +43,7 @@ async function commit(content: string, more = {}) {
     ...cluster,
     log,
     machineId: "m2",
-    holds: { block: () => {} },
+    writerStops: { block: () => {} },
     disk: new CheckpointDisk({}, `${root}/node`),
     layerOf: () => `${root}/layer`,
     closing: signal,

@@ -16,8 +16,8 @@ import {
   PAUSED,
   REPLACING,
 } from "./checkpoint-capture.js";
-import type { UnitFilter } from "./holds.js";
 import type { Source } from "./in-place.js";
+import type { UnitFilter } from "./writer-stops.js";
 
 /** The parts of the daemon that {@link Sessions} uses. */
 export interface SessionOptions
@@ -55,7 +55,7 @@ export class Sessions {
 
   constructor(options: SessionOptions) {
     this.#options = options;
-    options.holds.block((model) => this.#awaitsData(model), REPLACING);
+    options.writerStops.block((model) => this.#awaitsData(model), REPLACING);
     options.closing.addEventListener("abort", () => {
       for (const id of this.#open.keys()) void this.#close(id);
     });
@@ -162,7 +162,7 @@ export class Sessions {
     record: CheckpointRecord,
     session: Session,
   ): Promise<Report> {
-    const { disk, holds, view } = this.#options;
+    const { disk, writerStops, view } = this.#options;
     const { parts, restore, staged = { from: id, targets: [] } } = record;
     const { signal } = session.abort;
     const { capture } = session;
@@ -171,8 +171,8 @@ export class Sessions {
         return restore ? {} : { sizes: await disk.measure(parts, record.staged, signal) };
       case "quiesce": {
         const isAwaited: UnitFilter = (model) => isBatchOrOneOff(model) && capture.stops(model);
-        session.jobBlock ??= holds.block(isAwaited, restore ? REPLACING : PAUSED);
-        return { jobs: holds.running(isAwaited).map(({ name }) => name.name) };
+        session.jobBlock ??= writerStops.block(isAwaited, restore ? REPLACING : PAUSED);
+        return { jobs: writerStops.running(isAwaited).map(({ name }) => name.name) };
       }
       case "precopy":
         await capture.reviewPauses();
@@ -184,9 +184,10 @@ export class Sessions {
       case "stop": {
         // Read the record that blocks the units, so that they stay stopped if this session ends.
         if (restore) await view.refresh({ signal });
-        const hold = await capture.stop();
+        const stop = await capture.stop();
         // Publish the stops, or the deployment would take a stopped writer for a failed or ready one.
-        if (parts.length > 0) await Promise.all([disk.flush(parts), hold && holds.published()]);
+        if (parts.length > 0)
+          await Promise.all([disk.flush(parts), stop && writerStops.published()]);
         return {};
       }
       case "freeze":

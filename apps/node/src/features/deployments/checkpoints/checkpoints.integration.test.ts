@@ -288,7 +288,7 @@ describe("a rollback with data", () => {
       const { id } = await world.submit(ROLLBACK);
       world.hooks.around = async (name, work) => {
         if (name !== "stage m2") return work();
-        expect([world.isHeld("db", "m2"), world.isHeld("web", "m1")]).toEqual([true, true]);
+        expect([world.isBlocked("db", "m2"), world.isBlocked("web", "m1")]).toEqual([true, true]);
         const home = world.view.records.volume.get("shop_db").value;
         if (event.includes("started"))
           await world.put("desired", "shop-web@1.service", { state: "launched" });

@@ -32,7 +32,7 @@ async function disturbed(world: World, request, fault, moment: number, check = (
   });
   world.hooks.around = (_, work) => work();
   expect([[...world.paused], world.leftovers()], `moment ${moment}`).toEqual([[], []]);
-  expect([world.isHeld("db", "m2"), world.isHeld("web", "m1")]).toEqual([false, false]);
+  expect([world.isBlocked("db", "m2"), world.isBlocked("web", "m1")]).toEqual([false, false]);
   return { ...info, wasDisturbed: seen > moment };
 }
 
@@ -84,8 +84,8 @@ describe.each(Object.entries(FAULTS))("if %s", { timeout: 120_000 }, (name, faul
     function check() {
       const [db, web] = world.versions();
       const [ofDb, ...ofWeb] = world.data();
-      if (db !== "loaded" && !world.isHeld("db", "m2")) expect(ofDb).toBe(`data of ${db}`);
-      if (web !== "loaded" && !world.isHeld("web", "m1"))
+      if (db !== "loaded" && !world.isBlocked("db", "m2")) expect(ofDb).toBe(`data of ${db}`);
+      if (web !== "loaded" && !world.isBlocked("web", "m1"))
         expect(ofWeb).toEqual(Array(2).fill(`data of ${web}`));
       expect(web).toBe(db);
     }

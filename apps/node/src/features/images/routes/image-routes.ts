@@ -72,7 +72,7 @@ export function imageReadRoutes(router: Router, options: ImageRoutesOptions): vo
       const { digest, tag } = await find(name, caller);
       tagsByDigest.set(digest, [...(tagsByDigest.get(digest) ?? []), ...(tag ? [tag] : [])]);
     }
-    for (const digest of tagsByDigest.keys()) await local.hold(digest, { signal });
+    for (const digest of tagsByDigest.keys()) await local.keep(digest, { signal });
     const entries = [...tagsByDigest].map(([image, tags]) => ({ image, tags }));
     await service.export(entries, signal, (archive) =>
       pipeline(archive, response.writeHead(200, { "content-type": "application/x-tar" })),
@@ -87,7 +87,7 @@ export function imageReadRoutes(router: Router, options: ImageRoutesOptions): vo
         hint: `flotilla image tag ${name} aci://NAME:VERSION`,
       });
     }
-    await local.hold(digest, { signal });
+    await local.keep(digest, { signal });
     await service.export({ digest, reference }, signal, (archive) =>
       pipeline(archive, response.writeHead(200, { "content-type": "application/octet-stream" })),
     );

@@ -8,7 +8,7 @@ import { toJobError } from "../../../job-error.js";
 import type { AciExport, AciImport, ImportedImage, ServiceSettings } from "../jobs.js";
 import { parseReference } from "../references.js";
 import { type Handlers, type JobContext, transferOptions } from "./handler.js";
-import { hold, summarize } from "./held.js";
+import { keepImage, summarize } from "./kept.js";
 import type { Transfers } from "./transfers.js";
 
 const library = () => import("@flotilla/image/aci");
@@ -48,7 +48,7 @@ export function aciHandlers(
     const { image, reference, signers, notApplied } = imported;
     // Unpacking checks the layers before the cluster accepts the image.
     if (transfers.unpacks) await store.unpack(image.digest, transferOptions(context));
-    await hold(store, image.digest);
+    await keepImage(store, image.digest);
     for (const text of notApplied) {
       await context.report({ type: "warning", text: `not applied: ${text}` });
     }

@@ -9,7 +9,7 @@ import type { BuildResult, Jobs, NamedImage, ServiceSettings } from "../jobs.js"
 import { callerOnly, mayBeInRegistry, parseReference } from "../references.js";
 import { checkBaseImage } from "../trust/base-images.js";
 import type { JobContext } from "./handler.js";
-import { hold, summarize } from "./held.js";
+import { keepImage, summarize } from "./kept.js";
 import { signatureHandlers } from "./signatures.js";
 import { outOfMemory, stepLimits } from "./step-limits.js";
 import type { Transfers } from "./transfers.js";
@@ -92,7 +92,7 @@ export class Builds {
     }).catch((error: unknown) => {
       throw outOfMemory(error, limits?.memoryMaxBytes, confined);
     });
-    await hold(this.#store, image.digest);
+    await keepImage(this.#store, image.digest);
     return { image: { ...summarize(image), ...(key && { buildKey: key }) }, bases };
   }
 

@@ -5,7 +5,7 @@ import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { parseCertificates } from "@flotilla/image/registry";
 import type { NamedImage } from "../jobs.js";
 import { type Handlers, type JobContext, transferOptions } from "./handler.js";
-import { createdAtOf, heldDigests, hold, release, summarize } from "./held.js";
+import { createdAtOf, keepImage, keptDigests, releaseImage, summarize } from "./kept.js";
 import type { Transfers } from "./transfers.js";
 
 type StoreJobs =
@@ -55,11 +55,11 @@ export function storeHandlers(store: ImageStore, transfers: Transfers): Pick<Han
     },
     load: (_, context) => load(store, transfers.unpacks, context),
     async collect({ drop, keep, buildCache = false, unusedLayers }) {
-      for (const digest of drop) await release(store, digest);
+      for (const digest of drop) await releaseImage(store, digest);
       for (const image of keep === undefined ? [] : await store.list()) {
         if (Date.now() - Date.parse(image.storedAt) < NEW_IMAGE_MS) continue;
-        const strays = heldDigests(image.tags).filter((digest) => !keep?.includes(digest));
-        for (const digest of strays) await release(store, digest);
+        const strays = keptDigests(image.tags).filter((digest) => !keep?.includes(digest));
+        for (const digest of strays) await releaseImage(store, digest);
       }
       const { pruneBuildCache } = await import("@flotilla/image/build");
       const cacheBytes = keep === undefined ? 0 : await pruneBuildCache(store, { all: buildCache });
@@ -93,7 +93,7 @@ async function load(
   for (const tag of loaded.flatMap(({ tags }) => tags)) await store.untag(prefix + tag);
   // Unpacking checks the layers before the cluster accepts the image.
   if (unpack) for (const { digest } of loaded) await store.unpack(digest, options);
-  for (const { digest } of loaded) await hold(store, digest);
+  for (const { digest } of loaded) await keepImage(store, digest);
   return loaded;
 }
 

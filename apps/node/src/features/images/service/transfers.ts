@@ -30,7 +30,7 @@ import type {
 import { displayName, isDigest } from "../references.js";
 import { accessOptions, connectionOptions } from "../registry-access.js";
 import { type JobContext, transferOptions } from "./handler.js";
-import { hold, summarize } from "./held.js";
+import { keepImage, summarize } from "./kept.js";
 import { peerSource, withManifestsFrom } from "./peer-source.js";
 
 /** Errors that another source cannot fix. */
@@ -134,7 +134,7 @@ export class Transfers {
       });
     } else if (this.unpacks)
       await this.#store.unpack(digest, { ...options, onProgress: undefined });
-    await hold(this.#store, digest);
+    await keepImage(this.#store, digest);
   }
 
   /** Reads an image's manifest and configuration, without its layers. */

@@ -7,7 +7,7 @@ import { ACI_MANIFEST_LABEL, type Image, ImageError, type ImageStore } from "@fl
 import { makeDirectories } from "@flotilla/internal/node";
 import type { PreparedImage } from "@flotilla/supervisor";
 import { type Handlers, type JobContext, transferOptions } from "./handler.js";
-import { hold, summarize } from "./held.js";
+import { keepImage, summarize } from "./kept.js";
 import { forgetOwner, isOwnedBy, recordOwner } from "./layer-owner.js";
 
 type LayerJobs = "prepare" | "adopt" | "changes" | "commit" | "discard";
@@ -95,7 +95,7 @@ export function writableLayerHandlers(store: ImageStore, root: string): Pick<Han
         ];
         const options = { parent: parent.digest, layers, history, created, author, lease };
         const image = await store.createImage({ ...options, verbatim: true });
-        await hold(store, image.digest);
+        await keepImage(store, image.digest);
         return summarize(image);
       }),
     async discard({ containers }) {

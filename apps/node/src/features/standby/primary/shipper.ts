@@ -17,7 +17,7 @@ const CHECK_MS = 30_000;
 /** With less free space, the pool cannot grow, and the units need the space that snapshots hold. */
 const FULL_BYTES = 64 << 20;
 /** In a full pool, a transfer may hold its snapshots this long, unless it serves a move. */
-const HOLD_MS = 30_000;
+const KEEP_SNAPSHOTS_MS = 30_000;
 
 /** One transfer of a group. It is aborted if `signature` no longer describes the group. */
 interface Round {
@@ -25,7 +25,7 @@ interface Round {
   readonly abort: AbortController;
   readonly done: Promise<void>;
   /** When a full pool takes precedence over it. */
-  readonly holdsUntil: number;
+  readonly keepsSnapshotsUntil: number;
 }
 
 /** Ships snapshots of this machine's standby volumes. A slow standby never delays the units. */
@@ -93,7 +93,7 @@ export class Shipper implements AsyncDisposable {
       const round = this.#rounds.get(name);
       const standby = view.records.volume.get(name)?.value.standby?.machine ?? "";
       const isStuck = round
-        ? round.holdsUntil < steadyNow()
+        ? round.keepsSnapshotsUntil < steadyNow()
         : !view.machines.has(standby) || this.#lease.progressOf(name)?.error !== undefined;
       if (!isStuck) continue;
       round?.abort.abort();
@@ -184,8 +184,9 @@ export class Shipper implements AsyncDisposable {
       for (const name of volumes) this.#rounds.delete(name);
       this.#loop.wake();
     });
-    const holdsUntil = move === undefined ? steadyNow() + HOLD_MS : Infinity;
-    for (const name of volumes) this.#rounds.set(name, { signature, abort, done, holdsUntil });
+    const keepsSnapshotsUntil = move === undefined ? steadyNow() + KEEP_SNAPSHOTS_MS : Infinity;
+    for (const name of volumes)
+      this.#rounds.set(name, { signature, abort, done, keepsSnapshotsUntil });
     return Infinity;
   }
 

@@ -81,7 +81,7 @@ function start(name: string, hooks) {
     source,
     request: ["m1", COPY, signal],
     turns: new Serial(),
-    untilHeld: async () => hooks.beforeStop?.(original),
+    untilStartsAreBlocked: async () => hooks.beforeStop?.(original),
   };
   return { original, disk, sent, done: precopy({ disk, extract }, COPY, options) };
 }

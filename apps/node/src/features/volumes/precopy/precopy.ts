@@ -28,14 +28,14 @@ export interface PrecopyOptions {
   /** Orders the passes of a move's volumes. */
   readonly turns: Serial;
   /** Reports the first pass, and resolves once the move keeps the units from starting. */
-  readonly untilHeld: () => Promise<void>;
+  readonly untilStartsAreBlocked: () => Promise<void>;
 }
 
 /** Creates a verified copy of a volume on another machine. If it rejects, nothing remains. */
 export async function precopy(
   local: Pick<LocalVolumes, "disk" | "extract">,
   copy: CopyName,
-  { source, request, turns, untilHeld }: PrecopyOptions,
+  { source, request, turns, untilStartsAreBlocked }: PrecopyOptions,
 ): Promise<void> {
   const [, , signal] = request;
   await using work = await local.disk.workDirectory();
@@ -52,7 +52,7 @@ export async function precopy(
       await run("match", await source.fingerprints(...request));
     });
 
-    await untilHeld();
+    await untilStartsAreBlocked();
     await source.released(...request);
 
     await turns.run(async () => {

@@ -3,7 +3,7 @@ import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../../errors.js";
 import type { CapturedData } from "../../capture-choice.js";
 import { DataMap } from "../../map.js";
-import type { Hold, UnitFilter } from "../holds.js";
+import type { StoppedWriters, UnitFilter } from "../writer-stops.js";
 import type { Copy } from "./copy.js";
 import { findJournal } from "./journals.js";
 import { Pause } from "./pause.js";
@@ -108,21 +108,21 @@ export class Capture<Data extends CapturedData = CapturedData> implements AsyncD
 
   /** Stops those of these units that must stop. The others keep serving meanwhile. It is optional. */
   async stopEarly(units: readonly string[]): Promise<void> {
-    const hold = await this.#stop(({ name }) => units.includes(name.name));
-    if (hold.units.length > 0) await this.#catchUp();
+    const stop = await this.#stop(({ name }) => units.includes(name.name));
+    if (stop.units.length > 0) await this.#catchUp();
   }
 
   /** Stops the writers that cannot be frozen, and prepares the freeze. From now on, no writer starts. */
-  async stop(): Promise<Hold | undefined> {
+  async stop(): Promise<StoppedWriters | undefined> {
     const { alsoStops, signal } = this.#plan;
     const stopped = this.#pausedBy("stop");
-    let hold: Hold | undefined;
-    if (alsoStops || this.#stoppedInstead.size > 0) hold = await this.#stop();
-    else if (stopped.length > 0) hold = await this.#attempt(stopped, () => this.#stop());
+    let stop: StoppedWriters | undefined;
+    if (alsoStops || this.#stoppedInstead.size > 0) stop = await this.#stop();
+    else if (stopped.length > 0) stop = await this.#attempt(stopped, () => this.#stop());
 
     const frozen = this.#pausedBy("freeze");
     if (frozen.length > 0) await this.#attempt(frozen, () => this.#pause.settle(signal));
-    return hold;
+    return stop;
   }
 
   /** Freezes the writers that still run, and returns them. */
@@ -222,10 +222,10 @@ export class Capture<Data extends CapturedData = CapturedData> implements AsyncD
     return this.#forEach(this.#members, async ({ copy }) => copy?.catchUp());
   }
 
-  async #stop(only?: UnitFilter): Promise<Hold> {
-    const hold = await this.#pause.stop(this.#plan.signal, only);
-    this.#hasPausedUnits ||= hold.units.length > 0;
-    return hold;
+  async #stop(only?: UnitFilter): Promise<StoppedWriters> {
+    const stop = await this.#pause.stop(this.#plan.signal, only);
+    this.#hasPausedUnits ||= stop.units.length > 0;
+    return stop;
   }
 
   /** If a writer has run meanwhile, all data that needed the freeze fails. */

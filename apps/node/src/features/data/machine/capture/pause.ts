@@ -1,10 +1,10 @@
 import type { UnitModel } from "@flotilla/units";
 import type { Frozen, Volumes } from "../../../volumes/index.js";
-import type { Hold, Holds, UnitFilter } from "../holds.js";
+import type { StoppedWriters, UnitFilter, WriterStops } from "../writer-stops.js";
 
 /** The parts of the daemon that pause units. */
 export interface PauseOptions extends Pick<Volumes, "freeze"> {
-  readonly holds: Pick<Holds, "hold" | "block" | "running" | "spawned">;
+  readonly writerStops: Pick<WriterStops, "stop" | "block" | "running" | "spawned">;
 }
 
 /** The units that a capture pauses. One that is in both groups stops. */
@@ -24,7 +24,7 @@ export class Pause {
   longestMs = 0;
   readonly #options: PauseOptions;
   readonly #writers: Writers;
-  #holds: Hold[] = [];
+  #stops: StoppedWriters[] = [];
   /** Keeps the writers that are to be frozen from starting. */
   #block: Disposable | undefined;
   #frozen: Frozen | undefined;
@@ -35,26 +35,27 @@ export class Pause {
   }
 
   /** Stops the writers that cannot be frozen, or only some of them. Their jobs are left to finish. */
-  async stop(signal: AbortSignal, only: UnitFilter = () => true): Promise<Hold> {
+  async stop(signal: AbortSignal, only: UnitFilter = () => true): Promise<StoppedWriters> {
     const { stopped, reason } = this.#writers;
     const isChosen = (model: UnitModel): boolean => stopped(model) && only(model);
-    const hold = await this.#options.holds.hold(isChosen, signal, reason);
-    this.#holds.push(hold);
-    return hold;
+    const stop = await this.#options.writerStops.stop(isChosen, signal, reason);
+    this.#stops.push(stop);
+    return stop;
   }
 
   /** Keeps the other writers from starting, and waits until those that are starting can be frozen. */
   async settle(signal: AbortSignal): Promise<void> {
-    const { holds } = this.#options;
+    const { writerStops } = this.#options;
     const { frozen, reason } = this.#writers;
-    this.#block ??= holds.block(frozen, reason);
-    await holds.spawned(frozen, signal);
+    this.#block ??= writerStops.block(frozen, reason);
+    await writerStops.spawned(frozen, signal);
   }
 
   /** Freezes the writers that still run, and returns them. {@link Pause.settle} must precede it. */
   async freeze(): Promise<string[]> {
-    const { holds, freeze } = this.#options;
-    const units = (): string[] => holds.running(this.#writers.frozen).map(({ name }) => name.name);
+    const { writerStops, freeze } = this.#options;
+    const units = (): string[] =>
+      writerStops.running(this.#writers.frozen).map(({ name }) => name.name);
     this.#frozen = await freeze(units);
     return units().sort();
   }
@@ -72,10 +73,10 @@ export class Pause {
 
   /** Lets all writers continue. It can be repeated. */
   async resume(): Promise<void> {
-    for (const hold of this.#holds.splice(0)) {
-      hold[Symbol.dispose]();
-      if (hold.units.length === 0) continue;
-      this.longestMs = Math.max(this.longestMs, performance.now() - hold.since);
+    for (const stop of this.#stops.splice(0)) {
+      stop[Symbol.dispose]();
+      if (stop.units.length === 0) continue;
+      this.longestMs = Math.max(this.longestMs, performance.now() - stop.since);
     }
     await this.thaw();
   }

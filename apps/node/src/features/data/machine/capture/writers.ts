@@ -18,7 +18,7 @@ export interface CaptureMachine
 /** Lists the running containers that write to any of this data, except jobs. */
 export function runningServices(machine: CaptureMachine, data: readonly CapturedData[]): string[] {
   const map = new DataMap(machine);
-  const services = machine.holds.running(
+  const services = machine.writerStops.running(
     (model) => !isBatchOrOneOff(model) && map.writes(model, data),
   );
   return services.flatMap(({ name, container }) => (container ? name.name : []));

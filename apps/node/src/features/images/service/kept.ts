@@ -1,22 +1,23 @@
 import { formatPlatform, type ImageStore, type ResolvedImage } from "@flotilla/image";
 import type { ImageSummary } from "../jobs.js";
 
-/** The cluster's tags are in its store. A machine only tags each image that it holds, by digest. */
+/** The cluster's tags are in its store. A machine only tags each image that it keeps, by digest. */
+// The stores of all releases have this prefix.
 const PREFIX = "held@";
 
-/** Keeps a stored image until `release`. */
-export async function hold(store: ImageStore, digest: string): Promise<void> {
+/** Keeps a stored image until {@link releaseImage}. */
+export async function keepImage(store: ImageStore, digest: string): Promise<void> {
   const image = await store.get(digest);
   if (!image?.tags.includes(PREFIX + digest)) await store.tag(digest, PREFIX + digest);
 }
 
 /** Lets the store's next prune delete an image. */
-export async function release(store: ImageStore, digest: string): Promise<void> {
+export async function releaseImage(store: ImageStore, digest: string): Promise<void> {
   await store.untag(PREFIX + digest);
 }
 
-/** Returns the digests under which an image is held. */
-export function heldDigests(tags: readonly string[]): string[] {
+/** Returns the digests under which an image is kept. */
+export function keptDigests(tags: readonly string[]): string[] {
   return tags.filter((tag) => tag.startsWith(PREFIX)).map((tag) => tag.slice(PREFIX.length));
 }
 

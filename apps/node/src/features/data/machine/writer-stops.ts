@@ -16,7 +16,7 @@ import { requireWhole } from "./marks.js";
 export type UnitFilter = (model: UnitModel) => boolean;
 
 /** Units that are kept stopped. */
-export interface Hold extends Disposable {
+export interface StoppedWriters extends Disposable {
   /** The units that were stopped. */
   readonly units: readonly string[];
   /** When the first was asked to stop, on the clock of `performance.now`. */
@@ -28,12 +28,12 @@ const POLL_MS = 50;
 const WAIT_MS = 10 * 60_000;
 
 /**
- * Keeps units stopped for a while. A held unit is restarted, and its start waits in this hook, which
+ * Keeps units stopped for a while. Such a unit is restarted, and its start waits in this hook, which
  * must follow all hooks that may wait. Nothing records the unit as stopped, so no crash can leave it that way.
  */
-export class Holds implements PreparationHook {
+export class WriterStops implements PreparationHook {
   readonly name: string = "backups";
-  readonly #held = new Set<{ readonly matches: UnitFilter; readonly reason: string }>();
+  readonly #blocks = new Set<{ readonly matches: UnitFilter; readonly reason: string }>();
   /** The units that are past this hook. A unit stays in the state `preparing` until it has a process. */
   readonly #admitted = new Set<string>();
   readonly #log: Logger;
@@ -51,7 +51,7 @@ export class Holds implements PreparationHook {
     return (model.pod ?? model.container) !== undefined;
   }
 
-  /** Delays a unit's start while it is held, or while a path that it mounts is half restored. */
+  /** Delays a unit's start while it is blocked, or while a path that it mounts is half restored. */
   async prepare(request: PreparationRequest): Promise<undefined> {
     const { name, model, signal, progress, filesOnly } = request;
 
@@ -59,8 +59,8 @@ export class Holds implements PreparationHook {
     let shown: string | undefined;
     while (true) {
       const restoreProblem = await findInterruptedRestore(model);
-      const hold = [...this.#held].find(({ matches }) => matches(model));
-      const reason = hold?.reason ?? restoreProblem;
+      const block = [...this.#blocks].find(({ matches }) => matches(model));
+      const reason = block?.reason ?? restoreProblem;
       if (reason === undefined) break;
 
       if (reason !== shown) progress(`waiting: ${reason}`);
@@ -110,16 +110,16 @@ export class Holds implements PreparationHook {
   /** Keeps the matching units from starting until the result is disposed of. */
   block(matches: UnitFilter, reason: string): Disposable {
     const own = { matches, reason };
-    this.#held.add(own);
-    return { [Symbol.dispose]: () => void this.#held.delete(own) };
+    this.#blocks.add(own);
+    return { [Symbol.dispose]: () => void this.#blocks.delete(own) };
   }
 
   /** Stops the matching units in order, until the result is disposed of. Jobs are left to finish first. */
-  async hold(
+  async stop(
     matches: UnitFilter,
     signal: AbortSignal,
     reason = "its data is being backed up or restored",
-  ): Promise<Hold> {
+  ): Promise<StoppedWriters> {
     await this.#untilNone(() => this.running(matches).filter(isBatchOrOneOff), signal);
 
     // Each restart stops a unit, whose start then waits for the block to end.
@@ -136,7 +136,7 @@ export class Holds implements PreparationHook {
           if (restarted.has(unit)) continue;
           restarted.add(unit);
           this.#units!.restart(unit).catch((error: unknown) => {
-            this.#log.warn({ unit, reason: messageOf(error) }, "cannot restart a held unit");
+            this.#log.warn({ unit, reason: messageOf(error) }, "cannot stop a writer");
           });
         }
         return running;
