@@ -21,7 +21,7 @@ import { forStream } from "../output/printable.js";
 import { clearProgress, painter } from "../output/terminal.js";
 import { expiryWarning } from "../saved-contexts/expiry.js";
 import { followCa } from "../saved-contexts/renewal.js";
-import { otherGates } from "../ssh/logins.js";
+import { otherGates } from "../saved-contexts/ssh-logins.js";
 
 /** Completes the global options from the environment and the saved contexts. */
 function withContext(program: Command, environment: Environment): GlobalOptions {

@@ -8,7 +8,6 @@ import type { Context, ContextOf } from "../command-context.js";
 import { explanationLines } from "../descriptions/autoscaling.js";
 import { standbyLines } from "../descriptions/standby.js";
 import { Exit } from "../errors.js";
-import { printable } from "../images/printable.js";
 import { type JournalCommandOptions, journal } from "../journal/journal.js";
 import { JOURNAL_FORMATS, journalText } from "../journal/line-text.js";
 import { ignored } from "../options/global-options.js";
@@ -20,6 +19,7 @@ import {
   machineNames,
   nameText,
 } from "../output/machine-names.js";
+import { printable } from "../output/printable.js";
 import { ago, bytes, longTime } from "../output/times.js";
 import { unitArgument } from "../unit-files/unit-argument.js";
 

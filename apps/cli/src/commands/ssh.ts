@@ -6,7 +6,7 @@ import { findMachine, machineOfUnit } from "../cluster/find-machine.js";
 import type { Context, ContextOf } from "../command-context.js";
 import { CliError, Exit } from "../errors.js";
 import { type Environment, type GlobalOptions, sshOptions } from "../options/global-options.js";
-import { type Login, readLogins } from "../ssh/logins.js";
+import { type Login, readLogins } from "../saved-contexts/ssh-logins.js";
 
 interface SshCommandOptions {
   readonly machine?: string;

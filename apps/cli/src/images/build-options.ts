@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import { collect } from "./shared.js";
+import { collect } from "../options/repeatable-options.js";
 
 /** Creates the option that selects the network of a build. */
 export function networkOption(help: string, ...more: string[]): Option {

@@ -9,7 +9,9 @@ import { CliError } from "../errors.js";
 import type { Environment } from "../options/global-options.js";
 import { TransferProgress } from "../output/transfer-progress.js";
 import { warningPrinter } from "../output/warnings.js";
-import { assignments, credentialsFor, showImages } from "./shared.js";
+import { assignments } from "../options/repeatable-options.js";
+import { credentialsFor } from "./credentials.js";
+import { showImages } from "./image-names.js";
 
 /** Options of `image build`. */
 export interface BuildOptions {

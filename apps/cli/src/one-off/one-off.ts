@@ -11,8 +11,8 @@ import { abortable, messageOf } from "@flotilla/internal";
 import type { Context } from "../command-context.js";
 import { CliError, Exit } from "../errors.js";
 import { inBase64, OwnInput, terminalOption } from "../exec/own-input.js";
-import { printable } from "../images/printable.js";
 import { writeStandard } from "../local-process/standard-streams.js";
+import { printable } from "../output/printable.js";
 import { TransferProgress } from "../output/transfer-progress.js";
 import type { CopiedPath } from "./run-mounts.js";
 

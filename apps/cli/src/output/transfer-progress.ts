@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import type { ImageProgress } from "@flotilla/client";
-import { printable, printableOutput, shortDigest } from "../images/printable.js";
+import { printable, printableOutput } from "./printable.js";
+import { shortDigest } from "./short-digest.js";
 import { Progress } from "./terminal.js";
 import { bytes } from "./times.js";
 

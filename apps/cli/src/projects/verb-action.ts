@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import type { ContextOf } from "../command-context.js";
-import { escapingErrors } from "../images/shared.js";
+import { escapingErrors } from "../output/printable-errors.js";
 import type { Environment } from "../options/global-options.js";
 import type { Invocation } from "./invocation.js";
 import { withComposeErrors } from "./load-project.js";

@@ -5,7 +5,7 @@ import type {
   MissingFiles,
   RestoredData,
 } from "@flotilla/client";
-import { printable } from "../../images/printable.js";
+import { printable } from "../../output/printable.js";
 import { table } from "../../output/table.js";
 import { ago, bytes, longTime } from "../../output/times.js";
 

@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import { collect } from "../../images/shared.js";
+import { collect } from "../../options/repeatable-options.js";
 import { withFormat } from "../../output/format-option.js";
 import type { VerbAction } from "../../projects/verb-action.js";
 

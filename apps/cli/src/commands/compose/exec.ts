@@ -1,6 +1,6 @@
 import { CliError } from "../../errors.js";
 import { exec } from "../../exec/exec.js";
-import { assignments } from "../../images/shared.js";
+import { assignments } from "../../options/repeatable-options.js";
 import {
   type ChoiceOptions,
   chooseContainers,

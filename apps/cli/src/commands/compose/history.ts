@@ -1,8 +1,8 @@
 import type { ProjectRevision, RevisionService } from "@flotilla/client";
 import { refuseOlderDaemon } from "../../cluster/older-daemon.js";
-import { shortDigest } from "../../images/printable.js";
 import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";
+import { shortDigest } from "../../output/short-digest.js";
 import { bytes, shortTime } from "../../output/times.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 

@@ -2,9 +2,9 @@ import { createRequire } from "node:module";
 import { type ProcessInfo, splitPins } from "@flotilla/client";
 import { ifAbsent, readSnapshot, replicaOf } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
-import { shortDigest } from "../../images/printable.js";
 import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
+import { shortDigest } from "../../output/short-digest.js";
 import { table } from "../../output/table.js";
 import { ago, bytes, longTime } from "../../output/times.js";
 import {

@@ -1,6 +1,6 @@
 import type { RemoveRequest } from "@flotilla/client";
+import { confirm } from "../../input/confirm.js";
 import { printable } from "../../output/printable.js";
-import { confirm } from "../../projects/confirm.js";
 import { shownName } from "../../projects/deployed.js";
 import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { removePlanned } from "../../projects/deployment/remove-planned.js";

@@ -7,11 +7,11 @@ import type {
 import { requireUpdated } from "@flotilla/deploy/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
+import { confirm } from "../../input/confirm.js";
 import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
 import { shortTime } from "../../output/times.js";
 import { nameOf, offersText, omittedRow } from "../../projects/checkpoints.js";
-import { confirm } from "../../projects/confirm.js";
 import { follow } from "../../projects/deployment/follow.js";
 import { printWarnings } from "../../projects/deployment/plan.js";
 import { submitInTurn } from "../../projects/deployment/submit.js";

@@ -5,7 +5,7 @@ import type { Mount, Project } from "@flotilla/compose";
 import { type BindPlan, bindMountsOf } from "@flotilla/compose/convert";
 import type { ImageOptions } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
-import { credentialsFor } from "../../images/shared.js";
+import { credentialsFor } from "../../images/credentials.js";
 import { runOneOff } from "../../one-off/one-off.js";
 import {
   type MountPlan,

@@ -7,7 +7,7 @@ import {
 } from "@flotilla/client";
 import { familiarReference, formatReference, parseReference } from "@flotilla/image/reference";
 import { CliError } from "../../errors.js";
-import { credentialsFor } from "../../images/shared.js";
+import { credentialsFor } from "../../images/credentials.js";
 import { printable } from "../../output/printable.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
 import { checkpointText, dataRows, pauseWarning } from "../../projects/checkpoints.js";

@@ -4,7 +4,7 @@ import type { Context } from "../../command-context.js";
 import { type DockerContainer, getContainer, listContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
 import { exec as execInUnit } from "../../exec/exec.js";
-import { assignments } from "../../images/shared.js";
+import { assignments } from "../../options/repeatable-options.js";
 import type { Environment } from "../../options/global-options.js";
 import { hasProcess, machineOf } from "../../projects/containers.js";
 import { type CpOptions, cp as copy } from "../../projects/cp.js";

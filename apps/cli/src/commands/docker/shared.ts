@@ -2,7 +2,7 @@ import { ClientError } from "@flotilla/client";
 import { DeployError } from "@flotilla/deploy/internal";
 import type { Context } from "../../command-context.js";
 import { CliError, Exit, errorText } from "../../errors.js";
-import { toCliError } from "../../images/shared.js";
+import { toCliError } from "../../output/printable-errors.js";
 import type { Invocation } from "../../projects/invocation.js";
 
 /** The action of a `flotilla docker` command. */

@@ -1,6 +1,6 @@
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import { showImages } from "../../images/shared.js";
+import { showImages } from "../../images/image-names.js";
 import { openArchive, writeArchive } from "../../local-process/archive-files.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
 import { type AciOptions, aciRequest } from "./aci.js";

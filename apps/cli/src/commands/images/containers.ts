@@ -1,7 +1,7 @@
 import { getMachine } from "../../cluster/find-machine.js";
 import type { Context } from "../../command-context.js";
-import { printable } from "../../images/printable.js";
-import { showImages } from "../../images/shared.js";
+import { showImages } from "../../images/image-names.js";
+import { printable } from "../../output/printable.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
 import { unitArgument } from "../../unit-files/unit-argument.js";
 

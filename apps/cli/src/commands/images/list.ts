@@ -1,10 +1,11 @@
 import type { ImageHistoryEntry, ImageInfo } from "@flotilla/client";
 import { tryParseReference } from "@flotilla/image/reference";
 import type { Context } from "../../command-context.js";
-import { printable, shortDigest } from "../../images/printable.js";
-import { familiar } from "../../images/shared.js";
+import { familiar } from "../../images/image-names.js";
 import { showJson } from "../../output/output.js";
 import { type Columns, rowsText } from "../../output/rows.js";
+import { printable } from "../../output/printable.js";
+import { shortDigest } from "../../output/short-digest.js";
 import { ago, bytes } from "../../output/times.js";
 
 /** Options of `image ls`. */

@@ -6,7 +6,7 @@ import { Command } from "commander";
 import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../../test/context.js";
 import { writeContexts } from "../../saved-contexts/contexts-file.js";
-import { otherGates, saveLogin } from "../../ssh/logins.js";
+import { otherGates, saveLogin } from "../../saved-contexts/ssh-logins.js";
 import { addRoles } from "./roles.js";
 
 const apiOf = (n: number) => `https://10.0.0.${n}:49153`;

@@ -4,7 +4,7 @@ import { type NamedContext, readContexts } from "@flotilla/client/context";
 import type { Context } from "../../command-context.js";
 import type { Environment } from "../../options/global-options.js";
 import { writeContexts } from "../../saved-contexts/contexts-file.js";
-import { type Login, readLogins, saveLogin } from "../../ssh/logins.js";
+import { type Login, readLogins, saveLogin } from "../../saved-contexts/ssh-logins.js";
 
 /** The machines of one `machine remove`. */
 export interface Removal {

@@ -10,7 +10,7 @@ import { type Environment, type GlobalOptions, sshOptions } from "../../options/
 import { withFormat } from "../../output/format-option.js";
 import { machineId } from "../../output/machine-names.js";
 import { type Columns, rowsText } from "../../output/rows.js";
-import { mayHaveRules, readLogins } from "../../ssh/logins.js";
+import { mayHaveRules, readLogins } from "../../saved-contexts/ssh-logins.js";
 import { warnOfCredentials } from "./outdated-credentials.js";
 import { type Removal, updateContexts } from "./removed-contexts.js";
 import { forgetMachines, listUnenrolled } from "./unenrolled.js";

@@ -1,8 +1,8 @@
 import { CliError } from "../../errors.js";
+import { confirm } from "../../input/confirm.js";
 import { moveProjects } from "../../migrate/move-projects.js";
 import { rowsText } from "../../migrate/plan/rows.js";
 import type { Direction } from "../../migrate/sides.js";
-import { confirm } from "../../projects/confirm.js";
 import type { Invocation } from "../../projects/invocation.js";
 
 /** Options of both commands. */

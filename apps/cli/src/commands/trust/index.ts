@@ -2,7 +2,7 @@ import { Argument, type Command } from "commander";
 import type { Context, ContextOf } from "../../command-context.js";
 import { createOutput } from "../../command-line/create-context.js";
 import { CliError } from "../../errors.js";
-import { escapingErrors } from "../../images/shared.js";
+import { escapingErrors } from "../../output/printable-errors.js";
 import type { Environment } from "../../options/global-options.js";
 import { withFormat } from "../../output/format-option.js";
 import type { DiscoverOptions } from "./discover.js";

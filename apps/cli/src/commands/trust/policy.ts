@@ -1,9 +1,9 @@
 import type { TrustChange, TrustedKey } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import { printable } from "../../images/printable.js";
-import { familiar } from "../../images/shared.js";
+import { familiar } from "../../images/image-names.js";
 import { type Columns, rowsText } from "../../output/rows.js";
+import { printable } from "../../output/printable.js";
 import { readKeyFile } from "./key-file.js";
 
 const UNITS_SHOWN = 20;

@@ -11,7 +11,8 @@ import {
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
-import { credentialsFor, familiar } from "../../images/shared.js";
+import { credentialsFor } from "../../images/credentials.js";
+import { familiar } from "../../images/image-names.js";
 import { prompt } from "../../input/prompt.js";
 import type { Environment } from "../../options/global-options.js";
 import type { Output } from "../../output/output.js";

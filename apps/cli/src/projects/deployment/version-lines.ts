@@ -1,6 +1,6 @@
 import type { DeploymentInfo } from "@flotilla/client";
-import { shortDigest } from "../../images/printable.js";
 import { printable } from "../../output/printable.js";
+import { shortDigest } from "../../output/short-digest.js";
 
 const WORDS = { new: "new version", previous: "previous version", unchanged: "unchanged" };
 

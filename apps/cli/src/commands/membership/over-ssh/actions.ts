@@ -15,7 +15,7 @@ import {
 import type { Output } from "../../../output/output.js";
 import { printable } from "../../../output/printable.js";
 import { storeBundle } from "../../../saved-contexts/context-bundle.js";
-import { readLogins, saveLogin } from "../../../ssh/logins.js";
+import { readLogins, saveLogin } from "../../../saved-contexts/ssh-logins.js";
 import { warnOfCredentials } from "../outdated-credentials.js";
 import { closedWarning, limitWarning, ufwWarning, webServerWarning } from "./obstacles.js";
 import {

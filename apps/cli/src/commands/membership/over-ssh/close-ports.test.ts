@@ -5,7 +5,7 @@ import { Command } from "commander";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { contextOf } from "../../../../test/context.js";
 import { CliError } from "../../../errors.js";
-import { saveLogin } from "../../../ssh/logins.js";
+import { saveLogin } from "../../../saved-contexts/ssh-logins.js";
 import { addRoles } from "../roles.js";
 import { Server } from "./server.js";
 

@@ -3,7 +3,7 @@ import type { MemberInfo } from "@flotilla/client";
 import type { SshOptions } from "@flotilla/client/ssh";
 import type { Context } from "../../../command-context.js";
 import { CliError } from "../../../errors.js";
-import { type Login, mayHaveRules } from "../../../ssh/logins.js";
+import { type Login, mayHaveRules } from "../../../saved-contexts/ssh-logins.js";
 import type { Removal } from "../removed-contexts.js";
 import { DATA_DIRECTORY } from "./existing-machine.js";
 import { quote, Server } from "./server.js";

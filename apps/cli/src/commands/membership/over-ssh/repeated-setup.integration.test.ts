@@ -7,7 +7,7 @@ import { Command } from "commander";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { contextOf } from "../../../../test/context.js";
 import { CliError } from "../../../errors.js";
-import { readLogins } from "../../../ssh/logins.js";
+import { readLogins } from "../../../saved-contexts/ssh-logins.js";
 import { add, init } from "./actions.js";
 import { Server } from "./server.js";
 

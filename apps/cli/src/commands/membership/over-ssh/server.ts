@@ -14,7 +14,7 @@ import {
 } from "@flotilla/client/ssh";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
-import type { Login } from "../../../ssh/logins.js";
+import type { Login } from "../../../saved-contexts/ssh-logins.js";
 
 /** A script's output starts after this line. A login shell may print anything before it. */
 const STARTED = "flotilla-script-started";

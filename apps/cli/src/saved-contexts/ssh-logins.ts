@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { contextsPath } from "@flotilla/client/context";
 import type { SshOptions } from "@flotilla/client/ssh";
 import type { Environment } from "../options/global-options.js";
-import { writePrivateFile } from "../saved-contexts/contexts-file.js";
+import { writePrivateFile } from "./contexts-file.js";
 
 /** The way in which this computer logged in to a machine to set it up. */
 export interface Login extends Pick<SshOptions, "username" | "tunnel"> {

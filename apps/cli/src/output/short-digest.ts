@@ -1,6 +1,4 @@
-import { printable } from "../output/printable.js";
-
-export { printable, printableOutput } from "../output/printable.js";
+import { printable } from "./printable.js";
 
 /** Returns the first 12 digits of a digest. */
 export function shortDigest(digest: string): string {

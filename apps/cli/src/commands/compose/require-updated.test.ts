@@ -1,13 +1,13 @@
 import { requireUpdated } from "@flotilla/deploy/internal";
 import { expect, it } from "vitest";
-import { contextOf } from "../test/context.js";
-import { down } from "./commands/compose/down.js";
-import { kill } from "./commands/compose/kill.js";
-import { restart } from "./commands/compose/restart.js";
-import { rm } from "./commands/compose/rm.js";
-import { rollback } from "./commands/compose/rollback.js";
-import { start } from "./commands/compose/start.js";
-import { stop } from "./commands/compose/stop.js";
+import { contextOf } from "../../../test/context.js";
+import { down } from "./down.js";
+import { kill } from "./kill.js";
+import { restart } from "./restart.js";
+import { rm } from "./rm.js";
+import { rollback } from "./rollback.js";
+import { start } from "./start.js";
+import { stop } from "./stop.js";
 
 const UPDATED = { name: "new", version: "0.1.0", capabilities: ["data-map"] };
 const OUTDATED = [
