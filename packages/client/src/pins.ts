@@ -1,3 +1,5 @@
+import type { Capability } from "@flotilla/internal";
+
 /** A stored unit file ends in this header, one line for each pin, and the pins' requirements. */
 const HEADER = "[X-Flotilla-Pins]";
 const PIN = "Pin=";
@@ -11,7 +13,7 @@ const REQUIREMENT_LINE = new RegExp(`^${REQUIREMENT}\\S+$`);
 export const MACHINE_FACT_PREFIX = "flotilla.";
 
 /** The machine capability that each kind of reference requires. */
-const CAPABILITIES: ReadonlyMap<string, string> = new Map([
+const CAPABILITIES: ReadonlyMap<string, Capability> = new Map([
   ["image", "containers"],
   ["aci", "aci"],
   ["addresses", "network-addresses"],

@@ -1,3 +1,11 @@
+export {
+  type Advertiser,
+  allUpDeployersHave,
+  allUpHave,
+  CAPABILITIES,
+  type Capability,
+  hasCapability,
+} from "./capabilities.js";
 export { withoutColours } from "./colours.js";
 export { concurrently } from "./concurrently.js";
 export { isWithin } from "./is-within.js";

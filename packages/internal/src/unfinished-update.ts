@@ -1,16 +1,14 @@
+import { type Advertiser, hasCapability } from "./capabilities.js";
+
 /**
  * Every machine since 0.5.0 advertises this capability, whatever its role and its programs. Version
  * numbers cannot identify a release, because the first three all report 0.1.0.
  */
 const SINCE_0_5_0 = "data-map";
 
-/** `flotilla update` skips the machines without this capability. */
-const UPDATES = "updates";
-
 /** The part of a machine's record that shows its release. */
-interface Machine {
+interface Machine extends Advertiser {
   readonly name: string;
-  readonly capabilities?: readonly string[] | undefined;
 }
 
 /** The reason why an operation must wait for an update, and the command that ends the wait. */
@@ -25,12 +23,13 @@ export interface UnfinishedUpdate {
  * Pass only machines that are up, so that a lost machine does not block the others.
  */
 export function findUnfinishedUpdate(machines: readonly Machine[]): UnfinishedUpdate | undefined {
-  const outdated = machines.filter((machine) => !machine.capabilities?.includes(SINCE_0_5_0));
+  const outdated = machines.filter((machine) => !hasCapability(machine, SINCE_0_5_0));
   if (outdated.length === 0) return undefined;
 
   const verb = outdated.length === 1 ? "runs" : "run";
   const reason = `${namesOf(outdated)} still ${verb} a release before 0.5.0`;
-  const skipped = outdated.filter((machine) => !machine.capabilities?.includes(UPDATES));
+  // `flotilla update` skips these.
+  const skipped = outdated.filter((machine) => !hasCapability(machine, "updates"));
   if (skipped.length === 0) return { reason, hint: "first run flotilla update apply" };
 
   const byHand = `install the new release on ${namesOf(skipped)} and restart its daemon`;

@@ -1,3 +1,4 @@
+import type { Capability } from "@flotilla/internal";
 import type { FollowerRules } from "../api/feed/feed-records.js";
 import { alertsFeature } from "../features/alerts/index.js";
 import { auditFeature } from "../features/audit/index.js";
@@ -82,6 +83,8 @@ export const CONSTRAINTS: readonly PlacementConstraint[] = FEATURES.flatMap(
 
 /** The users of a capability in all features. */
 export const capabilityUsers: CapabilityUsers = (capability, view) => {
-  const lookups = FEATURES.flatMap((feature) => feature.capabilityUsers?.[capability] ?? []);
+  const lookups = FEATURES.flatMap(
+    (feature) => feature.capabilityUsers?.[capability as Capability] ?? [],
+  );
   return lookups.length > 0 ? lookups.flatMap((lookup) => lookup(view)) : undefined;
 };

@@ -1,4 +1,5 @@
 import type { Finding } from "@flotilla/client";
+import type { Capability } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { PreparationHook } from "@flotilla/supervisor";
 import type { Logger } from "pino";
@@ -75,7 +76,7 @@ export interface RunningParts {
 /** The contributions of an open feature. */
 export interface Feature {
   /** Advertised in the machine's record. */
-  readonly capabilities?: readonly string[];
+  readonly capabilities?: readonly (Capability | `cdi/${string}` | `parent.${string}`)[];
   /** Describes how the machine runs containers, in its record. */
   readonly containerHost?: MachineRecord["containerHost"];
   /** The version of the release that the daemon runs, if that is not its package's. */
@@ -118,7 +119,7 @@ export interface FeatureDefinition<Opened extends Feature = Feature, Needs = unk
    * By capability: names what would stop working under a release without it, so that `update rollback`
    * can refuse. Units need no entry, because their files list the capabilities that they require.
    */
-  readonly capabilityUsers?: Readonly<Record<string, (view: ClusterView) => string[]>>;
+  readonly capabilityUsers?: Readonly<Partial<Record<Capability, (view: ClusterView) => string[]>>>;
   /** All features that it imports. They are opened earlier and closed later, and `open` receives them. */
   readonly needs?: {
     readonly [K in keyof Needs]: FeatureDefinition<Needs[K] & Feature>;

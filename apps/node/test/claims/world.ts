@@ -1,5 +1,4 @@
 import { randomUUID } from "node:crypto";
-import { COPIES_CAPABILITY } from "../../src/features/deployments/copies/rules.js";
 import { resourceId } from "../../src/features/projects/resources.js";
 import { shop, startCheckpointWorld } from "../support/checkpoint-world.js";
 import { ADMIN } from "../support/deployment-world.js";
@@ -29,7 +28,7 @@ export async function startShop() {
   for (const [id, { value }] of [...world.view.machines]) {
     await world.put("machine", id, {
       ...value,
-      capabilities: [...CAPABILITIES, COPIES_CAPABILITY],
+      capabilities: [...CAPABILITIES, "project-copies"],
     });
   }
   await world.put("owner", resourceId({ kind: "unit", name: "shop-web@1.service" }), {

@@ -64,7 +64,7 @@ export function isCdiName(text: string): boolean {
  * cdiCapability("nvidia.com/gpu=0"); // "cdi/nvidia.com/gpu/0"
  * ```
  */
-export function cdiCapability(name: string): string {
+export function cdiCapability(name: string): `cdi/${string}` {
   return `cdi/${name.replace("=", "/")}`;
 }
 

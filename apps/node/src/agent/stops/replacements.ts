@@ -5,10 +5,10 @@ import type { LocalSupervisor } from "@flotilla/supervisor";
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import { withLimit } from "../../limited.js";
+import { isUpWith } from "../../state/capabilities/queries.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import type { ReplacementCause } from "../../state/kinds/replacements.js";
 import { encodeRecord, type Records } from "../../state/records.js";
-import { REPLACEMENTS_CAPABILITY } from "../../state/rollouts/replacements.js";
 import { surgeObstacle } from "../../state/rollouts/surge.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { UnitFiles } from "../host/unit-files.js";
@@ -97,8 +97,7 @@ export class Replacements implements Disposable {
     const { view, presence } = this.#options;
     if (presence.validMs <= 0) return false;
     if (view.engine === undefined) return true;
-    const { capabilities = [] } = view.machines.get(view.engine.value)?.value ?? {};
-    return capabilities.includes(REPLACEMENTS_CAPABILITY);
+    return isUpWith(view, view.engine.value, "replacements");
   }
 
   /** Returns undefined for a unit that serves no client now. */

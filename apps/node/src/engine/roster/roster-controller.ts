@@ -1,7 +1,7 @@
+import { hasCapability } from "@flotilla/internal";
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type Records } from "../../state/records.js";
-import { IN_PLACE_CAPABILITY } from "../../state/units/unit-hash.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { deleteOp, putOp, unchanged } from "../../state/writes/registry.js";
 import { commit } from "../commit.js";
@@ -24,7 +24,7 @@ export function rosterChanges(
   const changes: Change[] = [];
   for (const [id, { value }] of machines) {
     const { name, ip } = value;
-    const inPlace = value.capabilities?.includes(IN_PLACE_CAPABILITY) ?? false;
+    const inPlace = hasCapability(value, "in-place-changes");
     const {
       downSince,
       inPlace: wasInPlace = false,

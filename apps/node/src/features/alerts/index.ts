@@ -11,7 +11,7 @@ import { quorumFinding } from "./quorum-finding.js";
 import { Receivers, type SealedReceiver } from "./receivers.js";
 import { ALERT_KINDS } from "./records.js";
 import { alertRoutes } from "./routes.js";
-import { ALERTS_CAPABILITY, Sender, sendersOf } from "./sender.js";
+import { Sender, sendersOf } from "./sender.js";
 
 const PASS_MS = 2_000;
 const STORE_MS = 3_000;
@@ -31,7 +31,7 @@ export const alertsFeature: FeatureDefinition<Feature, Needs> = {
   kinds: ALERT_KINDS,
   needs: { secrets: secretsFeature },
   capabilityUsers: {
-    [ALERTS_CAPABILITY]: ({ records }) =>
+    alerts: ({ records }) =>
       [...records.alertReceiver.keys()].map((name) => `alert receiver ${name}`),
   },
   open: openAlerts,
@@ -100,7 +100,7 @@ async function openAlerts(
   if (member.isWorker) outages.setReceivers([]);
 
   return {
-    capabilities: member.isWorker ? [] : [ALERTS_CAPABILITY],
+    capabilities: member.isWorker ? [] : ["alerts"],
     checks: { cluster: () => alertFindings(view) },
     start(started) {
       running = started;

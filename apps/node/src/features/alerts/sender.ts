@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Announcement, Finding } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
 import { backgroundTask } from "../../background-task.js";
 import { withLimit } from "../../limited.js";
 import { encodeRecord } from "../../state/records.js";
@@ -11,8 +12,6 @@ import { Outbox } from "./outbox.js";
 import type { Receivers, SealedReceiver } from "./receivers.js";
 import type { DeliveryState } from "./records.js";
 
-export const ALERTS_CAPABILITY = "alerts";
-
 /** The time between diagnoses, unless a receiver's delay needs a shorter one. */
 const CHECK_MS = 15_000;
 const DIAGNOSIS_MS = 20_000;
@@ -22,7 +21,7 @@ const STORE_MS = 3_000;
 export function sendersOf(view: ClusterView): string[] {
   return keyHolders(view)
     .flatMap(({ id }) => view.machines.get(id) ?? [])
-    .filter(({ value }) => value.capabilities?.includes(ALERTS_CAPABILITY))
+    .filter(({ value }) => hasCapability(value, "alerts"))
     .sort((a, b) => a.createRevision - b.createRevision)
     .map(({ value }) => value.id);
 }

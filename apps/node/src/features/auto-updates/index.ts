@@ -10,7 +10,7 @@ import { type Projects, projectsFeature } from "../projects/index.js";
 import { updateAnnouncements } from "./announcements.js";
 import { autoUpdateFindings } from "./findings.js";
 import { AUTO_UPDATE_KINDS } from "./records.js";
-import { AUTO_UPDATE_SETTINGS_CAPABILITY, clusterSetting, settingsRoutes } from "./settings.js";
+import { clusterSetting, settingsRoutes } from "./settings.js";
 import { Updater, type UpdaterOptions } from "./updater.js";
 import { autoUpdateResolver } from "./watches.js";
 
@@ -41,7 +41,7 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
     projects: projectsFeature,
   },
   capabilityUsers: {
-    [AUTO_UPDATE_SETTINGS_CAPABILITY]: (view) =>
+    "auto-update-settings": (view) =>
       clusterSetting(view)
         ? ["the cluster's automatic updates, until flotilla image auto-update off"]
         : [],
@@ -51,7 +51,7 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
     const { ownership, revisions } = projects;
     const closing = new AbortController();
     return {
-      capabilities: context.member.isWorker ? [] : [AUTO_UPDATE_SETTINGS_CAPABILITY],
+      capabilities: context.member.isWorker ? [] : ["auto-update-settings"],
       resolver: autoUpdateResolver,
       checks: { cluster: () => autoUpdateFindings(context.view) },
       contributions: [ANNOUNCEMENTS.contribute(() => updateAnnouncements(context.view))],

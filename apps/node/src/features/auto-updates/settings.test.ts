@@ -3,7 +3,7 @@ import { startImageState } from "../../../test/support/image-state.js";
 import { serve } from "../../../test/support/serve.js";
 import { Router } from "../../api/router.js";
 import { capabilityUsers } from "../../daemon/features.js";
-import { AUTO_UPDATE_SETTINGS_CAPABILITY, clusterSetting, settingsRoutes } from "./settings.js";
+import { clusterSetting, settingsRoutes } from "./settings.js";
 
 it("refuses the cluster's setting while a manager would ignore it", async () => {
   const state = await startImageState("m1", "m2", "w1");
@@ -12,7 +12,7 @@ it("refuses the cluster's setting while a manager would ignore it", async () => 
   for (const [id, role] of Object.entries({ m1: "manager", m2: "manager", w1: "worker" })) {
     await put("member", id, { name: id, role, joinedAt: 0, ...addresses });
   }
-  const capabilities = [AUTO_UPDATE_SETTINGS_CAPABILITY];
+  const capabilities = ["auto-update-settings"];
   const upgrade = (id) => put("machine", id, { ...view.machines.get(id).value, capabilities });
   const router = new Router();
   settingsRoutes(router, state);
@@ -31,9 +31,9 @@ it("refuses the cluster's setting while a manager would ignore it", async () => 
   await upgrade("m1");
   expect(await set({ schedule: "daily" })).toContain("the flotillad of m2 is too old");
   expect([await set({}), clusterSetting(view)]).toEqual(["", undefined]);
-  expect(capabilityUsers(AUTO_UPDATE_SETTINGS_CAPABILITY, view)).toEqual([]);
+  expect(capabilityUsers("auto-update-settings", view)).toEqual([]);
 
   await upgrade("m2");
   expect(await set({ schedule: "daily" })).toBe("");
-  expect(capabilityUsers(AUTO_UPDATE_SETTINGS_CAPABILITY, view)).toHaveLength(1);
+  expect(capabilityUsers("auto-update-settings", view)).toHaveLength(1);
 });

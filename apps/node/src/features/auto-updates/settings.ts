@@ -1,4 +1,5 @@
 /** The cluster's setting, which applies to all Compose services that have none of their own. */
+
 import { type AutoUpdate, readAutoUpdate } from "@flotilla/units";
 import * as v from "valibot";
 import { liveManagers } from "../../api/auth/managers.js";
@@ -6,12 +7,10 @@ import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
+import { isUpWith } from "../../state/capabilities/queries.js";
 import { encodeRecord } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureContext } from "../feature.js";
-
-/** A manager with this capability follows the cluster's setting when it leads. */
-export const AUTO_UPDATE_SETTINGS_CAPABILITY = "auto-update-settings";
 
 const NAME = "cluster";
 
@@ -51,10 +50,7 @@ export function settingsRoutes(
 
 /** Throws NodeError if a manager would ignore the setting while it leads. */
 function refuseOlderManagers(view: ClusterView): void {
-  const older = liveManagers(view).filter(({ id }) => {
-    const { capabilities = [] } = view.machines.get(id)?.value ?? {};
-    return !capabilities.includes(AUTO_UPDATE_SETTINGS_CAPABILITY);
-  });
+  const older = liveManagers(view).filter(({ id }) => !isUpWith(view, id, "auto-update-settings"));
   if (older.length === 0) return;
 
   const names = older.map(({ name }) => name).join(", ");

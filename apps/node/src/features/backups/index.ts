@@ -17,7 +17,7 @@ import { startWhatIsDue } from "./controller/scheduler.js";
 import { credentialsId } from "./credentials.js";
 import { backupFindings } from "./findings.js";
 import { startTasks } from "./machine/tasks.js";
-import { BACKUP_CAPABILITY, BACKUP_KINDS } from "./records.js";
+import { BACKUP_KINDS } from "./records.js";
 import { resticVersion } from "./restic/program.js";
 import { backupRoutes } from "./routes.js";
 
@@ -44,8 +44,7 @@ export const backupsFeature: FeatureDefinition<Feature, BackupNeeds> = {
     projects: projectsFeature,
   },
   capabilityUsers: {
-    [BACKUP_CAPABILITY]: ({ records }) =>
-      records.backupSettings.size > 0 ? ["the backup settings"] : [],
+    backups: ({ records }) => (records.backupSettings.size > 0 ? ["the backup settings"] : []),
   },
   open: openBackups,
 };
@@ -83,7 +82,7 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
   return {
     contributions: [SECRET_CONSUMERS.contribute(credentialsOf)],
     capabilities: await resticVersion().then(
-      () => [BACKUP_CAPABILITY],
+      () => ["backups"] as const,
       () => [],
     ),
     advice: backupAdvice(context),

@@ -1,8 +1,6 @@
 import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
 
-/** Advertised by a machine that has restic. */
-export const BACKUP_CAPABILITY = "backups";
 /** The name of the one settings record. */
 export const SETTINGS = "cluster";
 

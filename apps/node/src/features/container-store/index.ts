@@ -1,3 +1,4 @@
+import { hasCapability } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { NodeError } from "../../errors.js";
 import { withLimit } from "../../limited.js";
@@ -12,7 +13,6 @@ import { storeRoutes } from "./routes.js";
 
 export { removeStoreKeys } from "./routes.js";
 
-const CAPABILITY = "store";
 const QUOTA_MS = 10_000;
 
 interface Needs {
@@ -34,7 +34,7 @@ async function openContainerStore(context: FeatureContext, { network }: Needs): 
   const endpoint = isUsable ? new MachineEndpoint(context, network.machine, log) : undefined;
   let closeQuotas: (() => Promise<void>) | undefined;
   return {
-    capabilities: endpoint ? [CAPABILITY] : [],
+    capabilities: endpoint ? ["store"] : [],
     hooks: endpoint ? [endpoint.hook] : [],
     resolver: storeResolver(context),
     checks: {
@@ -110,8 +110,7 @@ function storeResolver({ adapted, view }: FeatureContext): UnitResolver {
     }
     const lacking = [...view.machines].filter(
       ([id, { value }]) =>
-        view.records.member.get(id)?.value.role === "manager" &&
-        !value.capabilities?.includes(CAPABILITY),
+        view.records.member.get(id)?.value.role === "manager" && !hasCapability(value, "store"),
     );
     for (const [, { value }] of lacking) {
       warn?.(

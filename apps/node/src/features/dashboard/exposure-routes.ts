@@ -1,4 +1,5 @@
 import type { PutDashboard, PutDashboardResult } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
 import { parseUnitName } from "@flotilla/units";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
@@ -6,11 +7,12 @@ import { sendJson } from "../../api/http-errors.js";
 import { type Router, readJson } from "../../api/router.js";
 import { checkFile } from "../../api/unit-routes.js";
 import { NodeError } from "../../errors.js";
+import { upMachinesWith } from "../../state/capabilities/queries.js";
 import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import { fenceFor, resolveUnit, type UnitResolver } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureContext } from "../feature.js";
-import { DASHBOARD_CAPABILITY, dashboardUnit, INGRESS_CAPABILITY } from "../ingress/index.js";
+import { dashboardUnit } from "../ingress/index.js";
 import { dashboardInfo } from "./address.js";
 import { putExposure, removeExposure } from "./exposure-writes.js";
 
@@ -80,15 +82,14 @@ async function expose(
 
 /** Throws if no machine can run Caddy. Returns a warning for each one that cannot serve the dashboard. */
 function checkProxies(view: ClusterView): string[] {
-  const machines = [...view.machines.values()].map(({ value }) => value);
-  const proxies = machines.filter(({ capabilities }) => capabilities?.includes(INGRESS_CAPABILITY));
+  const proxies = upMachinesWith(view, "ingress");
   if (proxies.length === 0) {
     throw new NodeError("bad-request", "cannot expose the dashboard: no machine can run Caddy", {
       hint: "install Caddy, then restart flotillad as root without --ingress=false",
     });
   }
   return proxies
-    .filter(({ capabilities }) => !capabilities?.includes(DASHBOARD_CAPABILITY))
+    .filter((machine) => !hasCapability(machine, "dashboard-access"))
     .map(
       ({ name }) => `${name} runs an older release, and does not serve the dashboard's host name`,
     );

@@ -1,6 +1,6 @@
 import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
-import { DASHBOARD_CAPABILITY, ingressFeature } from "../ingress/index.js";
+import { ingressFeature } from "../ingress/index.js";
 import { exposureRoutes } from "./exposure-routes.js";
 import { loginRoutes } from "./login-routes.js";
 
@@ -9,7 +9,7 @@ export const dashboardFeature: FeatureDefinition = {
   name: "dashboard",
   needs: { ingress: ingressFeature },
   capabilityUsers: {
-    [DASHBOARD_CAPABILITY]: ({ units }) =>
+    "dashboard-access": ({ units }) =>
       units.has(DASHBOARD_UNIT) ? ["the dashboard's host name"] : [],
   },
   open: openDashboard,
@@ -17,7 +17,7 @@ export const dashboardFeature: FeatureDefinition = {
 
 async function openDashboard(context: FeatureContext): Promise<Feature> {
   return {
-    capabilities: [DASHBOARD_CAPABILITY],
+    capabilities: ["dashboard-access"],
     start({ router, api, resolvers }) {
       exposureRoutes(router, { ...context, resolvers, scheme: api.scheme });
       loginRoutes(router, context);

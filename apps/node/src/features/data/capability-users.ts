@@ -1,19 +1,13 @@
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureDefinition } from "../feature.js";
-import {
-  CAPTURE_CAPABILITY,
-  CHECKPOINT_CAPABILITY,
-  type CheckpointRecord,
-  DATA_CAPABILITY,
-  MAP_CAPABILITY,
-} from "./records.js";
+import type { CheckpointRecord } from "./records.js";
 
 /** Names what depends on each of the feature's capabilities, so that `update rollback` can refuse. */
 export const DATA_CAPABILITY_USERS: NonNullable<FeatureDefinition["capabilityUsers"]> = {
-  [CAPTURE_CAPABILITY]: backupSettings,
-  [CHECKPOINT_CAPABILITY]: (view) => attemptsIn(view).map(describeCheckpoint),
-  [DATA_CAPABILITY]: restoresInProgress,
-  [MAP_CAPABILITY]: nestedCheckpoints,
+  "live-capture": backupSettings,
+  checkpoints: (view) => attemptsIn(view).map(describeCheckpoint),
+  "data-layer": restoresInProgress,
+  "data-map": nestedCheckpoints,
 };
 
 function backupSettings(view: ClusterView): string[] {

@@ -1,5 +1,5 @@
 import { parseUnitName } from "@flotilla/units";
-import { DOCKER_ENGINE } from "../../state/capabilities/docker-engine.js";
+import { isUpWith } from "../../state/capabilities/queries.js";
 import { modelOf } from "../../state/placement/ties.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureContext } from "../feature.js";
@@ -7,12 +7,11 @@ import { databaseFileWriters } from "./database-files.js";
 import type { Entry } from "./entries.js";
 import type { RedisFacts } from "./machine/capture/flusher.js";
 import { DataMap, type DataRef } from "./map.js";
-import { type BeforeCommand, FREEZER_CAPABILITY } from "./records.js";
+import type { BeforeCommand } from "./records.js";
 
 /** Tells whether a machine can freeze its containers. A Docker Engine keeps them outside the units' cgroups. */
 export function canFreeze(view: ClusterView, machine: string): boolean {
-  const { capabilities = [] } = view.machines.get(machine)?.value ?? {};
-  return capabilities.includes(FREEZER_CAPABILITY) && !capabilities.includes(DOCKER_ENGINE);
+  return isUpWith(view, machine, "freezer") && !isUpWith(view, machine, "docker-engine");
 }
 
 /** Tells whether the writers of an entry, and of those that have merged into it, are frozen for a copy of its files. */

@@ -6,7 +6,6 @@ import { startCheckpointWorld } from "../../../test/support/checkpoint-world.js"
 import { ADMIN, service } from "../../../test/support/deployment-world.js";
 import { modelOf } from "../../state/placement/ties.js";
 import { listItems } from "../backups/items.js";
-import { COPIES_CAPABILITY } from "../deployments/copies/rules.js";
 import { checkpointCapture } from "./machine/checkpoint-capture.js";
 import { PlaceReporter } from "./machine/place-reporter.js";
 
@@ -18,7 +17,7 @@ async function start({ content = DATABASE, isInPlace = false, options = "" }) {
   const world = await startCheckpointWorld();
   const root = realpathSync(mkdtempSync(join(tmpdir(), "flotilla-database-files-")));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  const capabilities = ["checkpoints", "freezer", "live-capture", "data-map", COPIES_CAPABILITY];
+  const capabilities = ["checkpoints", "freezer", "live-capture", "data-map", "project-copies"];
   for (const [id, { value }] of [...world.view.machines])
     await world.put("machine", id, { ...value, capabilities });
   const name = "shop.bind.app.db";

@@ -48,6 +48,7 @@
 
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
+import type { Capability } from "@flotilla/internal";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
 import { localPathsFeature } from "../local-paths/index.js";
@@ -64,14 +65,7 @@ import { askMachines, sessionRoute } from "./machine/routes.js";
 import { Sessions } from "./machine/sessions.js";
 import { WriterStops } from "./machine/writer-stops.js";
 import { PlaceReports } from "./place-reports.js";
-import {
-  CAPTURE_CAPABILITY,
-  CHECKPOINT_CAPABILITY,
-  CHECKPOINT_KINDS,
-  DATA_CAPABILITY,
-  FREEZER_CAPABILITY,
-  MAP_CAPABILITY,
-} from "./records.js";
+import { CHECKPOINT_KINDS } from "./records.js";
 import { dataRoutes } from "./routes.js";
 import { sharingFindings } from "./sharing.js";
 
@@ -111,9 +105,7 @@ export {
   type Checkpoint,
   type CheckpointRecord,
   checkpointsOf,
-  DATA_CAPABILITY,
   dropWrites,
-  MAP_CAPABILITY,
   machinesOf,
   type Part,
   type Target,
@@ -203,8 +195,8 @@ async function openData(
   const now = (): number => performance.now();
   const coordinator = new Coordinator({ store, keys, view, models, log, ask, now });
 
-  const capabilities = [CHECKPOINT_CAPABILITY, DATA_CAPABILITY, MAP_CAPABILITY, CAPTURE_CAPABILITY];
-  if (hasFreezer()) capabilities.push(FREEZER_CAPABILITY);
+  const capabilities: Capability[] = ["checkpoints", "data-layer", "data-map", "live-capture"];
+  if (hasFreezer()) capabilities.push("freezer");
 
   return {
     // Services for other features.

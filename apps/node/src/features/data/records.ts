@@ -163,17 +163,6 @@ export const CHECKPOINT_KINDS = {
   },
 } as const;
 
-/** A machine with this capability takes and restores checkpoints. */
-export const CHECKPOINT_CAPABILITY = "checkpoints";
-/** A machine with this capability knows the requests `check` and `quiesce`, and `restore`, `spared` and `subpath`. */
-export const DATA_CAPABILITY = "data-layer";
-/** A machine with this capability reports places, and saves and restores a part of a volume by itself. */
-export const MAP_CAPABILITY = "data-map";
-/** A machine with this capability knows the requests `estimate`, `precopy` and `stop-workers`, and the backup method `freeze`. */
-export const CAPTURE_CAPABILITY = "live-capture";
-/** A machine with this capability has cgroup v2, whose freezer pauses containers. */
-export const FREEZER_CAPABILITY = "freezer";
-
 /** Tells whether a record belongs to the project that has its name now. */
 export function isOfLiveProject(view: ClusterView, record: CheckpointRecord): boolean {
   return view.records.project.get(record.project)?.value.createdAt === record.projectCreatedAt;

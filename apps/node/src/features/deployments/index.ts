@@ -1,12 +1,7 @@
-import {
-  type DeploymentInfo,
-  isActiveDeployment,
-  SHARED_DATA_CAPABILITY,
-  SOURCES_CAPABILITY,
-} from "@flotilla/client";
+import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
 import type { Engine } from "../../engine/engine.js";
 import { withOriginPin } from "../../state/units/origin-pin.js";
-import { hasInheritedHash, IN_PLACE_CAPABILITY } from "../../state/units/unit-hash.js";
+import { hasInheritedHash } from "../../state/units/unit-hash.js";
 import type { UnitResolver } from "../../state/units/unit-resolver.js";
 import { containerStoreFeature } from "../container-store/index.js";
 import { type Data, dataFeature } from "../data/index.js";
@@ -16,7 +11,6 @@ import { ingressFeature, RESERVED_ROUTES } from "../ingress/index.js";
 import { localPathsFeature } from "../local-paths/index.js";
 import { podsFeature } from "../pods/index.js";
 import {
-  DECLARATIONS_CAPABILITY,
   PROJECT_LEFTOVERS,
   type Projects,
   projectsFeature,
@@ -41,17 +35,16 @@ import { DeploymentController } from "./controller/deployment-controller.js";
 import { clusterEffects } from "./controller/effects.js";
 import { IdlePodController } from "./controller/idle-pods.js";
 import { copyGrants } from "./copies/plan-copy.js";
-import { COPIES_CAPABILITY, copyResolver } from "./copies/rules.js";
+import { copyResolver } from "./copies/rules.js";
 import { deploymentFindings } from "./findings.js";
 import { templateOf } from "./plan/names.js";
 import { ProjectReader } from "./plan/project-reader.js";
-import { SELECTION_CAPABILITY } from "./plan/selection.js";
 import { holdController } from "./protection/holds.js";
 import { reservedRoutes } from "./protection/reserve-routes.js";
 import { DeploymentLog } from "./queue/deployment-log.js";
 import { deploymentLeftovers } from "./queue/leftovers.js";
-import { QUEUE_CAPABILITY, QUEUE_KINDS } from "./queue/queue.js";
-import { DEPLOYMENT_KINDS, DEPLOYMENTS_CAPABILITY } from "./records.js";
+import { QUEUE_KINDS } from "./queue/queue.js";
+import { DEPLOYMENT_KINDS } from "./records.js";
 import { workingGroups } from "./rollback/working-groups.js";
 import { deploymentRoutes } from "./routes.js";
 import { Sweep } from "./sweep/sweep.js";
@@ -100,21 +93,21 @@ export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
     volumes: volumesFeature,
   },
   capabilityUsers: {
-    [IN_PLACE_CAPABILITY]: ({ units }) =>
+    "in-place-changes": ({ units }) =>
       [...units]
         .filter(([name, { value }]) => templateOf(name) === name && hasInheritedHash(value.content))
         .map(([name]) => `${name}, until flotilla compose up --force-recreate recreates it`),
-    [DEPLOYMENTS_CAPABILITY]: ({ records }) =>
+    deployments: ({ records }) =>
       [...records.deployment].flatMap(([key, { value }]) =>
         isActiveDeployment(value) ? `a deployment of project ${key.split("/")[0]}` : [],
       ),
-    [QUEUE_CAPABILITY]: ({ records }) =>
+    "deployment-queue": ({ records }) =>
       [...records.deployment].flatMap(([key, { value }]) =>
         isActiveDeployment(value) && value.action === "rm"
           ? `the ${value.action} in project ${key.split("/")[0]}`
           : [],
       ),
-    [COPIES_CAPABILITY]: ({ records }) =>
+    "project-copies": ({ records }) =>
       [...records.project].flatMap(([name, { value }]) =>
         value.copy && value.copy.state !== "removed" ? `the copy ${name}` : [],
       ),
@@ -229,16 +222,16 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       PROJECT_LEFTOVERS.contribute(deploymentLeftovers(context, deployments)),
     ],
     capabilities: context.member.isWorker
-      ? [IN_PLACE_CAPABILITY]
+      ? ["in-place-changes"]
       : [
-          IN_PLACE_CAPABILITY,
-          DEPLOYMENTS_CAPABILITY,
-          QUEUE_CAPABILITY,
-          COPIES_CAPABILITY,
-          SELECTION_CAPABILITY,
-          SOURCES_CAPABILITY,
-          SHARED_DATA_CAPABILITY,
-          DECLARATIONS_CAPABILITY,
+          "in-place-changes",
+          "deployments",
+          "deployment-queue",
+          "project-copies",
+          "selection",
+          "sources",
+          "shared-data",
+          "declarations",
         ],
     resolver: Object.assign(withOriginPin(copyResolver({ view, models, ownership }), view), {
       fence: containerNameFence({ view, models, keys, ownership }),

@@ -154,9 +154,6 @@ export const DEPLOYMENT_KINDS = {
   },
 } as const;
 
-/** A machine with this capability runs deployments when it leads. */
-export const DEPLOYMENTS_CAPABILITY = "deployments";
-
 declare module "../../state/records.js" {
   interface Kinds extends KindsOf<typeof DEPLOYMENT_KINDS> {}
 }

@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { type DeploymentInfo, isActiveDeployment, type Turn } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
 import { liveManagers } from "../../api/auth/managers.js";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
@@ -30,7 +31,6 @@ import { type KillOptions, killContainers } from "./controller/kill.js";
 import { allowedMachines } from "./plan/allowed-machines.js";
 import { homesOfServices } from "./plan/volume-homes.js";
 import type { StoredDeployment } from "./queue/deployment-log.js";
-import { DEPLOYMENTS_CAPABILITY } from "./records.js";
 import { checkImages } from "./update/check-images.js";
 
 type RouteOptions = KillOptions & Pick<DeployerOptions, "store" | "deployments" | "imageTags">;
@@ -186,7 +186,7 @@ function idOf({ parameters: { id = "" } }: Pick<Call, "parameters">): string {
 function refuseOlder(machines: readonly string[], { view }: RouteOptions): void {
   const older = machines
     .flatMap((id) => view.machines.get(id)?.value ?? [])
-    .find(({ capabilities }) => !capabilities?.includes(DEPLOYMENTS_CAPABILITY));
+    .find((machine) => !hasCapability(machine, "deployments"));
   if (older === undefined) return;
   throw new NodeError("not-found", `the flotillad of ${older.name} cannot run deployments`, {
     hint: `update it, or send the request to ${older.name}`,

@@ -1,6 +1,6 @@
+import { hasCapability } from "@flotilla/internal";
 import { cdiCapability } from "@flotilla/units";
 import { PassLoop } from "../../pass-loop.js";
-import { DOCKER_ENGINE } from "../../state/capabilities/docker-engine.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
 import { CDI_DIRECTORIES, CdiFiles } from "./cdi-files.js";
@@ -24,7 +24,7 @@ export const devicesFeature: FeatureDefinition<Feature, Needs> = {
 
 async function openDevices(context: FeatureContext, { images }: Needs): Promise<Feature> {
   // A Docker Engine would not apply the edits.
-  if (images.capabilities?.includes(DOCKER_ENGINE)) return {};
+  if (hasCapability(images, "docker-engine")) return {};
   const log = context.log.child({ part: "devices" });
   const files = new CdiFiles(CDI_DIRECTORIES);
   const hook = new DeviceHook(files);
@@ -32,7 +32,7 @@ async function openDevices(context: FeatureContext, { images }: Needs): Promise<
   let scans: PassLoop | undefined;
 
   /** A device stays advertised while a container has it, or a rewrite of its file would evict that. */
-  async function scan(): Promise<string[]> {
+  async function scan(): Promise<`cdi/${string}`[]> {
     const found = await files.read();
     for (const problem of found.problems) if (!problems.includes(problem)) log.warn(problem);
     problems = found.problems;

@@ -2,11 +2,11 @@ import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
+import { upMachinesWithout } from "../../state/capabilities/queries.js";
 import { encodeRecord } from "../../state/records.js";
 import type { FeatureContext } from "../feature.js";
 import { isProjectName, type ProjectLeftovers } from "../projects/index.js";
 import { grantName, RIGHTS } from "./access/grants.js";
-import { GRANTS_CAPABILITY } from "./records.js";
 
 type Parts = Pick<FeatureContext, "store" | "keys" | "view">;
 
@@ -57,8 +57,7 @@ export function grantLeftovers({ store, keys, view }: Parts): ProjectLeftovers {
 
 /** The service may move to any machine, and an older one would ignore the grant. */
 function requireCapableMachines(view: Parts["view"], operation: string): void {
-  for (const { value: machine } of view.machines.values()) {
-    if (machine.capabilities?.includes(GRANTS_CAPABILITY)) continue;
+  for (const machine of upMachinesWithout(view, "docker-grants")) {
     const message = `cannot ${operation}: ${machine.name} runs a release without grants`;
     const hint = "finish the update with flotilla update apply";
     throw new NodeError("update-conflict", message, { hint });

@@ -1,6 +1,5 @@
 import type { Server } from "node:http";
 import { resolve } from "node:path";
-import { HOST_CONFIG_CAPABILITY } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { ProxyDrain } from "../../agent/traffic/leaving-units.js";
 import { CONFINED_PIN } from "../../state/capabilities/confined.js";
@@ -25,7 +24,7 @@ import { DOCKER_API_FOLLOWERS } from "./followers.js";
 import { grantLeftovers, grantRoutes } from "./grant-routes.js";
 import { SocketHook } from "./hook.js";
 import { proxyDrain } from "./proxy-drain.js";
-import { CAPABILITY, DOCKER_API_KINDS, GRANTS_CAPABILITY, settingOf } from "./records.js";
+import { DOCKER_API_KINDS, settingOf } from "./records.js";
 import { Refusals } from "./refusals.js";
 import { socketRoutes } from "./routes.js";
 import { MachineSocket } from "./sockets/machine-socket.js";
@@ -52,9 +51,9 @@ export const dockerApiFeature: FeatureDefinition<Feature, Needs> = {
     volumes: volumesFeature,
   },
   capabilityUsers: {
-    [CAPABILITY]: (view) =>
+    "docker-api": (view) =>
       settingOf(view) === "auto" ? [] : ["flotilla docker socket --use flotilla"],
-    [GRANTS_CAPABILITY]: (view) =>
+    "docker-grants": (view) =>
       listGrants(view).map(({ project, service }) => `the grant to ${project}/${service}`),
   },
   open: openDockerApi,
@@ -120,7 +119,7 @@ async function openDockerApi(
   const choice = { view, models, peers, machineId, runsDocker };
   let drainOf: ProxyDrain | undefined;
   return {
-    capabilities: [CAPABILITY, GRANTS_CAPABILITY, HOST_CONFIG_CAPABILITY],
+    capabilities: ["docker-api", "docker-grants", "host-config"],
     containerHost: images.runtime
       ? { runtime: images.runtime, hasAppArmor: hasAppArmor() }
       : undefined,

@@ -3,12 +3,6 @@ import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 
-/** The capability of a machine that serves Docker's API. */
-export const CAPABILITY = "docker-api";
-
-/** The capability of a machine that applies an admin's grants. */
-export const GRANTS_CAPABILITY = "docker-grants";
-
 /** The name of the only `dockerSocket` record. */
 export const SETTINGS_NAME = "cluster";
 

@@ -1,7 +1,6 @@
 import { withPins } from "@flotilla/client";
 import { expect, it } from "vitest";
 import { CONFINED_PIN } from "../../state/capabilities/confined.js";
-import { CAPABILITY } from "./records.js";
 import { plannedUser } from "./routes.js";
 
 const FILE = "[Container]\nImage=ci\nVolume=/var/run/docker.sock:/var/run/docker.sock\n";
@@ -15,7 +14,7 @@ it.each([
   ["a limited caller's revision", { [CONFINED_PIN]: "ci" }, true, "control", "project"],
 ])("plans the socket of %s", async (_, pins, hasDocker, access, scope) => {
   const machines = new Map([
-    ["m1", { value: { id: "m1", capabilities: [CAPABILITY, "data-map"] } }],
+    ["m1", { value: { id: "m1", capabilities: ["docker-api", "data-map"] } }],
   ]);
   const view = {
     machines,

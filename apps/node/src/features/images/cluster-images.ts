@@ -10,6 +10,7 @@ import type {
 } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
+import { upMachinesWith } from "../../state/capabilities/queries.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { aciImport } from "./aci-import.js";
 import { chooseBuilder } from "./builds/choose-builder.js";
@@ -199,9 +200,7 @@ export class ClusterImages {
   async prune(all: boolean, options: JobOptions): Promise<ImageRemoval> {
     const { view, writer } = this.#options;
     const removed = await writer.prune(all);
-    const machines = [...view.machines.values()]
-      .filter(({ value }) => value.capabilities?.includes("images"))
-      .map(({ value }) => value.id);
+    const machines = upMachinesWith(view, "images").map(({ id }) => id);
     return this.#collect(removed, machines, { prune: { buildCache: all } }, options);
   }
 

@@ -6,10 +6,7 @@ import {
   openDockerEngine,
 } from "@flotilla/container";
 import type { RegistryClientOptions } from "@flotilla/image/registry";
-import { CONFINEMENT } from "../../state/capabilities/confined.js";
-import { NO_CONTAINER_INIT } from "../../state/capabilities/container-init.js";
-import { DOCKER_ENGINE } from "../../state/capabilities/docker-engine.js";
-import { QUADLET_KEYS } from "../../state/capabilities/quadlet-keys.js";
+import type { Capability } from "@flotilla/internal";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Names, namesFeature } from "../names/index.js";
@@ -18,11 +15,6 @@ import { PROJECT_LEFTOVERS, type Projects, projectsFeature } from "../projects/i
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { imagesWithoutRegistry } from "./archives.js";
 import { AttachedRuns } from "./attached-runs.js";
-import {
-  BUILD_OPTIONS,
-  CONTEXT_CACHE,
-  PARTIAL_CONTEXTS_CAPABILITY,
-} from "./builds/choose-builder.js";
 import { buildSettingsRoutes, readBuildSettings } from "./builds/settings.js";
 import { Catalog } from "./catalog.js";
 import { CatalogWriter } from "./catalog-writer.js";
@@ -265,22 +257,7 @@ async function openImages(
     },
     rolloutGate: new ImageGate(context),
     runtime: inEngine ? undefined : oci,
-    capabilities: available
-      ? [
-          "images",
-          "containers",
-          "trust",
-          QUADLET_KEYS,
-          BUILD_OPTIONS,
-          CONTEXT_CACHE,
-          PARTIAL_CONTEXTS_CAPABILITY,
-          ...(inEngine
-            ? [DOCKER_ENGINE]
-            : ["aci", "pods", "cgroup-options", "container-hooks", "volume-options"]),
-          ...(!inEngine && hasUserNamespaces() ? [CONFINEMENT] : []),
-          ...(inEngine || findInit() ? [] : [NO_CONTAINER_INIT]),
-        ]
-      : ["images"],
+    capabilities: available ? containerCapabilities(inEngine) : ["images"],
     hooks: [engine?.around(containers.hook) ?? containers.hook],
     resolver: (request) => resolver.resolve(request),
     checks: {
@@ -437,4 +414,16 @@ function serviceSettings(
     mirrors: config["registry-mirrors"],
     insecureRegistries: config["insecure-registries"],
   };
+}
+
+/** Returns the capabilities of a machine that can run containers. */
+function containerCapabilities(inEngine: boolean): Capability[] {
+  const capabilities: Capability[] = ["images", "containers", "trust", "quadlet-keys"];
+  capabilities.push("build-options", "context-cache", "partial-contexts");
+  if (inEngine) return [...capabilities, "docker-engine"];
+
+  capabilities.push("aci", "pods", "cgroup-options", "container-hooks", "volume-options");
+  if (hasUserNamespaces()) capabilities.push("confinement");
+  if (!findInit()) capabilities.push("no-container-init");
+  return capabilities;
 }

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { hasCapability } from "@flotilla/internal";
 import type { MachineRecord } from "../../state/records.js";
 
 /** The number of machines that keep each image that is tagged or in use. */
@@ -30,7 +31,7 @@ export function architecturesOf(platforms: readonly string[]): string[] {
 
 /** Returns true if the machine can run containers from an image with these platforms. */
 export function canRun(machine: Candidate, platforms: readonly string[]): boolean {
-  if (!machine.capabilities?.includes("containers")) return false;
+  if (!hasCapability(machine, "containers")) return false;
   return platforms.length === 0 || architecturesOf(platforms).includes(machine.architecture ?? "");
 }
 
@@ -42,8 +43,7 @@ export function canRun(machine: Candidate, platforms: readonly string[]): boolea
 export function planReplicas(state: ReplicaState): { missing: number; candidates: string[] } {
   const { digest, platforms, holders, failed } = state;
   const staying = state.machines.filter(
-    ({ capabilities, availability }) =>
-      capabilities?.includes("images") && availability !== "draining",
+    (machine) => hasCapability(machine, "images") && machine.availability !== "draining",
   );
   const missing = Math.max(0, COPIES - staying.filter(({ id }) => holders.includes(id)).length);
   if (missing === 0) return { missing, candidates: [] };

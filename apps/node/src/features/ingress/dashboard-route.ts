@@ -1,13 +1,12 @@
 // The dashboard's route is in a unit file like any other, so that it has the same certificates and
 // rules of ownership. That unit never runs: the route's backends are the APIs of the managers.
+
 import type { IngressBackend } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import { isConfined } from "../../state/capabilities/confined.js";
+import { upMachinesWith } from "../../state/capabilities/queries.js";
 import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-
-/** Machines that know login links, shells and the backends of {@link DASHBOARD_UNIT} advertise this. */
-export const DASHBOARD_CAPABILITY = "dashboard-access";
 
 /** Returns the file of {@link DASHBOARD_UNIT}. `scheme` is the protocol of the managers' APIs. */
 export function dashboardUnit(route: {
@@ -39,8 +38,8 @@ export function isDashboardUnit(view: ClusterView, unit: string): boolean {
 /** Returns the APIs of the live managers that can serve the dashboard's route. */
 export function dashboardBackends(view: ClusterView, rule: IngressRule): IngressBackend[] {
   const isSecure = rule.protocol === "https";
-  return [...view.machines.values()].flatMap(({ value: { id, api, worker, capabilities } }) => {
-    if (worker || !capabilities?.includes(DASHBOARD_CAPABILITY)) return [];
+  return upMachinesWith(view, "dashboard-access").flatMap(({ id, api, worker }) => {
+    if (worker) return [];
     const { protocol, hostname, port } = new URL(api);
     if (isSecure !== (protocol === "https:")) return [];
     const address = `${hostname}:${port || (isSecure ? 443 : 80)}`;

@@ -1,5 +1,6 @@
 import { INGRESS_UNIT, type KnownFinding, machineDown, unitDown } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
+import { upMachinesWith } from "../../state/capabilities/queries.js";
 import { downMachines } from "../../state/membership/roster.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { LEGO_DOWNLOAD } from "./certificates/lego.js";
@@ -8,7 +9,6 @@ import { type Claim, ownerText } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { olderMachines, UPGRADE_HINT } from "./older-machines.js";
 import { isReadableByOlder } from "./protection.js";
-import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
 import { PROXY_SETTINGS } from "./records.js";
 import { type Route, routeName, rulesByHost } from "./route-table.js";
 import { certificateOf, whyClosed } from "./status.js";
@@ -45,9 +45,7 @@ function placeOf(claim: Claim, where = claim.owner): Pick<KnownFinding, "where" 
 }
 
 function proxyFindings(view: ClusterView): KnownFinding[] {
-  const machines = [...view.machines.values()]
-    .map(({ value }) => value)
-    .filter(({ capabilities }) => capabilities?.includes(INGRESS_CAPABILITY));
+  const machines = upMachinesWith(view, "ingress");
   const down = downMachines(view);
   if (machines.length === 0 && down.length > 0) {
     // The capabilities of a machine that is down are not known.

@@ -3,6 +3,7 @@ import { INGRESS_UNIT } from "@flotilla/client";
 import { NodeError } from "../../errors.js";
 import { findProgram } from "../../find-program.js";
 import { isConfined } from "../../state/capabilities/confined.js";
+import { isUpWith } from "../../state/capabilities/queries.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Network, networkFeature } from "../network/index.js";
@@ -36,8 +37,6 @@ import { ingressFindings } from "./findings.js";
 import { INGRESS_FOLLOWERS, PROXY_TOPIC } from "./followers.js";
 import { RequestMetrics } from "./logs/metrics.js";
 import { logRoutes } from "./logs/routes.js";
-import { HOLDS_CAPABILITY, OPTIONS_CAPABILITY } from "./protection.js";
-import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
 import { loginIdOf } from "./proxy/logins.js";
 import { MachineProxy } from "./proxy/machine-proxy.js";
 import { INGRESS_KINDS } from "./records.js";
@@ -46,10 +45,10 @@ import { unitFence } from "./route-fence.js";
 import { ingressRoutes } from "./routes.js";
 
 export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
-export { DASHBOARD_CAPABILITY, dashboardUnit, isDashboardUnit } from "./dashboard-route.js";
+export { dashboardUnit, isDashboardUnit } from "./dashboard-route.js";
 export { withoutSuperseded } from "./idle-templates.js";
 export { hostsOverlap, isProtected, protectionOf } from "./protection.js";
-export { INGRESS_CAPABILITY, proxyPaths } from "./proxy/caddy-unit.js";
+export { proxyPaths } from "./proxy/caddy-unit.js";
 export { compareRoutes, newProtectedRules, riskyChanges, rulesToHold } from "./route-changes.js";
 export { newClaims, routeFence } from "./route-fence.js";
 export {
@@ -79,7 +78,7 @@ export const ingressFeature: FeatureDefinition<Feature, Needs> = {
   kinds: { ...INGRESS_KINDS, ...ADDRESS_KINDS },
   followers: INGRESS_FOLLOWERS,
   needs: { secrets: secretsFeature, network: networkFeature, projects: projectsFeature },
-  capabilityUsers: { [OPTIONS_CAPABILITY]: usersOfOptions, [HOLDS_CAPABILITY]: usersOfHolds },
+  capabilityUsers: { "ingress-options": usersOfOptions, "route-holds": usersOfHolds },
   open: openIngress,
 };
 
@@ -101,7 +100,7 @@ async function openIngress(
   const closing = new AbortController();
   const { delivery } = secrets;
   const proxySecrets = SECRET_CONSUMERS.contribute((machine) => {
-    if (!view.machines.get(machine)?.value.capabilities?.includes(INGRESS_CAPABILITY)) return [];
+    if (!isUpWith(view, machine, "ingress")) return [];
     return routes.table().routes.flatMap(({ rule }) => {
       const key = view.records.ingressCertificate.get(rule.host)?.value.issued?.key.id;
       return [key, loginIdOf(view, rule)].flatMap((id) => id ?? []);
@@ -158,7 +157,7 @@ async function openIngress(
 
   return {
     contributions: [proxySecrets, keepAcmeSecrets],
-    capabilities: [OPTIONS_CAPABILITY, HOLDS_CAPABILITY, ...(proxy ? [INGRESS_CAPABILITY] : [])],
+    capabilities: ["ingress-options", "route-holds", ...(proxy ? (["ingress"] as const) : [])],
     metrics: metrics && (() => metrics.render()),
     hooks: proxy ? [proxy.hook] : [],
     proxyDrain(unit) {

@@ -1,22 +1,20 @@
+import { hasCapability } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
+import { upMachinesWithout } from "../../state/capabilities/queries.js";
 import type { Records } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import { OPTIONS_CAPABILITY } from "./protection.js";
-import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
 
 /** The hint for every problem that an older release causes. */
 export const UPGRADE_HINT = "upgrade that machine first";
 
 function older(view: ClusterView): Records["machine"][] {
-  return [...view.machines.values()]
-    .map(({ value }) => value)
-    .filter(({ capabilities }) => !capabilities?.includes(OPTIONS_CAPABILITY));
+  return upMachinesWithout(view, "ingress-options");
 }
 
 /** Returns the names of the machines that can run Caddy, but whose release knows no route options. */
 export function olderMachines(view: ClusterView): string[] {
   return older(view)
-    .filter(({ capabilities }) => capabilities?.includes(INGRESS_CAPABILITY))
+    .filter((machine) => hasCapability(machine, "ingress"))
     .map(({ name }) => name);
 }
 

@@ -4,12 +4,6 @@ import { hostCovers, isProtected } from "../../state/units/route-matching.js";
 
 export { hostCovers, isProtected };
 
-/** Machines whose release knows the options of routes advertise this capability. */
-export const OPTIONS_CAPABILITY = "ingress-options";
-
-/** Machines with this capability keep a protected route that no instance declares. */
-export const HOLDS_CAPABILITY = "route-holds";
-
 /** Returns the names of a route's protections. */
 export function protectionOf({ allow, basicAuth, forwardAuth }: IngressOptions): string[] {
   const options = { allow, "basic-auth": basicAuth, "forward-auth": forwardAuth };

@@ -1,7 +1,6 @@
 // A path in place is a linked volume, which the feature `volumes` mounts. This feature reports a project's
 // treatments and edits to `up`, and keeps the overrides of 0.5.0 working.
 import { join } from "node:path";
-import { DOCKER_WRITERS_CAPABILITY } from "@flotilla/client";
 import { deleteOp } from "../../state/writes/registry.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import {
@@ -10,14 +9,14 @@ import {
   type Projects,
   projectsFeature,
 } from "../projects/index.js";
-import { TREATMENTS_CAPABILITY, volumesFeature } from "../volumes/index.js";
+import { volumesFeature } from "../volumes/index.js";
 import { dockerWriterFindings, dockerWriterRoutes } from "./docker-writers.js";
 import { EditTracker } from "./edits.js";
 import { hiddenWriteFindings, tieFindings } from "./findings.js";
 import { localPathsHook } from "./hook.js";
 import { leftOverrideFindings, missingOverrideFindings } from "./old-uploads.js";
 import { overrideRoutes } from "./override-routes.js";
-import { LOCAL_PATH_KINDS, LOCAL_PATHS_CAPABILITY } from "./records.js";
+import { LOCAL_PATH_KINDS } from "./records.js";
 import { projectPathRoutes } from "./routes.js";
 import { uploadWriteRoutes } from "./upload-writes.js";
 
@@ -37,7 +36,7 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
     const tracker = new EditTracker(join(context.directory.path, "mounted-paths"));
     return {
       contributions: [PROJECT_LEFTOVERS.contribute(leftoversOf(context))],
-      capabilities: [LOCAL_PATHS_CAPABILITY, TREATMENTS_CAPABILITY, DOCKER_WRITERS_CAPABILITY],
+      capabilities: ["local-paths", "path-treatments", "docker-writers"],
       hooks: [localPathsHook(context, tracker)],
       checks: {
         cluster: () => [...tieFindings(context), ...leftOverrideFindings(context)],

@@ -1,9 +1,6 @@
 import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
 
-/** A machine with this capability mounts a project's local paths in place of their uploads. */
-export const LOCAL_PATHS_CAPABILITY = "local-paths";
-
 /** Record kinds for the local paths of projects. Earlier releases do not read them, and mount the uploads. */
 export const LOCAL_PATH_KINDS = {
   /** By `PROJECT/MACHINE`: see `LocalPaths`. */

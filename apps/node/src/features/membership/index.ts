@@ -4,13 +4,13 @@ import { NodeError } from "../../errors.js";
 import type { Authority } from "../../pki/authority.js";
 import { Enrollment } from "../../pki/enrollment.js";
 import { clearPendingRecords, readPendingRecords } from "../../pki/pending-records.js";
-import { MANAGER_CAPABILITY, MemberTable } from "../../state/membership/member-table.js";
+import { MemberTable } from "../../state/membership/member-table.js";
 import { knownMembers, managerAddresses } from "../../state/membership/member-view.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { caFindings } from "./ca-rotation/findings.js";
 import { startCaRotation } from "./ca-rotation/index.js";
-import { CA_ROTATION_CAPABILITY, rotationStatus } from "./ca-rotation/state.js";
+import { rotationStatus } from "./ca-rotation/state.js";
 import { recordOwnAddresses } from "./controller/addresses.js";
 import { backUpAuthority } from "./controller/authority-backup.js";
 import { VoterController } from "./controller/voter-controller.js";
@@ -34,7 +34,7 @@ export const membershipFeature: FeatureDefinition<Feature, Needs> = {
   name: "membership",
   needs: { secrets: secretsFeature },
   capabilityUsers: {
-    [CA_ROTATION_CAPABILITY]: ({ records }) =>
+    "ca-rotation": ({ records }) =>
       [...records.authority.values()].flatMap(({ value }) =>
         value.phase === "done" ? [] : "the rotation of the CA",
       ),
@@ -94,8 +94,8 @@ async function openMembership(context: FeatureContext, { secrets }: Needs): Prom
 
   return {
     capabilities: [
-      ...(isManager ? [MANAGER_CAPABILITY] : []),
-      ...(isEnrolled ? [CA_ROTATION_CAPABILITY] : []),
+      ...(isManager ? (["manager"] as const) : []),
+      ...(isEnrolled ? (["ca-rotation"] as const) : []),
     ],
     checks: {
       cluster: () => [

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
 import { resolve as resolvePath } from "node:path";
 import { readOutcome } from "@flotilla/client";
-import { anySignal, messageOf, sleep } from "@flotilla/internal";
+import { anySignal, hasCapability, messageOf, sleep } from "@flotilla/internal";
 import { contains, DNS_PORT } from "@flotilla/network";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
@@ -170,9 +170,7 @@ async function reachFromPeer(
   address: string,
   signal: AbortSignal,
 ): Promise<{ readonly name: string; readonly isReached: boolean } | undefined> {
-  const live = [...view.machines].filter(([, { value }]) =>
-    value.capabilities?.includes("network"),
-  );
+  const live = [...view.machines].filter(([, { value }]) => hasCapability(value, "network"));
   // A worker may follow none of them.
   const known = new Map<string, unknown>([
     ...live,

@@ -20,7 +20,6 @@ import { networkRoutes } from "./routes.js";
 import { leasedNetworks } from "./subnets/endpoints.js";
 import { refreshRoute, routeRefresher } from "./subnets/fresh-routes.js";
 import { PARENT_CAPABILITY } from "./subnets/parents.js";
-import { ADDRESSES_CAPABILITY } from "./subnets/pins.js";
 import { addressResolver } from "./subnets/resolver.js";
 import { subnetRoutes } from "./subnets/routes.js";
 
@@ -38,8 +37,6 @@ export { soleContainers } from "./sole-containers.js";
 export { namedNetworks } from "./subnets/routes.js";
 export { WaitDeadlines } from "./wait-deadlines.js";
 
-const CAPABILITY = "network";
-
 /** The services that the network offers to other features. */
 export interface Network extends Feature {
   /** The machine's container network. Undefined if it is off or unavailable. */
@@ -56,7 +53,7 @@ export const networkFeature: FeatureDefinition<Network, Needs> = {
   kinds: NETWORK_KINDS,
   followers: NETWORK_FOLLOWERS,
   capabilityUsers: {
-    [ADDRESSES_CAPABILITY]: (view) =>
+    "network-addresses": (view) =>
       [...view.records.networkPool.keys()].map((name) => `network ${name}`),
   },
   needs: { projects: projectsFeature },
@@ -83,7 +80,10 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
 
   return {
     machine: network,
-    capabilities: [ADDRESSES_CAPABILITY, ...(network ? [CAPABILITY, ...network.parents] : [])],
+    capabilities: [
+      "network-addresses",
+      ...(network ? (["network", ...network.parents] as const) : []),
+    ],
     resolver: addressResolver(context, refreshRoutes),
     hooks: network === undefined ? [] : [networkHook(network, context), podAddressHook(network)],
     checks: {
@@ -167,9 +167,9 @@ function advertise(
   const isUsable = network.failure === undefined || network.local().length > 0;
   if (current === undefined) return;
   const others = current.filter(
-    (name) => name !== CAPABILITY && !name.startsWith(PARENT_CAPABILITY),
+    (name) => name !== "network" && !name.startsWith(PARENT_CAPABILITY),
   );
-  const capabilities = [...others, ...network.parents, ...(isUsable ? [CAPABILITY] : [])].sort();
+  const capabilities = [...others, ...network.parents, ...(isUsable ? ["network"] : [])].sort();
   if (capabilities.join() === current.toSorted().join()) return;
   // The next heartbeat repeats an update that fails.
   presence.update({ capabilities }, AbortSignal.timeout(5_000)).catch(() => undefined);

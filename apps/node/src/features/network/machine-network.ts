@@ -25,7 +25,7 @@ const STORE_WAIT_MS = 2_000;
 /** Connects this machine's containers to the container network, and keeps them connected. */
 export class MachineNetwork {
   /** A capability for each interface that can be the parent of a macvlan or ipvlan network. */
-  parents: readonly string[] = parentCapabilities();
+  parents: readonly `parent.${string}`[] = parentCapabilities();
   readonly #options: MachineNetworkOptions;
   readonly #attachments: LocalAttachments;
   readonly #reservations: Reservations;

@@ -1,12 +1,12 @@
 import type { FindingCode, KnownFinding } from "@flotilla/client";
-import { isOneOf } from "@flotilla/internal";
+import { hasCapability, isOneOf } from "@flotilla/internal";
 import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { forecastOf } from "./forecast.js";
 import { forecastInput } from "./forecast-input.js";
 import { type ObservedMachine, observeMachines } from "./observe.js";
-import { POOLS_CAPABILITY, type Pool, problemsOf, unreadableForPools } from "./record-helpers.js";
+import { type Pool, problemsOf, unreadableForPools } from "./record-helpers.js";
 
 interface Sources {
   readonly view: ClusterView;
@@ -32,7 +32,7 @@ export function poolFindings(sources: Sources): KnownFinding[] {
     );
   }
   const leader = view.machines.get(view.engine?.value ?? "")?.value;
-  if (leader !== undefined && !leader.capabilities?.includes(POOLS_CAPABILITY)) {
+  if (leader !== undefined && !hasCapability(leader, "pools")) {
     stopped(`the leader ${leader.name} does not support them`, `upgrade ${leader.name}`);
   }
   return findings;

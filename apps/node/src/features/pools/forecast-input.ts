@@ -1,17 +1,17 @@
+import type { Capability } from "@flotilla/internal";
 import type { Machine } from "@flotilla/scheduler";
 import { initFacts } from "../../state/capabilities/container-init.js";
 import { engineFacts } from "../../state/capabilities/docker-engine.js";
 import { withFacts } from "../../state/capabilities/machine-facts.js";
-import { MANAGER_CAPABILITY } from "../../state/membership/member-table.js";
 import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { machineOf } from "../../state/placement/cluster-state.js";
 import { launchOf } from "../../state/runs/launch.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { ForecastOptions } from "./forecast.js";
-import { isPending, labelsOf, POOLS_CAPABILITY } from "./record-helpers.js";
+import { isPending, labelsOf } from "./record-helpers.js";
 
 /** Assumed until a machine has joined. Too few would keep the pool from ever creating its first. */
-const USUAL_CAPABILITIES = [
+const USUAL_CAPABILITIES: readonly Capability[] = [
   "containers",
   "images",
   "network",
@@ -53,12 +53,11 @@ function newMachine(name: string, view: ClusterView): Omit<Machine, "id"> {
   }
   const leader = view.machines.get(view.engine?.value ?? "")?.value;
   const capabilities = [...USUAL_CAPABILITIES, ...(leader?.capabilities ?? [])].filter(
-    (each) => each !== MANAGER_CAPABILITY && each !== POOLS_CAPABILITY,
+    (each) => each !== "manager" && each !== "pools",
   );
   return { metadata: allFacts({ ...leader, capabilities, metadata }), capacity: pool.size };
 }
 
 function allFacts(machine: Parameters<typeof withFacts>[0]): Machine["metadata"] {
-  const { capabilities } = machine;
-  return { ...withFacts(machine), ...engineFacts(capabilities), ...initFacts(capabilities) };
+  return { ...withFacts(machine), ...engineFacts(machine), ...initFacts(machine) };
 }

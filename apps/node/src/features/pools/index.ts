@@ -10,7 +10,6 @@ import { leftoverSweeper } from "./controller/leftovers.js";
 import type { PoolController } from "./controller/pool-controller.js";
 import { poolEvents } from "./events.js";
 import { explainPools } from "./explain.js";
-import { POOLS_CAPABILITY } from "./record-helpers.js";
 import { POOL_KINDS } from "./records.js";
 import type { PoolApi } from "./routes/pool-api.js";
 import { poolRoutes } from "./routes/pool-routes.js";
@@ -25,7 +24,7 @@ export const poolsFeature: FeatureDefinition<Feature, Needs> = {
   kinds: POOL_KINDS,
   needs: { secrets: secretsFeature, images: imagesFeature, volumes: volumesFeature },
   capabilityUsers: {
-    [POOLS_CAPABILITY]: ({ records }) => [...records.pool.keys()].map((name) => `pool ${name}`),
+    pools: ({ records }) => [...records.pool.keys()].map((name) => `pool ${name}`),
   },
   open: openPools,
 };
@@ -86,7 +85,7 @@ async function openPools(context: FeatureContext, { secrets }: Needs): Promise<F
   }
 
   return {
-    capabilities: isEnrolled && !member.isWorker ? [POOLS_CAPABILITY] : [],
+    capabilities: isEnrolled && !member.isWorker ? ["pools"] : [],
     contributions: [keepProviderSecrets],
     events: poolEvents,
     unitRoutes: {

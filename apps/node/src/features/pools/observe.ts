@@ -1,7 +1,7 @@
 import { requestsOf } from "@flotilla/scheduler";
+import { isUpWith } from "../../state/capabilities/queries.js";
 import { claimsOn } from "../../state/data/claims.js";
 import { MachineData } from "../../state/data/machine-data.js";
-import { MANAGER_CAPABILITY } from "../../state/membership/member-table.js";
 import { arrivalOf } from "../../state/placement/arrivals.js";
 import { isSticky, modelOf } from "../../state/placement/ties.js";
 import type { MachineRecord } from "../../state/records.js";
@@ -109,7 +109,7 @@ function protectionOf(
 ): string | undefined {
   const { member, volume, volumeCopy, volumeMove, sticky } = view.records;
   const { role, removing, removed } = member.get(id)?.value ?? {};
-  const runsStore = view.machines.get(id)?.value.capabilities?.includes(MANAGER_CAPABILITY);
+  const runsStore = isUpWith(view, id, "manager");
   if (!removed && (role === "manager" || removing || runsStore)) return "it is a manager";
   for (const [name, { value }] of volume) {
     if (value.machine === id) return `it holds the volume ${name}`;

@@ -11,9 +11,6 @@ export type Problem = NonNullable<PoolStatus["callProblem"]>;
 /** One request for a server, and the machine that results from it. */
 export type PoolMachine = Records["poolMachine"];
 
-/** Managers advertise this if they can lead pools and enforce single-use tokens. */
-export const POOLS_CAPABILITY = "pools";
-
 /** Returns the labels of a pool's machines. */
 export function labelsOf(name: string, pool: Pick<Pool, "metadata">): Record<string, string> {
   return { ...pool.metadata, pool: name };

@@ -1,4 +1,3 @@
-import { REPLACEMENTS_CAPABILITY } from "../../state/rollouts/replacements.js";
 import { projectOfFile } from "../../state/units/project-of-file.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureDefinition } from "../feature.js";
@@ -10,13 +9,13 @@ export const replacementsFeature: FeatureDefinition = {
   name: "replacements",
   needs: { projects: projectsFeature },
   capabilityUsers: {
-    [REPLACEMENTS_CAPABILITY]: ({ records }) =>
+    replacements: ({ records }) =>
       [...records.extraInstance.values()].map(({ value }) => `the extra instance ${value.unit}`),
   },
   constraint: { startsFirst: declaresStartFirst },
   async open({ member, store, keys, view, models, log }) {
     return {
-      capabilities: member.isWorker ? [] : [REPLACEMENTS_CAPABILITY],
+      capabilities: member.isWorker ? [] : ["replacements"],
       start({ engine }) {
         const controller = new ReplacementController({
           store,

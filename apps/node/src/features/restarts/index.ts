@@ -1,7 +1,7 @@
 import { type RestartResult, readText } from "@flotilla/client";
 import type { FeatureDefinition } from "../feature.js";
 import { RestartController } from "./controller/restart-controller.js";
-import { RESTART_KINDS, RESTARTS_CAPABILITY } from "./records.js";
+import { RESTART_KINDS } from "./records.js";
 import { restartRoutes } from "./routes.js";
 
 export { isRestarting } from "./records.js";
@@ -15,13 +15,13 @@ export const restartsFeature: FeatureDefinition = {
   name: "restarts",
   kinds: RESTART_KINDS,
   capabilityUsers: {
-    [RESTARTS_CAPABILITY]: ({ records }) =>
+    restarts: ({ records }) =>
       [...records.restart].flatMap(([name, { value }]) =>
         value.phase === "running" ? `the rolling restart of ${name}` : [],
       ),
   },
   open: async (context) => ({
-    capabilities: context.member.isWorker ? [] : [RESTARTS_CAPABILITY],
+    capabilities: context.member.isWorker ? [] : ["restarts"],
     start({ router, engine }) {
       restartRoutes(router, context);
       const restart = async (unit: string, machine: string): Promise<string> => {

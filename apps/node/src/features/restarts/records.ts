@@ -34,9 +34,6 @@ export const RESTART_KINDS = {
   restart: { folder: "restarts", schema: RestartSchema, writer: "manager", followers: "managers" },
 } as const;
 
-/** A machine with this capability carries out rolling restarts when it leads. */
-export const RESTARTS_CAPABILITY = "restarts";
-
 /** Tells whether a rolling restart of a template or unit is in progress. */
 export function isRestarting(view: ClusterView, name: string): boolean {
   return view.records.restart.get(name)?.value.phase === "running";

@@ -1,4 +1,5 @@
 import type { RollingRestartInfo } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
 import type { UnitName } from "@flotilla/units";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
@@ -14,7 +15,7 @@ import { isCompletedJob, runOf } from "../../state/runs/run.js";
 import { instancesOf } from "../../state/units/instances.js";
 import { putOp, unchanged, unknownUnit } from "../../state/writes/registry.js";
 import type { FeatureContext } from "../feature.js";
-import { RESTARTS_CAPABILITY, type RestartPart, type RestartRecord } from "./records.js";
+import type { RestartPart, RestartRecord } from "./records.js";
 
 type Context = Pick<FeatureContext, "store" | "keys" | "view" | "models">;
 
@@ -103,7 +104,7 @@ function partsOf(
 /** An earlier release would ignore the record, and the caller would wait in vain. */
 function checkLeader(name: string, { view }: Context): void {
   const leader = view.machines.get(view.engine?.value ?? "")?.value;
-  if (leader === undefined || leader.capabilities?.includes(RESTARTS_CAPABILITY)) return;
+  if (leader === undefined || hasCapability(leader, "restarts")) return;
   const message = `cannot restart ${name}: the leader, ${leader.name}, has no rolling restarts`;
   throw new NodeError("not-found", message, {
     hint: "update it, or restart the instances one by one with flotilla restart",

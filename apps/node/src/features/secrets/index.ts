@@ -130,7 +130,7 @@ async function openSecrets(
     delivery,
     readVariables: async (set, signal) => variablesOf(set, await readValue(set.id, signal)),
     exportKey: () => ring.export(),
-    capabilities: ["variable-sets", ...(tmpfs === undefined ? [] : ["secrets"])],
+    capabilities: tmpfs === undefined ? ["variable-sets"] : ["variable-sets", "secrets"],
     hooks: [hook],
     checks: { cluster: () => keyFindings(view) },
     resolver: secretResolver(view),

@@ -1,6 +1,5 @@
 import { expect, it } from "vitest";
 import { startBackupState } from "../../../test/support/backup-state.js";
-import { SNAPSHOT_CAPABILITY } from "../volumes/index.js";
 import { clusterFindings } from "./findings.js";
 import { StandbyGroups } from "./groups.js";
 import { standbyInfo } from "./status.js";
@@ -9,7 +8,7 @@ import { standbyInfo } from "./status.js";
 async function afterFailover() {
   const cluster = await startBackupState();
   for (const [id, { value }] of [...cluster.view.machines]) {
-    const capabilities = [...value.capabilities, SNAPSHOT_CAPABILITY];
+    const capabilities = [...value.capabilities, "snapshots"];
     await cluster.put("machine", id, { ...value, capabilities });
   }
   await cluster.unit("db", "Volume=rows:/rows", "VolumePolicy=rows standby=yes");

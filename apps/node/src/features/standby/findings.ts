@@ -1,7 +1,7 @@
 import { type KnownFinding, machineDown, unitDown } from "@flotilla/client";
+import { isUpWith } from "../../state/capabilities/queries.js";
 import { blockersOf, resourcesOf } from "../../state/data/claims.js";
 import { nameOfMachine } from "../../state/membership/roster.js";
-import { SNAPSHOT_CAPABILITY } from "../volumes/index.js";
 import type { StandbyContext } from "./context.js";
 import { type GroupFacts, REPLACE_AFTER_MS, seconds } from "./controller/next-step.js";
 import { observe } from "./controller/observe.js";
@@ -71,7 +71,7 @@ function findingOf(context: StandbyContext, group: StandbyGroup): KnownFinding |
 /** Says how a volume gets a standby again. The cases are in the order of the status's problems. */
 function missingHint({ view }: StandbyContext, group: StandbyGroup, facts: GroupFacts): string {
   const primary = nameOfMachine(view, group.primary);
-  if (!view.machines.get(group.primary)?.value.capabilities?.includes(SNAPSHOT_CAPABILITY)) {
+  if (!isUpWith(view, group.primary, "snapshots")) {
     return `install btrfs-progs on ${primary}, and restart flotillad there`;
   }
   if (group.unprotected.length > 0) {

@@ -1,15 +1,10 @@
+import { upMachinesWithout } from "../../state/capabilities/queries.js";
 import type { StoredData } from "../../state/placement/placement-constraint.js";
 import { modelOf, volumesOf } from "../../state/placement/ties.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { EXPECTED_UNITS, imagesFeature } from "../images/index.js";
-import {
-  conflict,
-  ORPHAN_CAPABILITY,
-  VOLUME_ANNOTATIONS,
-  type Volumes,
-  volumesFeature,
-} from "../volumes/index.js";
+import { conflict, VOLUME_ANNOTATIONS, type Volumes, volumesFeature } from "../volumes/index.js";
 import type { StandbyContext } from "./context.js";
 import { StandbyController } from "./controller/standby-controller.js";
 import { standbyEvents } from "./events.js";
@@ -30,8 +25,6 @@ import { replicaOf } from "./rules.js";
 import { standbyVolumes, stateOf } from "./state.js";
 import { standbyInfo } from "./status.js";
 
-/** The machine's flotillad can lead a cluster with standby volumes, even if it has no btrfs. */
-const CAPABILITY = "standby";
 /** A failover loses data, so a short network fault must not cause one. */
 const LEASE_SECONDS_MIN = 10;
 
@@ -46,9 +39,9 @@ export const standbyFeature: FeatureDefinition<Feature, Needs> = {
   constraint: { storedData: lastCopies, fencesVolume },
   needs: { images: imagesFeature, volumes: volumesFeature },
   capabilityUsers: {
-    [CAPABILITY]: ({ records }) =>
+    standby: ({ records }) =>
       [...records.volume].flatMap(([name, { value }]) => (value.standby ? `volume ${name}` : [])),
-    [ORPHAN_CAPABILITY]: ({ records }) =>
+    "standby-orphans": ({ records }) =>
       [...records.volume].flatMap(([name, { value }]) =>
         value.standby && value.replacedIn !== undefined ? `the standby of volume ${name}` : [],
       ),
@@ -97,7 +90,7 @@ async function openStandby(given: FeatureContext, { volumes }: Needs): Promise<F
     return standby ? { standby } : {};
   });
   return {
-    capabilities: [CAPABILITY, ORPHAN_CAPABILITY],
+    capabilities: ["standby", "standby-orphans"],
     hooks: [hook],
     contributions: [unitsOfStandbys, standbyField],
     advice: { promotion: (name) => advisePromotion(context, name) },
@@ -158,9 +151,7 @@ function lastCopies(view: ClusterView): StoredData[] {
 
 /** An older machine that became the leader would neither choose nor promote a standby. */
 function refuseOlderMachines(volume: string, { machines }: ClusterView): void {
-  const older = [...machines.values()]
-    .filter(({ value }) => !value.capabilities?.includes(CAPABILITY))
-    .map(({ value }) => value.name);
+  const older = upMachinesWithout({ machines }, "standby").map(({ name }) => name);
   if (older.length === 0) return;
   throw conflict(
     `volume ${volume} cannot have a standby: the flotillad of ${older.sort().join(", ")} is too old for failovers`,

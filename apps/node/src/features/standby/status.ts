@@ -1,8 +1,8 @@
 import type { Failover, StandbyInfo } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
 import { nameOfMachine } from "../../state/membership/roster.js";
 import type { Records } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import { SNAPSHOT_CAPABILITY } from "../volumes/index.js";
 import type { StandbyContext } from "./context.js";
 import { type GroupFacts, nextStep, seconds } from "./controller/next-step.js";
 import { observe } from "./controller/observe.js";
@@ -46,7 +46,7 @@ function statusOf(
     return isStuck ? { state: "waiting", problem: step.reason } : { state: "promoting" };
   }
   const own = context.view.machines.get(group.primary)?.value;
-  if (own !== undefined && !own.capabilities?.includes(SNAPSHOT_CAPABILITY)) {
+  if (own !== undefined && !hasCapability(own, "snapshots")) {
     return { state: "unusable", problem: `its machine ${own.name} does not support snapshots` };
   }
   if (unprotected.length > 0) {

@@ -1,28 +1,19 @@
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
-import * as client from "@flotilla/client";
+import { CAPABILITIES } from "@flotilla/internal";
 import { expect, it } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";
 import { capabilityUsers } from "../../daemon/features.js";
 import { usersOf } from "./capability-users.js";
 
-it("knows the users of every capability that has a constant", async () => {
+it("has a lookup for exactly the capabilities on which records depend", async () => {
   const { view } = await startImageState("m1");
-  const source = join(import.meta.dirname, "../..");
-  const declared = readdirSync(source, { recursive: true })
-    .filter((file) => /(?<!\.test)\.ts$/.test(file))
-    .flatMap((file) => [
-      ...readFileSync(join(source, file), "utf8").matchAll(/const \w*CAPABILITY = "([a-z-]+)"/g),
-    ])
-    .map(([, name]) => name);
-  for (const [name, value] of Object.entries(client)) {
-    if (name.endsWith("_CAPABILITY")) declared.push(value);
-  }
-  expect(declared).toEqual(expect.arrayContaining(["route-holds", "sources"]));
-  expect(
-    declared.filter((name) => usersOf(name, { id: "m1" }, view, capabilityUsers) === undefined),
-    "add it to its feature's capabilityUsers, or to a list in capability-users.ts",
-  ).toEqual([]);
+  const names = Object.keys(CAPABILITIES);
+  expect(names.filter((name) => capabilityUsers(name, view) !== undefined)).toEqual(
+    names.filter((name) => CAPABILITIES[name] === "records"),
+  );
+  const unknown = [...names, "of-a-newer-release"].filter(
+    (name) => usersOf(name, { id: "m1" }, view, capabilityUsers) === undefined,
+  );
+  expect(unknown).toEqual(["of-a-newer-release"]);
 });
 
 it("names data and operations that no unit's file mentions", async () => {

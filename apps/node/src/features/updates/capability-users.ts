@@ -1,50 +1,10 @@
 import { MACHINE_FACT_PREFIX } from "@flotilla/client";
+import { CAPABILITIES, type Capability, hasCapability, isOneOf } from "@flotilla/internal";
 import { cdiCapability } from "@flotilla/units";
 import { parseUnit } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { CapabilityUsers } from "../feature.js";
 import type { KnownMachine } from "./progress.js";
-
-/** Only units need these, and their files say so. */
-const OF_UNITS = [
-  "aci",
-  "confinement",
-  "containers",
-  "host-pid",
-  "ingress",
-  "network",
-  "pods",
-  "quadlet-keys",
-  "store",
-  "cgroup-options",
-  "container-hooks",
-  "variable-sets",
-  "volume-options",
-  "wait-for",
-];
-
-/** Nothing that is stored depends on these. Each request checks for them, or they describe the machine. */
-const WITHOUT_USERS = [
-  "build-options",
-  "context-cache",
-  "docker-engine",
-  "docker-writers",
-  "freezer",
-  "host-config",
-  "images",
-  "manager",
-  "no-container-init",
-  "partial-contexts",
-  "path-treatments",
-  "selection",
-  "shared-data",
-  "sources",
-  "updates",
-  "volume-imports",
-  // An earlier release reads the settings in the project's record, and mounts the uploads.
-  "declarations",
-  "local-paths",
-];
 
 /**
  * Names the units, settings and data that stop working if a machine loses a capability. Returns
@@ -58,18 +18,20 @@ export function usersOf(
 ): string[] | undefined {
   const rest = others(capability, view);
   const users = [...new Set([...unitsThatNeed(capability, machine, view), ...(rest ?? [])])];
+  // The table says for which capabilities the units' files are the only users.
+  const dependants = CAPABILITIES[capability as Capability];
   const isKnown =
     rest !== undefined ||
-    [...OF_UNITS, ...WITHOUT_USERS].includes(capability) ||
+    isOneOf(dependants, ["units", "nothing"]) ||
     [cdiCapability(""), "parent."].some((start) => capability.startsWith(start));
   return isKnown || users.length > 0 ? users.sort() : undefined;
 }
 
 function unitsThatNeed(capability: string, machine: KnownMachine, view: ClusterView): string[] {
-  const { worker, capabilities = [] } = machine.record ?? {};
+  const { record } = machine;
   // A manager may lead, and a proxy serves the routes of all machines.
   const concernsAll =
-    !worker || (capability === "ingress-options" && capabilities.includes("ingress"));
+    !record?.worker || (capability === "ingress-options" && hasCapability(record, "ingress"));
   const requirement = `${MACHINE_FACT_PREFIX}${capability}=yes`;
   return [...view.units].flatMap(([name, { value }]) => {
     const isHere = concernsAll || view.states.get(name)?.has(machine.id);

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { capabilityUsers } from "../../daemon/features.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { rollback, start } from "./commands.js";
-import { LATEST, UPDATES_CAPABILITY, type Update } from "./context.js";
+import { LATEST, type Update } from "./context.js";
 import { nextPrevious, predecessorOf } from "./previous-release.js";
 import { knownMachines, progressOf } from "./progress.js";
 
@@ -17,7 +17,7 @@ const table = (entries: Record<string, unknown>): Map<string, unknown> =>
 
 /** Two machines, in the zones a and b, that run the new release. */
 function viewOf(update: Update): ClusterView {
-  const machine = (zone: string) => ({ metadata: { zone }, capabilities: [UPDATES_CAPABILITY] });
+  const machine = (zone: string) => ({ metadata: { zone }, capabilities: ["updates"] });
   const report = { ...PLATFORM, current: NEW, step: "idle", failed: {} };
   return {
     machines: table({ a: machine("a"), b: machine("b") }),
@@ -68,7 +68,7 @@ it("refuses a rollback to a release that lacks a capability in use, and names th
   const view = viewOf({ ...REQUEST, phase: "done", reason: "", startedAt: 0, skipped: [], turns });
   const machine = view.machines.get("a").value;
   const handedOver = predecessorOf({ step: "restarting", current: OLD }, { ...machine });
-  machine.capabilities = [UPDATES_CAPABILITY, "pods", "alerts"];
+  machine.capabilities = ["updates", "pods", "alerts"];
   const report = { ...view.records.updateReport.get("a").value };
   report.previous = nextPrevious(handedOver, report, machine);
   // The earlier release is not known to lack a capability that a program adds later.
@@ -102,7 +102,7 @@ it("refuses a rollback to a release that lacks a capability in use, and names th
   expect(rollback(view, 2, capabilityUsers).restore).toEqual({ a: OLD });
 });
 
-const COMPARED = { id: OLD.id, capabilities: [UPDATES_CAPABILITY, "pools"], lacks: ["alerts"] };
+const COMPARED = { id: OLD.id, capabilities: ["updates", "pools"], lacks: ["alerts"] };
 const ON_TRIAL = { step: "verifying", current: OLD, previous: { ...COMPARED, lacks: undefined } };
 const LACKS = "release 1.0.0 lacks alerts, used by alert receiver chat";
 const MAY_LACK = "release 1.0.0 on a may lack alerts, used by alert receiver chat";

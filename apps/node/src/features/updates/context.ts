@@ -6,8 +6,6 @@ import type { RegistryKeys } from "../../state/keys.js";
 import type { Records } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 
-/** The capability of a machine that was started from a slot. */
-export const UPDATES_CAPABILITY = "updates";
 /** The name of the only `update` record, and of the only `storedFormat` record. */
 export const LATEST = "latest";
 

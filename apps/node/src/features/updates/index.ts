@@ -10,7 +10,6 @@ import type { Records } from "../../state/records.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
 import { bootedSlots } from "./booted-slots.js";
-import { UPDATES_CAPABILITY } from "./context.js";
 import { ChannelController } from "./controller/channel-controller.js";
 import { UpdateController } from "./controller/update-controller.js";
 import { updateFindings } from "./findings.js";
@@ -55,7 +54,7 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
   const version = await slots?.status().then(runningVersion, () => undefined);
   return {
     version,
-    capabilities: slots ? [UPDATES_CAPABILITY] : [],
+    capabilities: slots ? ["updates"] : [],
     checks: {
       cluster: () => updateFindings(view),
       machine: () => (slots ? [] : bypassFindings(given)),

@@ -1,4 +1,5 @@
 import type { MachineUpdate, UpdateStatus } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
 import {
   checkRelease,
   compareVersions,
@@ -10,13 +11,7 @@ import {
 } from "@flotilla/update";
 import type { Records } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import {
-  latestUpdate,
-  type Report,
-  storedFormat,
-  UPDATES_CAPABILITY,
-  type Update,
-} from "./context.js";
+import { latestUpdate, type Report, storedFormat, type Update } from "./context.js";
 import { namesOneBuild } from "./installed-version.js";
 
 /** A machine that is up or down, and has not been removed. */
@@ -41,7 +36,7 @@ export function knownMachines({ machines, records }: ClusterView): KnownMachine[
   return [...new Set([...machines.keys(), ...records.roster.keys()])]
     .map((id) => {
       const record = machines.get(id)?.value;
-      const hasSlots = record === undefined || record.capabilities?.includes(UPDATES_CAPABILITY);
+      const hasSlots = record === undefined || hasCapability(record, "updates");
       const name = record?.name ?? records.roster.get(id)?.value.name ?? id;
       return {
         id,

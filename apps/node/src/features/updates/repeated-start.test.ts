@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { rollback, start } from "./commands.js";
-import { LATEST, UPDATES_CAPABILITY, type Update } from "./context.js";
+import { LATEST, type Update } from "./context.js";
 
 const OLD = { id: "old", version: "1.0.0", format: 1 };
 const NEW = { id: "new", version: "1.1.0", format: 1 };
@@ -16,7 +16,7 @@ const turn = (outcome) => ({ turns: { a: { at: 1, release: NEW.id, from: OLD, ou
 /** One machine, which runs the new release unless its report says otherwise. */
 function viewOf(update, report): ClusterView {
   return {
-    machines: table({ a: { metadata: {}, capabilities: [UPDATES_CAPABILITY] } }),
+    machines: table({ a: { metadata: {}, capabilities: ["updates"] } }),
     records: {
       roster: table({}),
       storedFormat: table({}),

@@ -1,18 +1,15 @@
 import type { Records } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureDefinition } from "../feature.js";
-import { isWarmingConversion, PRECOPY_CAPABILITY } from "./conversion.js";
-import { MOVE_PRECOPY_CAPABILITY } from "./precopy/warming.js";
-import { LINK_CAPABILITY } from "./routes/link-routes.js";
-import { SNAPSHOT_CAPABILITY } from "./snapshots/pool.js";
+import { isWarmingConversion } from "./conversion.js";
 
 /** Names what depends on each of the feature's capabilities, so that `update rollback` can refuse. */
 export const VOLUME_CAPABILITY_USERS: NonNullable<FeatureDefinition["capabilityUsers"]> = {
   volumes: (view) => volumesWith(view, () => true),
-  [LINK_CAPABILITY]: (view) => volumesWith(view, (copy) => copy.path !== undefined),
-  [SNAPSHOT_CAPABILITY]: (view) => volumesWith(view, (copy) => copy.snapshots === true),
-  [PRECOPY_CAPABILITY]: warmingConversions,
-  [MOVE_PRECOPY_CAPABILITY]: warmingPrecopies,
+  "volume-links": (view) => volumesWith(view, (copy) => copy.path !== undefined),
+  snapshots: (view) => volumesWith(view, (copy) => copy.snapshots === true),
+  "live-conversion": warmingConversions,
+  "move-precopy": warmingPrecopies,
 };
 
 /** Names the volumes with a copy that passes `test` and is not being deleted. */

@@ -14,9 +14,6 @@ import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { VolumeMove } from "./placement.js";
 import { isReportedPrecopied } from "./precopy/warming.js";
 
-/** The machine can take every part in a conversion that warms. */
-export const PRECOPY_CAPABILITY = "live-conversion";
-
 /** Returns the volumes of a move that stay on their machine, and are copied to btrfs. */
 export function convertedBy({ to, volumes }: VolumeMove): VolumeMove["volumes"] {
   return volumes.filter(

@@ -2,7 +2,7 @@
 // (`MachineVolumes`). The leader chooses the machine of a new volume (`Binder`), moves volumes between
 // machines (`MoveController`), and converts them when their policy changes (`Converter`).
 
-import { VOLUME_IMPORT_CAPABILITY } from "@flotilla/client";
+import type { Capability } from "@flotilla/internal";
 import type { DataAdvice } from "../../state/data/data-advice.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
@@ -11,7 +11,6 @@ import { moveClaims } from "./claims.js";
 import { Binder } from "./controller/binder.js";
 import { Converter } from "./controller/converter.js";
 import { MoveController } from "./controller/move-controller.js";
-import { PRECOPY_CAPABILITY } from "./conversion.js";
 import type { CopyName } from "./copies.js";
 import { clusterFindings, machineFindings } from "./findings.js";
 import { VOLUME_FOLLOWERS } from "./followers.js";
@@ -20,19 +19,18 @@ import type { LocalVolumes } from "./local-volumes.js";
 import { MachineVolumes } from "./machine-volumes.js";
 import { type DataGroup, dataConstraint } from "./placement.js";
 import { precopyRoutes } from "./precopy/routes.js";
-import { MOVE_PRECOPY_CAPABILITY } from "./precopy/warming.js";
 import { VOLUME_KINDS } from "./records.js";
 import { dataHint, recoveryHint } from "./recovery-hint.js";
 import { volumeResolver } from "./resolver.js";
 import { importRoutes } from "./routes/import-routes.js";
-import { LINK_CAPABILITY, linkRoutes } from "./routes/link-routes.js";
+import { linkRoutes } from "./routes/link-routes.js";
 import { volumePeerRoutes } from "./routes/peer-routes.js";
 import { relocateRoutes } from "./routes/relocate-routes.js";
 import { type VolumeAnnotation, volumeRoutes } from "./routes/volume-routes.js";
 import type { VolumeSizes } from "./sizes.js";
 import type { Frozen } from "./snapshots/capture.js";
 import { snapshotFindings } from "./snapshots/findings.js";
-import { SNAPSHOT_CAPABILITY, type Snapshot, type SnapshotPool } from "./snapshots/pool.js";
+import type { Snapshot, SnapshotPool } from "./snapshots/pool.js";
 import { storedVolumes } from "./stored-data.js";
 
 export { type MountTable, readMountTable } from "@flotilla/internal/node";
@@ -62,7 +60,6 @@ export { LiveCopy } from "./live-copy/live-copy.js";
 export { moveGroups } from "./move-group.js";
 export {
   connectedGroup,
-  ORPHAN_CAPABILITY,
   refuseLosingStandby,
   usersByVolume,
   type VolumeMove,
@@ -71,7 +68,6 @@ export { homeFromContainers, homeToContainers } from "./pod-homes.js";
 export { policiesOf } from "./policy.js";
 export { awaitsPrecopy } from "./precopy/warming.js";
 export { copyOf } from "./routes/peer-routes.js";
-export { TREATMENTS_CAPABILITY } from "./routes/relocate-routes.js";
 export {
   clearMoves,
   removeVolume,
@@ -83,7 +79,7 @@ export { volumeName } from "./routes/volume-name.js";
 export { type Program, runProgram, startProgram } from "./run-program.js";
 export { diskUsage } from "./sizes.js";
 export { cgroupOf } from "./snapshots/freezer.js";
-export { SNAPSHOT_CAPABILITY, type Snapshot, type SnapshotPool } from "./snapshots/pool.js";
+export type { Snapshot, SnapshotPool } from "./snapshots/pool.js";
 export { freeBytes } from "./snapshots/pool-file.js";
 export { RESERVE_BYTES } from "./snapshots/pool-size.js";
 export { FILE_ENTRY, VolumeDisk } from "./volume-disk.js";
@@ -141,14 +137,14 @@ async function openVolumes(
   const binder = new Binder(context);
   const converter = new Converter(context);
 
-  const capabilities = [
+  const capabilities: Capability[] = [
     "volumes",
-    LINK_CAPABILITY,
-    PRECOPY_CAPABILITY,
-    MOVE_PRECOPY_CAPABILITY,
-    VOLUME_IMPORT_CAPABILITY,
+    "volume-links",
+    "live-conversion",
+    "move-precopy",
+    "volume-imports",
   ];
-  if (pool.isAvailable) capabilities.push(SNAPSHOT_CAPABILITY);
+  if (pool.isAvailable) capabilities.push("snapshots");
 
   return {
     // Services for other features.

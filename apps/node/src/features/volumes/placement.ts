@@ -1,5 +1,6 @@
 import type { Tie } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
+import { upMachinesWithout } from "../../state/capabilities/queries.js";
 import { downMachines, nameOfMachine } from "../../state/membership/roster.js";
 import type { PlacementConstraint } from "../../state/placement/placement-constraint.js";
 import { hasHome, isSticky, volumesOf } from "../../state/placement/ties.js";
@@ -46,9 +47,6 @@ export function hasActiveStandby({ records, machines }: ClusterView, name: strin
   return standby?.schedulable === true && (standby.availability ?? "active") === "active";
 }
 
-/** The machine keeps its last standby snapshot of a replaced copy, and as the leader records a replacement. */
-export const ORPHAN_CAPABILITY = "standby-orphans";
-
 /**
  * Refuses to replace a volume whose standby may have the last copy, unless all machines can keep that.
  * With an earlier release, the first transfer of the new copy deletes the standby's snapshots.
@@ -59,9 +57,7 @@ export function refuseLosingStandby(view: ClusterView, name: string): void {
   if (home === undefined || !standby || view.machines.has(home.machine)) return;
   // A machine that was removed from the cluster never returns.
   if (!view.machines.has(standby) && !downMachines(view).some(({ id }) => id === standby)) return;
-  const older = [...view.machines.values()]
-    .filter(({ value }) => !value.capabilities?.includes(ORPHAN_CAPABILITY))
-    .map(({ value }) => value.name);
+  const older = upMachinesWithout(view, "standby-orphans").map(({ name }) => name);
   if (older.length === 0) return;
   const standbyName = nameOfMachine(view, standby);
   const command = view.machines.has(standby)

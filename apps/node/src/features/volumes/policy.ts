@@ -1,12 +1,13 @@
+import { hasCapability } from "@flotilla/internal";
 import type { UnitModel, VolumePolicy } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
+import { isUpWith } from "../../state/capabilities/queries.js";
 import { requireUpdated } from "../../state/capabilities/require-updated.js";
 import { volumesOf } from "../../state/placement/ties.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { allModels } from "./catalog.js";
 import { conflict, type VolumeContext } from "./context.js";
 import { copyKey } from "./copies.js";
-import { SNAPSHOT_CAPABILITY } from "./snapshots/pool.js";
 
 type Known = Pick<VolumeContext, "view" | "models">;
 
@@ -51,8 +52,7 @@ export function needsConversion(known: Known, name: string): boolean {
   const home = records.volume.get(name)?.value;
   const copy = home && records.volumeCopy.get(copyKey({ name, id: home.id }, home.machine))?.value;
   if (!home || !copy || copy.snapshots || copy.path || copy.discard) return false;
-  const isCapable = machines.get(home.machine)?.value.capabilities?.includes(SNAPSHOT_CAPABILITY);
-  return isCapable === true && wantsSnapshots(known, name);
+  return isUpWith({ machines }, home.machine, "snapshots") && wantsSnapshots(known, name);
 }
 
 /** Refuses a policy that would have no effect, or that would keep its unit from running. */
@@ -88,7 +88,7 @@ function checkSnapshots(name: string, { records, machines }: ClusterView): void 
   if (isPlain) requireUpdated({ machines }, `turn on snapshots for volume ${name}`);
   const own = machines.get(home?.machine ?? "");
   const candidates = own === undefined ? [...machines.values()] : [own];
-  if (candidates.some(({ value }) => value.capabilities?.includes(SNAPSHOT_CAPABILITY))) return;
+  if (candidates.some(({ value }) => hasCapability(value, "snapshots"))) return;
   const reason = own ? `its machine ${own.value.name} does not` : "no machine can";
   throw conflict(
     `volume ${name} cannot have snapshots: ${reason} support them`,

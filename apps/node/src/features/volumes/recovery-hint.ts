@@ -1,3 +1,4 @@
+import { hasCapability } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
 import { shellWord } from "../../shell-word.js";
 import type { DataAdvice, Rescue } from "../../state/data/data-advice.js";
@@ -116,7 +117,7 @@ function targetsOf(
   const { view, advice } = known;
   const able = [...new Set([...preferred, ...[...view.machines.keys()].sort()])]
     .flatMap((id) => view.machines.get(id)?.value ?? [])
-    .filter(({ schedulable, capabilities }) => schedulable && capabilities?.includes("volumes"));
+    .filter((machine) => machine.schedulable && hasCapability(machine, "volumes"));
   const refusalsOn = (id: string): string[] =>
     group.units.flatMap((unit) => obstaclesOn(known, unit, group, id).refusals);
   const active = able.filter(({ availability = "active" }) => availability === "active");

@@ -1,4 +1,5 @@
 import type { Pins } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
 import { isSticky } from "../../state/placement/ties.js";
 import type { UnitResolver } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -37,7 +38,7 @@ function requireStickySupport(name: string, view: ClusterView): void {
     if (!isAffected) continue;
 
     const machine = view.machines.get(placement.machine)?.value;
-    if (machine === undefined || machine.capabilities?.includes("volumes")) continue;
+    if (machine === undefined || hasCapability(machine, "volumes")) continue;
     const message = `${unit} runs on ${machine.name}, whose flotillad does not support Sticky=`;
     throw conflict(message, "upgrade that machine first");
   }

@@ -1,11 +1,8 @@
 import { splitPins } from "@flotilla/client";
 
-/** The capability of a machine that can run confined units and builds. */
-export const CONFINEMENT = "confinement";
-
 /**
  * The pin of a unit that a limited caller submitted. It keeps the unit off machines without
- * {@link CONFINEMENT}, and tells the others to confine it, so they need no project record.
+ * `confinement`, and tells the others to confine it, so they need no project record.
  */
 export const CONFINED_PIN = "confined:tenant";
 

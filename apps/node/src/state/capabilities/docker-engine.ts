@@ -1,8 +1,6 @@
 import { MACHINE_FACT_PREFIX } from "@flotilla/client";
+import { type Advertiser, hasCapability } from "@flotilla/internal";
 import { type ContainerSection, fixedHostPorts, type UnitModel } from "@flotilla/units";
-
-/** The capability of a machine whose containers run in a Docker Engine. */
-export const DOCKER_ENGINE = "docker-engine";
 
 const NETWORK_FACT = `${MACHINE_FACT_PREFIX}network`;
 /** The value of `flotilla.network` on such a machine. */
@@ -48,8 +46,8 @@ export function lackingInEngine(model: UnitModel): string[] {
 }
 
 /** The metadata that tells the scheduler what a machine's containers can do. */
-export function engineFacts(capabilities: readonly string[] = []): Record<string, string> {
-  if (capabilities.includes(DOCKER_ENGINE)) return { [NETWORK_FACT]: PORTS_ONLY };
+export function engineFacts(machine: Advertiser): Record<string, string> {
+  if (hasCapability(machine, "docker-engine")) return { [NETWORK_FACT]: PORTS_ONLY };
   return Object.fromEntries(
     Object.keys(LACKING).map((name) => [MACHINE_FACT_PREFIX + name, "yes"]),
   );

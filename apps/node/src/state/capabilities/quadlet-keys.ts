@@ -1,9 +1,6 @@
 import { parseUnitFile } from "@flotilla/units";
 import { mayHaveContainers } from "../units/unit-models.js";
 
-/** The capability of a machine that loads the lines below. Release 0.5.0 refuses a file with one. */
-export const QUADLET_KEYS = "quadlet-keys";
-
 const NEWER_LINES: readonly RegExp[] = [
   /^(?:Annotation|AutoUpdate|CgroupsMode|EnvironmentHost|ExposeHostPort|GlobalArgs|HttpProxy)=./,
   /^(?:IP|LogOpt|PodmanArgs|Reload\w+|Retry\w*|ServiceName|Timezone)=./,
@@ -17,7 +14,7 @@ const NEWER_LINES: readonly RegExp[] = [
   /^(?!(?:Exec|Entrypoint|Environment|HealthCmd|Label)=).*\$[\w{]/,
 ];
 
-/** Whether a container or pod needs a machine with {@link QUADLET_KEYS}. */
+/** Whether a container or pod needs a machine with `quadlet-keys`. */
 export function needsQuadletKeys(content: string): boolean {
   if (!mayHaveContainers(content)) return false;
   return parseUnitFile(content).assignments.some(

@@ -11,9 +11,6 @@ export type MemberRecord = Records["member"];
 /** Member records by machine ID, including those of removed machines. */
 export type Members = ReadonlyMap<string, MemberRecord>;
 
-/** Machines that run the store advertise this capability. It shows when a role change is done. */
-export const MANAGER_CAPABILITY = "manager";
-
 /** Every conflict means that another change succeeded, so this many joins can run concurrently. */
 const ATTEMPTS_MAX = 100;
 

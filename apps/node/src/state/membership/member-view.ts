@@ -1,6 +1,7 @@
 import type { ManagerAddresses } from "../../pki/protocol.js";
+import { upMachinesWith } from "../capabilities/queries.js";
 import type { ClusterView } from "../view/cluster-view.js";
-import { MANAGER_CAPABILITY, type Members, managersOf } from "./member-table.js";
+import { type Members, managersOf } from "./member-table.js";
 
 /** Returns the member records as the view has them. They may lag behind the store. */
 export function knownMembers(view: ClusterView): Members {
@@ -9,10 +10,7 @@ export function knownMembers(view: ClusterView): Members {
 
 /** Returns the IDs of the live machines that run a store member. */
 export function runningManagers(view: ClusterView): Set<string> {
-  const running = [...view.machines].filter(([, { value }]) =>
-    value.capabilities?.includes(MANAGER_CAPABILITY),
-  );
-  return new Set(running.map(([id]) => id));
+  return new Set(upMachinesWith(view, "manager").map(({ id }) => id));
 }
 
 /** Returns the managers' addresses, oldest manager first. */

@@ -38,8 +38,8 @@ export function clusterState(view: ClusterView, models: UnitModels): ClusterStat
 export function machineOf(record: MachineRecord): Machine {
   const metadata = {
     ...withFacts(record),
-    ...engineFacts(record.capabilities),
-    ...initFacts(record.capabilities),
+    ...engineFacts(record),
+    ...initFacts(record),
     [MACHINE_FACT]: record.id,
     [NAME_FACT]: record.name,
   };

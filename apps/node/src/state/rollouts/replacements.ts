@@ -6,9 +6,6 @@ import { launchOf } from "../runs/launch.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import { withTemplate } from "../view/topics.js";
 
-/** A machine with this capability starts extra instances and ends replacements when it leads. */
-export const REPLACEMENTS_CAPABILITY = "replacements";
-
 /** A planned stop of a healthy unit, after which the unit runs again, here or on another machine. */
 export interface Replacement {
   /** The name of its record. */

@@ -1,11 +1,10 @@
 import { dockerId } from "@flotilla/client/docker";
 import { expect, it } from "vitest";
 import { nextFile } from "./next-file.js";
-import { IN_PLACE_CAPABILITY } from "./unit-hash.js";
 
 const name = "shop-web@1.service";
 const content = "[Container]\nImage=localhost/web\n";
-const UPDATED = { value: { capabilities: [IN_PLACE_CAPABILITY] } };
+const UPDATED = { value: { capabilities: ["in-place-changes"] } };
 
 function cluster() {
   const machines = new Map([["manager", UPDATED]]);

@@ -1,6 +1,6 @@
+import { upMachinesWithout } from "../capabilities/queries.js";
 import type { UnitRecord } from "../records.js";
 import type { ClusterView } from "../view/cluster-view.js";
-import { IN_PLACE_CAPABILITY } from "./unit-hash.js";
 
 /**
  * Returns the record that gives a unit a file. A container whose hash changes gets a new generation, so
@@ -27,8 +27,5 @@ export function nextFile(
  * nginx-proxy would then miss itself in the list. Generations came in the same release as changes in place.
  */
 function allKnowGenerations({ machines }: Pick<ClusterView, "machines">): boolean {
-  for (const { value: machine } of machines.values()) {
-    if (!machine.capabilities?.includes(IN_PLACE_CAPABILITY)) return false;
-  }
-  return true;
+  return upMachinesWithout({ machines }, "in-place-changes").length === 0;
 }

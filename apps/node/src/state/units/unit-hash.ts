@@ -8,9 +8,6 @@
 import { createHash } from "node:crypto";
 import { type Pins, splitPins, withPins } from "@flotilla/client";
 
-/** A machine with this capability honours inherited hashes. Others would miss the change of the text. */
-export const IN_PLACE_CAPABILITY = "in-place-changes";
-
 /**
  * Its value is `SHA1.SHA256.CHECKSUM`: two digests of the original file, and one of the rest of the file that
  * has the pin. Any later edit, such as a secret's new version, fails the checksum and so ends the inheritance.

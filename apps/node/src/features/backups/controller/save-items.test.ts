@@ -1,7 +1,6 @@
 import { waitFor } from "@flotilla/test-support";
 import { describe, expect, it } from "vitest";
 import { startBackupState } from "../../../../test/support/backup-state.js";
-import { DATA_CAPABILITY } from "../../data/index.js";
 import { saveItems } from "./save-items.js";
 
 const JOB = "shop-billing@1.service";
@@ -12,7 +11,7 @@ const SAVED = { key: "volume:shop_data", snapshot: "1", bytes: 1 };
 async function beginBackup(method: string) {
   const cluster = await startBackupState();
   const machine = cluster.view.machines.get("m2").value;
-  const capabilities = [...machine.capabilities, DATA_CAPABILITY];
+  const capabilities = [...machine.capabilities, "data-layer"];
   await cluster.put("machine", "m2", { ...machine, capabilities });
   await cluster.put("owner", "unit/shop-billing", { project: "shop" });
   await cluster.unit("shop-billing@1", "[Service]\nType=oneshot");

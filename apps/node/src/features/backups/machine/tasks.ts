@@ -1,5 +1,11 @@
 import { type ImageProgress, type MissingFiles, readOutcome } from "@flotilla/client";
-import { anySignal, findUnfinishedUpdate, isOneOf, messageOf } from "@flotilla/internal";
+import {
+  anySignal,
+  findUnfinishedUpdate,
+  hasCapability,
+  isOneOf,
+  messageOf,
+} from "@flotilla/internal";
 import * as v from "valibot";
 import { streamJob } from "../../../api/job-stream.js";
 import { type Router, readJson } from "../../../api/router.js";
@@ -9,7 +15,6 @@ import { nameOfMachine } from "../../../state/membership/roster.js";
 import type { BackupContext, Job } from "../context.js";
 import { clearScratch, openRestic } from "../credentials.js";
 import { isNetworkMount } from "../location.js";
-import { BACKUP_CAPABILITY } from "../records.js";
 import { INSTALL_HINT } from "../restic/program.js";
 import type { Restic } from "../restic/restic.js";
 import { type StageTask, stageHere } from "./restore-data.js";
@@ -65,7 +70,7 @@ export function requireCapable({ view }: Pick<BackupContext, "view">, machine: s
   const update = findUnfinishedUpdate([record]);
   if (update) throw new NodeError("volume-conflict", update.reason, { hint: update.hint });
 
-  if (record.capabilities?.includes(BACKUP_CAPABILITY)) return;
+  if (hasCapability(record, "backups")) return;
   throw new NodeError("volume-conflict", `machine ${name} cannot make backups`, {
     hint: `${INSTALL_HINT}, and restart flotillad`,
   });

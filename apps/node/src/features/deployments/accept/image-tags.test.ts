@@ -8,7 +8,6 @@ import { resolveUnit } from "../../../state/units/unit-resolver.js";
 import { pinnedImages } from "../../images/pins.js";
 import { ProjectImages } from "../../images/project-images.js";
 import { whileReserved } from "../../images/routes/reservation.js";
-import { COPIES_CAPABILITY } from "../copies/rules.js";
 import { reservationsOf } from "./staged-images.js";
 
 const TAG = "localhost/base:latest";
@@ -86,7 +85,7 @@ describe("a project's image", () => {
     for (const [id, { value }] of [...world.view.machines]) {
       await world.put("machine", id, {
         ...value,
-        capabilities: [...value.capabilities, COPIES_CAPABILITY],
+        capabilities: [...value.capabilities, "project-copies"],
       });
     }
     await world.pushImage(TAG, SECOND, "shop");

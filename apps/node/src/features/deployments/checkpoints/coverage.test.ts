@@ -4,11 +4,9 @@ import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-
 import { ADMIN, service } from "../../../../test/support/deployment-world.js";
 import { tieOf } from "../../../state/placement/ties.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
-import { DATA_CAPABILITY } from "../../data/index.js";
 import { ownedVolumes } from "../../projects/index.js";
 import { Binder } from "../../volumes/controller/binder.js";
 import { anonymousName } from "../../volumes/index.js";
-import { COPIES_CAPABILITY } from "../copies/rules.js";
 
 const ROLLBACK = { action: "rollback", data: true };
 const COPY = "0000000000aaaaaa";
@@ -19,7 +17,7 @@ const inCopy = (one) => JSON.parse(JSON.stringify(one).replaceAll("shop", "try")
 async function startWorld() {
   const world = await startCheckpointWorld();
   for (const [id, { value }] of [...world.view.machines]) {
-    const capabilities = [...value.capabilities, COPIES_CAPABILITY, DATA_CAPABILITY];
+    const capabilities = [...value.capabilities, "project-copies", "data-layer"];
     await world.put("machine", id, { ...value, capabilities });
   }
   return world;

@@ -2,21 +2,14 @@ import { randomUUID } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
 import { ADMIN, service, TENANT } from "../../../../test/support/deployment-world.js";
-import { DATA_CAPABILITY, MAP_CAPABILITY } from "../../data/index.js";
 import { sharingFindings } from "../../data/sharing.js";
-import { COPIES_CAPABILITY } from "../copies/rules.js";
 
 const ROLLBACK = { action: "rollback", data: true };
 
 async function start() {
   const world = await startCheckpointWorld();
   for (const [id, { value }] of [...world.view.machines]) {
-    const capabilities = [
-      ...value.capabilities,
-      COPIES_CAPABILITY,
-      DATA_CAPABILITY,
-      MAP_CAPABILITY,
-    ];
+    const capabilities = [...value.capabilities, "project-copies", "data-layer", "data-map"];
     await world.put("machine", id, { ...value, capabilities });
   }
   await world.up(shop(1));

@@ -6,7 +6,6 @@ import { retainedReferences } from "../../../state/data/retained.js";
 import { launchOf } from "../../../state/runs/launch.js";
 import { anonymousName, listVolumes } from "../../volumes/index.js";
 import { whyNotRestorable } from "../accept/restorable.js";
-import { COPIES_CAPABILITY } from "../copies/rules.js";
 
 const ROLLBACK = { action: "rollback", data: true };
 const COPY = "0000000000aaaaaa";
@@ -244,7 +243,7 @@ it("copies a checkpoint with a volume that its project has removed since", async
   for (const [id, { value }] of [...world.view.machines]) {
     await world.put("machine", id, {
       ...value,
-      capabilities: [...value.capabilities, COPIES_CAPABILITY],
+      capabilities: [...value.capabilities, "project-copies"],
     });
   }
   await world.deploy({ action: "down" });

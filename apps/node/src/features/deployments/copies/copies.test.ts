@@ -7,7 +7,7 @@ import { resolveUnit } from "../../../state/units/unit-resolver.js";
 import { removeProject } from "../../projects/index.js";
 import { CopyController } from "../controller/copy-controller.js";
 import { copyGrants } from "./plan-copy.js";
-import { COPIES_CAPABILITY, copyResolver } from "./rules.js";
+import { copyResolver } from "./rules.js";
 
 const LINES = "PublishPort=8080:80\n[X-Flotilla]\nIngress=shop.example.com 80";
 const LIMITED = { kind: "user", role: "deploy", name: "ci", project: "try" };
@@ -16,7 +16,7 @@ const DAY_MS = 86_400_000;
 /** The same service in the project `try`. Its host name stays. */
 const inCopy = (one) => JSON.parse(JSON.stringify(one).replaceAll(/shop(?!\.)/g, "try"));
 
-async function startWithShop(capabilities = [COPIES_CAPABILITY]) {
+async function startWithShop(capabilities = ["project-copies"]) {
   const world = await startWorld();
   await world.put("machine", "m1", { ...world.view.machines.get("m1").value, capabilities });
   await world.up([service("web", { lines: LINES })]);

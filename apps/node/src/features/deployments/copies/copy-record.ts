@@ -1,4 +1,5 @@
 import type { CopyRequest } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
 import { unitPrefix } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
@@ -8,7 +9,7 @@ import { parseUnit } from "../../../state/units/unit-models.js";
 import { hostsOverlap } from "../../ingress/index.js";
 import { type CopyRecord, ownedVolumes, type Projects, readHost } from "../../projects/index.js";
 import type { Target } from "../plan/plan-up.js";
-import { addressesOf, COPIES_CAPABILITY, type CopySource } from "./rules.js";
+import { addressesOf, type CopySource } from "./rules.js";
 
 /** The parts of the daemon that copies use. */
 export interface CopyOptions extends CopySource, Pick<Projects, "writer" | "revisions"> {}
@@ -137,7 +138,7 @@ function olderManager({ view }: CopySource): string | undefined {
     [...view.machines].find(
       ([id, { value }]) =>
         view.records.member.get(id)?.value.role !== "worker" &&
-        !value.capabilities?.includes(COPIES_CAPABILITY),
+        !hasCapability(value, "project-copies"),
     ) ?? [];
   return id && nameOfMachine(view, id);
 }

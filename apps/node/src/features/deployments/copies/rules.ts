@@ -15,9 +15,6 @@ export interface CopySource extends Pick<FeatureContext, "view" | "models"> {
   readonly ownership: Ownership;
 }
 
-/** A manager with this capability keeps the units of copies harmless. */
-export const COPIES_CAPABILITY = "project-copies";
-
 /** Returns the name that a volume or network of the source has in the copy. */
 export function nameInCopy(
   { project, from }: Pick<CopyRules, "project" | "from">,

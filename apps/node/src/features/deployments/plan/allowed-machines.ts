@@ -1,5 +1,6 @@
 import type { PostAllowedMachines } from "@flotilla/client";
 import { Scheduler } from "@flotilla/scheduler";
+import { upMachinesWith } from "../../../state/capabilities/queries.js";
 import { jobFrom, machineOf } from "../../../state/placement/cluster-state.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
@@ -16,9 +17,7 @@ export function allowedMachines(
   { services }: PostAllowedMachines,
   view: ClusterView,
 ): Record<string, string[]> {
-  const machines = [...view.machines.values()]
-    .filter(({ value }) => value.capabilities?.includes("containers"))
-    .map(({ value }) => machineOf(value));
+  const machines = upMachinesWith(view, "containers").map((machine) => machineOf(machine));
 
   const allowedFor = (unit: string, content: string): string[] => {
     readFile(unit, content, { project });

@@ -2,13 +2,14 @@
  * Changes in place: a service gets a new file, and keeps its containers. `withoutManagedKeys` defines which
  * lines may differ, and state/units/unit-hash.ts explains why machines then leave the containers alone.
  */
+
 import { splitPins, withPins } from "@flotilla/client";
 import { attachmentOf, type UnitModel, withoutManagedKeys } from "@flotilla/units";
 import { isConfined } from "../../../state/capabilities/confined.js";
-import { downMachines } from "../../../state/membership/roster.js";
+import { upOrDownNamesWithout } from "../../../state/capabilities/queries.js";
 import { withContainers } from "../../../state/units/pods.js";
 import { isProtected } from "../../../state/units/route-matching.js";
-import { IN_PLACE_CAPABILITY, inheritHash } from "../../../state/units/unit-hash.js";
+import { inheritHash } from "../../../state/units/unit-hash.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { referenceOf, referencesOf } from "../../secrets/index.js";
 import { copyKey, policiesOf } from "../../volumes/index.js";
@@ -82,10 +83,7 @@ export function readInPlaceFacts(view: ClusterView, isCallerLimited: boolean): I
  * that is down counts too, because it may only be partitioned.
  */
 export function findOutdatedMachine(view: ClusterView): string | undefined {
-  for (const { value: machine } of view.machines.values()) {
-    if (!machine.capabilities?.includes(IN_PLACE_CAPABILITY)) return machine.name;
-  }
-  return downMachines(view).find(({ id }) => !view.records.roster.get(id)?.value.inPlace)?.name;
+  return upOrDownNamesWithout(view, "in-place-changes")[0];
 }
 
 /** Returns a program's freshly pinned files, after adapting those of the services that change in place. */

@@ -6,12 +6,6 @@ import { templateOf } from "./names.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { conditionsOf, isLive, type ProjectState, serviceNamed } from "./project-state.js";
 
-/**
- * A manager with this capability accepts a request's `scope`, lists the machines that services allow, and
- * keeps the names of containers unique.
- */
-export const SELECTION_CAPABILITY = "selection";
-
 type State = Pick<ProjectState, "project" | "units">;
 
 /**

@@ -20,7 +20,7 @@ import { unitFence } from "../../ingress/route-fence.js";
 import { routeFor } from "../../ingress/route-table.js";
 import { whyClosed } from "../../ingress/status.js";
 import { CopyController } from "../controller/copy-controller.js";
-import { COPIES_CAPABILITY, copyResolver } from "../copies/rules.js";
+import { copyResolver } from "../copies/rules.js";
 import { holdController } from "./holds.js";
 import { reservedRoutes } from "./reserve-routes.js";
 
@@ -41,7 +41,7 @@ const inProject = (project: string, one) =>
 async function start() {
   const world = await startWorld();
   const { view, models, put } = world;
-  const capabilities = [COPIES_CAPABILITY, "ingress-options"];
+  const capabilities = ["project-copies", "ingress-options"];
   await put("machine", "m1", { ...view.machines.get("m1").value, capabilities });
   await put("secret", "users", { versions: ["1"], createdAt: 0, updatedAt: 0 });
   const routes = new ClusterRoutes(view, models);

@@ -22,9 +22,6 @@ declare module "../../../state/records.js" {
   interface Kinds extends KindsOf<typeof QUEUE_KINDS> {}
 }
 
-/** A manager with this capability keeps the queue, and knows `rerun`, `rm` and `kill`. */
-export const QUEUE_CAPABILITY = "deployment-queue";
-
 /** A place is lost if its client does not renew it for this long. */
 const EXPIRY_MS = 30_000;
 const WAITING_MAX = 100;

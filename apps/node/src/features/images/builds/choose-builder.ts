@@ -1,18 +1,9 @@
 import type { PostBuild } from "@flotilla/client";
+import { type Capability, hasCapability } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
-import { CONFINEMENT } from "../../../state/capabilities/confined.js";
 import { requireUpdatedMachines } from "../../../state/capabilities/require-updated.js";
 import type { Records } from "../../../state/records.js";
 import { canRun } from "../replicas.js";
-
-/** The machine knows named contexts and private networks. */
-export const BUILD_OPTIONS = "build-options";
-
-/** The machine keeps build contexts. */
-export const CONTEXT_CACHE = "context-cache";
-
-/** A builder with this capability reports when it needs more of a context than the Dockerfile names. */
-export const PARTIAL_CONTEXTS_CAPABILITY = "partial-contexts";
 
 /** Returns the ID of the machine to build on. `self` builds if it can and has space, so that its cache stays useful. */
 export function chooseBuilder(
@@ -21,11 +12,11 @@ export function chooseBuilder(
   { platform, network, confined }: PostBuild & { readonly confined?: object },
 ): string {
   const isPrivate = network === "private";
-  const needed = isPrivate ? ["network"] : [];
-  if (confined) needed.push(CONFINEMENT);
+  const needed: Capability[] = isPrivate ? ["network"] : [];
+  if (confined) needed.push("confinement");
 
-  const fitting = machines.filter(({ capabilities = [] }) =>
-    needed.every((name) => capabilities.includes(name)),
+  const fitting = machines.filter((machine) =>
+    needed.every((name) => hasCapability(machine, name)),
   );
   const capable = fitting.filter((machine) =>
     canRun(machine, platform === undefined ? [] : [platform]),

@@ -1,4 +1,6 @@
 import type { KnownFinding } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
+import { upMachinesWithout } from "../../../state/capabilities/queries.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { displayName } from "../references.js";
 import { policyOf } from "./policy.js";
@@ -20,15 +22,13 @@ export async function trustFindings(
       hint: "sign the image with flotilla image sign, or deploy a signed one",
     }),
   );
-  const machines = [...view.machines.values()]
-    .filter(({ value: { capabilities = [] } }) => {
-      return capabilities.includes("containers") && !capabilities.includes("trust");
-    })
+  const machines = upMachinesWithout(view, "trust")
+    .filter((machine) => hasCapability(machine, "containers"))
     .map(
-      ({ value }): KnownFinding => ({
+      ({ name }): KnownFinding => ({
         severity: "warning",
         code: "trust-unsupported",
-        where: value.name,
+        where: name,
         what: "this machine's version of Flotilla cannot verify image signatures",
         hint: "update the machine; units that need a signature are placed elsewhere",
       }),

@@ -3,8 +3,8 @@ import type { AcmeDnsSettings } from "@flotilla/client";
 import { messageOf, sleep } from "@flotilla/internal";
 import type { IngressRule } from "@flotilla/units";
 import { createAuthority, generateKey, issueCertificate } from "../../../pki/authority.js";
+import { upMachinesWith } from "../../../state/capabilities/queries.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
-import { INGRESS_CAPABILITY } from "../proxy/caddy-unit.js";
 import {
   type AcmeServer,
   problemError,
@@ -165,9 +165,9 @@ export class Issuer {
     const { view } = this.#options;
     const deadline = performance.now() + PROXIES_MS;
     for (;;) {
-      const proxies = [...view.machines]
-        .filter(([, { value }]) => value.capabilities?.includes(INGRESS_CAPABILITY))
-        .map(([id]) => view.records.ingressProxy.get(id)?.value);
+      const proxies = upMachinesWith(view, "ingress").map(
+        ({ id }) => view.records.ingressProxy.get(id)?.value,
+      );
       const ready = proxies.filter((proxy) => proxy?.thumbprint === thumbprint);
       const isLate = performance.now() > deadline;
       const isSettled = proxies.every((proxy) => ready.includes(proxy) || proxy?.problem);

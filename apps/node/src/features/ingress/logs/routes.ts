@@ -7,9 +7,10 @@ import type { Peers } from "../../../api/peers.js";
 import { numberOption } from "../../../api/query.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
+import { isUpWith } from "../../../state/capabilities/queries.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
-import { hostCovers, OPTIONS_CAPABILITY } from "../protection.js";
+import { hostCovers } from "../protection.js";
 import { routeName } from "../route-table.js";
 import { type Position, readLog } from "./log-files.js";
 import { readRequest, routeFinder, sinceOwned } from "./requests.js";
@@ -97,8 +98,8 @@ export async function collect(
   const parts: IngressRequest[][] = [];
   const errors: string[] = [];
   const ask = async (machine: string): Promise<void> => {
-    const { name = machine, capabilities } = view.machines.get(machine)?.value ?? {};
-    if (!capabilities?.includes(OPTIONS_CAPABILITY)) {
+    const { name = machine } = view.machines.get(machine)?.value ?? {};
+    if (!isUpWith(view, machine, "ingress-options")) {
       throw new Error(`${name}: its release keeps no access log`);
     }
     const body = { ...selection, from: positions.get(machine) };

@@ -1,6 +1,3 @@
-/** Machines that can run Caddy advertise this capability. */
-export const INGRESS_CAPABILITY = "ingress";
-
 /** The files of a machine's proxy. All but the log are on tmpfs. */
 export interface ProxyPaths {
   /** Written by flotillad and readable by Caddy. It holds no keys. */
@@ -59,6 +56,6 @@ TimeoutStopSec=5s
 
 [X-Fleet]
 Global=true
-MachineMetadata=flotilla.${INGRESS_CAPABILITY}=yes
+MachineMetadata=flotilla.ingress=yes
 `;
 }

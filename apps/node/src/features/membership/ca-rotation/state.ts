@@ -1,11 +1,9 @@
 import type { CaRotation, ClientCertificateInfo } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
 import { CURRENT_AUTHORITY } from "../../../state/kinds/membership.js";
 import type { Records } from "../../../state/records.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { type CaRotationState, nextCaStep, type RotatingMachine } from "./next-step.js";
-
-/** Advertised by machines whose certificate is from the built-in CA, and that can replace it. */
-export const CA_ROTATION_CAPABILITY = "ca-rotation";
 
 /** Lists the members that were not removed, and every other running machine. */
 export function rotatingMachines(
@@ -24,7 +22,7 @@ export function rotatingMachines(
         {
           name: (record ?? live)?.name ?? id,
           isUp: live !== undefined,
-          canFollow: live?.capabilities?.includes(CA_ROTATION_CAPABILITY) ?? false,
+          canFollow: hasCapability(live, "ca-rotation"),
           step: isNewer ? "retire" : step,
         },
       ];

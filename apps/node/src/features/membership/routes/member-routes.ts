@@ -1,4 +1,5 @@
 import type { MemberInfo } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
@@ -7,11 +8,7 @@ import { type Call, type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import { claimsOn } from "../../../state/data/claims.js";
 import { MachineData } from "../../../state/data/machine-data.js";
-import {
-  MANAGER_CAPABILITY,
-  type MemberRecord,
-  type Members,
-} from "../../../state/membership/member-table.js";
+import type { MemberRecord, Members } from "../../../state/membership/member-table.js";
 import { knownMembers, runningManagers } from "../../../state/membership/member-view.js";
 import { checkDemotion, checkOtherManager, checkPromotion } from "../controller/admission.js";
 import { type Seat, storeRoleOf } from "../controller/seats.js";
@@ -133,7 +130,8 @@ function infoOf(
   const isManager = role === "manager";
   const isSettled =
     !record.removing &&
-    live?.capabilities?.includes(MANAGER_CAPABILITY) === isManager &&
+    live?.capabilities !== undefined &&
+    hasCapability(live, "manager") === isManager &&
     (storeMembers === undefined || (part.store !== undefined) === isManager);
   const running = isSettled && !live?.handedOver ? "up" : "changing";
   const isDown = live === undefined || (isSettled && live.handedOver);

@@ -14,10 +14,12 @@ export function trunkOf(parent: string): string {
 }
 
 /** Returns a capability for each interface that a macvlan or ipvlan network can name. */
-export function parentCapabilities(table: string = readIfPresent("/proc/net/dev") ?? ""): string[] {
+export function parentCapabilities(
+  table: string = readIfPresent("/proc/net/dev") ?? "",
+): `parent.${string}`[] {
   const names = [...table.matchAll(/^ *([\w.-]+):/gm)].map(([, name = ""]) => trunkOf(name));
   return [...new Set(names)]
     .filter((name) => !OF_CONTAINERS.test(name))
     .slice(0, PARENTS_MAX)
-    .map((name) => PARENT_CAPABILITY + name);
+    .map((name) => `${PARENT_CAPABILITY}${name}` as const);
 }

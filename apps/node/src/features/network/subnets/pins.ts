@@ -7,10 +7,7 @@ import {
   type UnitModel,
 } from "@flotilla/units";
 
-/** The capability of a release that has subnets, MAC addresses and IPv6 ports. */
-export const ADDRESSES_CAPABILITY = "network-addresses";
-
-/** Keeps a unit off the machines without {@link ADDRESSES_CAPABILITY}. */
+/** Keeps a unit off the machines without `network-addresses`. */
 export const ADDRESSES_PIN = "addresses:container";
 
 /** Returns the pin whose value is a network's pool. Its machine so needs no other unit's file. */

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import type { PoolInfo } from "@flotilla/client";
 import { CloudError } from "@flotilla/cloud";
 import { ProviderError } from "@flotilla/cloud/providers";
+import { hasCapability } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import { isLoopback } from "../../../address.js";
 import { NodeError } from "../../../errors.js";
@@ -15,7 +16,7 @@ import { putOp, unchanged } from "../../../state/writes/registry.js";
 import type { Vault } from "../../secrets/index.js";
 import { observeMachines } from "../observe.js";
 import { createProvider, PROVIDER_CALL_MS } from "../providers.js";
-import { POOLS_CAPABILITY, type Pool } from "../record-helpers.js";
+import type { Pool } from "../record-helpers.js";
 import { checkUserData } from "../user-data.js";
 import { type PoolSources, poolInfo } from "./pool-info.js";
 import {
@@ -123,7 +124,7 @@ export class PoolApi {
     const { view } = this.#options;
     for (const [id, { name, ip }] of managersOf(knownMembers(view))) {
       const live = view.machines.get(id)?.value;
-      if (live !== undefined && !live.capabilities?.includes(POOLS_CAPABILITY)) {
+      if (live !== undefined && !hasCapability(live, "pools")) {
         throw conflict(`the manager ${name} does not support pools`, `upgrade ${name} first`);
       }
       if (provider === "local" && isLoopback(ip)) {

@@ -19,7 +19,6 @@ export {
 } from "./read.js";
 export {
   type DataEntry,
-  DECLARATIONS_CAPABILITY,
   type Declaration,
   deployedUnit,
   PathMountSchema,

@@ -17,9 +17,6 @@ import { fields } from "../../../state/kinds/kind.js";
 import type { JoinedNetwork } from "../../../state/units/unit-networks.js";
 import { type SourceRecord, SourceRecordSchema } from "../sources/records.js";
 
-/** A manager with this capability keeps declarations, and accepts `declared` in an `up`. */
-export const DECLARATIONS_CAPABILITY = "declarations";
-
 /** Everything that a project has declared. */
 export interface Declaration {
   readonly applied: ProjectSpec;

@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
 import { liveManagers } from "../../../api/auth/managers.js";
+import { isUpWith } from "../../../state/capabilities/queries.js";
 import { encodeRecord } from "../../../state/records.js";
 import type { GuardedWrite } from "../../../state/writes/guarded-writes.js";
 import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import { withOlderSettings } from "./older-records.js";
 import { type ImportSource, loadDeclaration, type Reading } from "./read.js";
-import { DECLARATIONS_CAPABILITY, type Declaration } from "./records.js";
+import type { Declaration } from "./records.js";
 
 /** The parts of the daemon that {@link declarationWrite} uses. */
 export interface WriteSource extends ImportSource, Pick<FeatureContext, "keys"> {}
@@ -56,7 +57,5 @@ export async function declarationWrite(
 
 /** A leader of an earlier release would run a deployment without applying its settings. */
 function allManagersDeclare({ view }: WriteSource): boolean {
-  return liveManagers(view).every(({ id }) =>
-    view.machines.get(id)?.value.capabilities?.includes(DECLARATIONS_CAPABILITY),
-  );
+  return liveManagers(view).every(({ id }) => isUpWith(view, id, "declarations"));
 }

@@ -1,9 +1,9 @@
-import { messageOf } from "@flotilla/internal";
+import { hasCapability, messageOf } from "@flotilla/internal";
 import { nameOfMachine, wasRemoved } from "../../../state/membership/roster.js";
 import { delaysDrain } from "../../../state/runs/running-jobs.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { isRestoredBetween } from "../../../store/restore-store.js";
-import { awaitsPrecopy, checkTarget, SNAPSHOT_CAPABILITY, timeOfId } from "../../volumes/index.js";
+import { awaitsPrecopy, checkTarget, timeOfId } from "../../volumes/index.js";
 import type { StandbyContext } from "../context.js";
 import type { StandbyGroup } from "../groups.js";
 import { type Replica, replicaOf, type VolumeState } from "../rules.js";
@@ -58,8 +58,7 @@ export function obstacle(
   const name = nameOfMachine(context.view, machine);
   if (wasRemoved(context.view, machine)) return `${name} was removed`;
   if (record === undefined) return `${name} is down`;
-  if (!record.capabilities?.includes(SNAPSHOT_CAPABILITY))
-    return `${name} does not support snapshots`;
+  if (!hasCapability(record, "snapshots")) return `${name} does not support snapshots`;
   if (!record.schedulable) return `${name} is shutting down`;
   if ((record.availability ?? "active") !== "active") return `${name} is ${record.availability}`;
   try {

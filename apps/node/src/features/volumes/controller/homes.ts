@@ -1,6 +1,7 @@
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import type { Scheduler } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
+import { upMachinesWith } from "../../../state/capabilities/queries.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { connectedGroup, type DataGroup, usersByVolume } from "../placement.js";
 import { withHostPathSharers } from "./host-path-sharers.js";
@@ -81,10 +82,8 @@ function volumeMachines(view: ClusterView): string[] {
   for (const { value } of view.records.volume.values()) {
     counts.set(value.machine, (counts.get(value.machine) ?? 0) + 1);
   }
-  return [...view.machines.values()]
-    .map(({ value }) => value)
+  return upMachinesWith(view, "volumes")
     .filter(({ schedulable, availability = "active" }) => schedulable && availability === "active")
-    .filter(({ capabilities }) => capabilities?.includes("volumes"))
     .map(({ id }) => id)
     .sort((a, b) => (counts.get(a) ?? 0) - (counts.get(b) ?? 0) || a.localeCompare(b));
 }

@@ -1,6 +1,7 @@
 import type { PostMove } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
+import { isUpWith } from "../../../state/capabilities/queries.js";
 import { requireUpdated } from "../../../state/capabilities/require-updated.js";
 import { hostDataOf } from "../../../state/data/local-data.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
@@ -14,7 +15,6 @@ import { moveGroups } from "../move-group.js";
 import type { DataGroup, VolumeMove } from "../placement.js";
 import { needsConversion } from "../policy.js";
 import { withPrecopies } from "../precopy/warming.js";
-import { SNAPSHOT_CAPABILITY } from "../snapshots/pool.js";
 import type { VolumeControllerOptions } from "./binder.js";
 
 /** The parts that the plan of a move depends on. */
@@ -57,7 +57,7 @@ function planGroupMove(
   const members = all.filter(({ name }) => group.units.includes(name.name));
   if (!force) checkTarget(known, group, to);
   const copies = keptCopies(view);
-  const canShip = view.machines.get(to)?.value.capabilities?.includes(SNAPSHOT_CAPABILITY);
+  const canShip = isUpWith(view, to, "snapshots");
   const switched = copy ? new Map<string, string>() : switches(known, start, group, to, wanted);
   const volumes: MovedVolume[] = [];
   let from = view.records.sticky.get(start.units[0] ?? "")?.value.machine;

@@ -1,4 +1,4 @@
-import { downMachines } from "../../../state/membership/roster.js";
+import { upOrDownNamesWithout } from "../../../state/capabilities/queries.js";
 import { launchOf } from "../../../state/runs/launch.js";
 import { holdsNothing, runOf } from "../../../state/runs/run.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
@@ -6,9 +6,6 @@ import { copyKey } from "../copies.js";
 import { activeMove, type DataGroup, type VolumeMove } from "../placement.js";
 
 type MovedVolume = VolumeMove["volumes"][number];
-
-/** The machine can send, receive and lead a precopy. */
-export const MOVE_PRECOPY_CAPABILITY = "move-precopy";
 
 /** Marks the volumes of a move that go to another machine as archives, if that shortens a stop. */
 export function withPrecopies(view: ClusterView, move: VolumeMove): VolumeMove {
@@ -26,14 +23,7 @@ export function withPrecopies(view: ClusterView, move: VolumeMove): VolumeMove {
 
 /** An earlier release would take the move for a conversion, and any manager may return and lead. */
 function isSupported(view: ClusterView): boolean {
-  const areUpCurrent = [...view.machines.values()].every(({ value }) =>
-    value.capabilities?.includes(MOVE_PRECOPY_CAPABILITY),
-  );
-  // The roster has no capabilities, but the same release has introduced `inPlace`.
-  const areDownCurrent = downMachines(view).every(
-    ({ id }) => view.records.roster.get(id)?.value.inPlace,
-  );
-  return areUpCurrent && areDownCurrent;
+  return upOrDownNamesWithout(view, "move-precopy").length === 0;
 }
 
 /**

@@ -1,12 +1,12 @@
 // A program on a machine can fill a directory beside its volumes, which then becomes a volume by one
 // rename. Unlike a restore, this takes the same short time for any amount of data.
+
 import { json } from "node:stream/consumers";
 import {
   type ImportDirectory,
   type MoveResult,
   type PostImport,
   readOutcome,
-  VOLUME_IMPORT_CAPABILITY,
 } from "@flotilla/client";
 import { isVolumeName } from "@flotilla/units";
 import * as v from "valibot";
@@ -16,6 +16,7 @@ import { streamJob } from "../../../api/job-stream.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { unitName } from "../../../api/unit-routes.js";
 import { NodeError } from "../../../errors.js";
+import { isUpWith } from "../../../state/capabilities/queries.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { encodeRecord } from "../../../state/records.js";
 import { putOp, unchanged } from "../../../state/writes/registry.js";
@@ -136,8 +137,7 @@ function checkOwner(name: string, { owner }: PostImport): void {
 function importingMachine(context: ImportContext, given: string): string {
   const { view } = context;
   const machine = targetMachine(context, given);
-  const { capabilities = [] } = view.machines.get(machine)?.value ?? {};
-  if (capabilities.includes(VOLUME_IMPORT_CAPABILITY)) return machine;
+  if (isUpWith(view, machine, "volume-imports")) return machine;
   const message = `machine ${nameOfMachine(view, machine)} cannot import volumes`;
   throw conflict(message, "upgrade its flotillad");
 }

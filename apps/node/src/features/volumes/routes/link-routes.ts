@@ -11,6 +11,7 @@ import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { streamJob } from "../../../api/job-stream.js";
 import { type Call, type Router, readJson } from "../../../api/router.js";
+import { isUpWith } from "../../../state/capabilities/queries.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { isInCopy } from "../../../state/units/copy-pin.js";
 import { listVolumes } from "../catalog.js";
@@ -23,9 +24,6 @@ import { volumeName } from "./volume-name.js";
 
 /** The parts that requests about linked volumes depend on. */
 export type LinkContext = ChangeContext & PeerContext;
-
-/** The capability of machines whose own paths can be volumes. */
-export const LINK_CAPABILITY = "volume-links";
 
 const BASE = "/flotilla/v1/local";
 
@@ -137,7 +135,7 @@ export async function identifyOn(
 function linkingMachine(context: LinkContext, given: string): string {
   const { view } = context;
   const machine = targetMachine(context, given);
-  if (view.machines.get(machine)?.value.capabilities?.includes(LINK_CAPABILITY)) return machine;
+  if (isUpWith(view, machine, "volume-links")) return machine;
   const message = `machine ${nameOfMachine(view, machine)} cannot use its own paths as volumes`;
   throw conflict(message, "upgrade its flotillad");
 }

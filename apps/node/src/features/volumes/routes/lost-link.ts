@@ -1,9 +1,10 @@
 import { dirname } from "node:path";
 import type { MachinePath, PostMove } from "@flotilla/client";
+import { isUpWith } from "../../../state/capabilities/queries.js";
 import { isTrial } from "../../../state/membership/trial.js";
 import { keptCopies } from "../copies.js";
 import { linkOf } from "../links.js";
-import { identifyOn, LINK_CAPABILITY, type LinkContext } from "./link-routes.js";
+import { identifyOn, type LinkContext } from "./link-routes.js";
 import { type Selection, targetMachine } from "./volume-changes.js";
 
 /**
@@ -25,7 +26,7 @@ export async function survivingPath(
   if (view.records.member.get(lost.machine)?.value.role === "worker") return undefined;
 
   const machine = targetMachine(context, request.machine);
-  const canLink = view.machines.get(machine)?.value.capabilities?.includes(LINK_CAPABILITY);
+  const canLink = isUpWith(view, machine, "volume-links");
   const hasCopy = keptCopies(view).some((copy) => copy.name === name && copy.machine === machine);
   if (!canLink || hasCopy) return undefined;
 

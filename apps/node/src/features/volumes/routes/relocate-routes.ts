@@ -1,4 +1,5 @@
 import type { MoveResult, PostRelocation, VolumeInfo } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { streamJob } from "../../../api/job-stream.js";
@@ -17,9 +18,6 @@ import {
 } from "./link-routes.js";
 import { runMove, targetMachine } from "./volume-changes.js";
 import { volumeName } from "./volume-name.js";
-
-/** A machine with this capability stores treatments, notices edits and relocates volumes. */
-export const TREATMENTS_CAPABILITY = "path-treatments";
 
 const RelocationSchema = v.variant("to", [
   v.strictObject({ to: v.literal("volume") }),
@@ -91,7 +89,7 @@ function relocatable(context: LinkContext, name: string, { to }: PostRelocation)
   const failure = `cannot relocate volume ${name}`;
 
   const machine = view.machines.get(targetMachine(context, volume.machine))?.value;
-  if (!machine?.capabilities?.includes(TREATMENTS_CAPABILITY)) {
+  if (!hasCapability(machine, "path-treatments")) {
     throw conflict(`${failure}: ${volume.machineName} is too old`, "run flotilla update apply");
   }
   if ((to === "path") === (volume.path !== undefined)) {

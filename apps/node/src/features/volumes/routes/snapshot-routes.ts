@@ -1,4 +1,5 @@
 import { type MoveResult, readOutcome, type VolumeSnapshot } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
 import { sendJson } from "../../../api/http-errors.js";
 import { streamJob } from "../../../api/job-stream.js";
 import { numberOption } from "../../../api/query.js";
@@ -10,7 +11,6 @@ import { conflict } from "../context.js";
 import { type CopyName, isCopyName, timeOfId } from "../copies.js";
 import { connectedGroup, refuseLosingStandby, usersByVolume } from "../placement.js";
 import { withoutSnapshots } from "../snapshots/capture.js";
-import { SNAPSHOT_CAPABILITY } from "../snapshots/pool.js";
 import type { UserSnapshots } from "../snapshots/user-snapshots.js";
 import type { PeerContext } from "./peer-routes.js";
 import { runMove } from "./volume-changes.js";
@@ -113,7 +113,7 @@ async function restore(
 
 async function listAll(context: PeerContext, signal: AbortSignal): Promise<VolumeSnapshot[]> {
   const lists = [...context.view.machines].map(async ([machine, { value }]) => {
-    if (!value.capabilities?.includes(SNAPSHOT_CAPABILITY)) return [];
+    if (!hasCapability(value, "snapshots")) return [];
     const listed = await ask<Listed[]>(context, machine, `GET ${LOCAL}`, signal);
     return listed
       .filter(({ id, volumes }) => volumes.every((name) => isCopyName({ name, id })))

@@ -6,6 +6,7 @@ import type {
   RemoveVolumeQuery,
   VolumeInfo,
 } from "@flotilla/client";
+import { hasCapability } from "@flotilla/internal";
 import type { Compare, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
 import { claimFence, claimsOn } from "../../../state/data/claims.js";
@@ -115,7 +116,7 @@ function move(
 export function targetMachine({ view }: Pick<VolumeContext, "view">, given: string): string {
   const id = findMachine(view, given);
   const machine = view.machines.get(id)?.value;
-  if (machine?.capabilities?.includes("volumes")) return id;
+  if (hasCapability(machine, "volumes")) return id;
   const name = nameOfMachine(view, id);
   if (machine === undefined)
     throw conflict(`machine ${name} is down`, "start it, or choose another");

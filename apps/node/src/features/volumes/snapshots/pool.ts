@@ -10,8 +10,6 @@ import { entriesOf, ifMissing } from "../files.js";
 import { PROGRAM_PATH, runProgram } from "../run-program.js";
 import { freeBytes, isBtrfs, PoolFile } from "./pool-file.js";
 
-/** The capability of a machine that can keep volumes on btrfs. */
-export const SNAPSHOT_CAPABILITY = "snapshots";
 /** The pool's directory among the volumes. No volume name starts with a dot. */
 export const POOL_NAME = ".pool";
 /** The group of the snapshots that users take. */

@@ -1,7 +1,7 @@
 import { constants, lstat, open, realpath } from "node:fs/promises";
 import { join, posix } from "node:path";
 import { NodeError } from "../../../../errors.js";
-import { DOCKER_ENGINE } from "../../../../state/capabilities/docker-engine.js";
+import { isUpWith } from "../../../../state/capabilities/queries.js";
 import type { FeatureContext } from "../../../feature.js";
 import type { CapturedData } from "../../capture-choice.js";
 import { DataMap, type Overlap } from "../../map.js";
@@ -49,8 +49,7 @@ export async function findHiddenJournal(
   finder: MountFinder & Pick<FeatureContext, "models">,
   data: CapturedData,
 ): Promise<NodeError | undefined> {
-  const { capabilities = [] } = finder.view.machines.get(data.machine)?.value ?? {};
-  if (!capabilities.includes(DOCKER_ENGINE)) return undefined;
+  if (!isUpWith(finder.view, data.machine, "docker-engine")) return undefined;
 
   for (const mount of new DataMap(finder).overlapping(data)) {
     if (!mount.writable || !(await mountsSqliteFile(finder, mount))) continue;
