@@ -1,3 +1,5 @@
+import type { ErrorReason } from "@flotilla/client";
+
 export type NodeErrorCode =
   | "bad-option"
   | "address-in-use"
@@ -34,18 +36,25 @@ const BRAND = Symbol.for("@flotilla/node.NodeError");
 /** flotillad's only error class. `code` identifies the error, and `hint` suggests a fix. */
 export class NodeError extends Error {
   readonly code: NodeErrorCode;
+  /** The cause, for clients that must tell apart the errors of one code. */
+  readonly reason?: ErrorReason;
   readonly hint?: string;
   readonly diagnostics?: readonly string[];
 
   constructor(
     code: NodeErrorCode,
     message: string,
-    options: ErrorOptions & { hint?: string; diagnostics?: readonly string[] } = {},
+    options: ErrorOptions & {
+      reason?: ErrorReason | undefined;
+      hint?: string;
+      diagnostics?: readonly string[];
+    } = {},
   ) {
     super(message, options);
     Object.defineProperty(this, BRAND, { value: true });
     this.name = "NodeError";
     this.code = code;
+    if (options.reason !== undefined) this.reason = options.reason;
     if (options.hint !== undefined) this.hint = options.hint;
     if (options.diagnostics !== undefined) this.diagnostics = options.diagnostics;
   }

@@ -1,9 +1,11 @@
-import type { ErrorBody } from "./api/errors.js";
+import type { ErrorBody, ErrorReason } from "./api/errors.js";
+import { reasonInMessage } from "./older-reasons.js";
 
 const BRAND = Symbol.for("@flotilla/client.ClientError");
 
 /** The details of a failure other than its message. */
 export interface ClientErrorOptions extends ErrorOptions {
+  readonly reason?: ErrorReason | undefined;
   readonly status?: number;
   readonly hint?: string | undefined;
   readonly details?: readonly string[];
@@ -35,6 +37,8 @@ export interface ClientErrorOptions extends ErrorOptions {
 export class ClientError extends Error {
   /** A stable error code. Match on this rather than on `message`, which may change. */
   readonly code: string;
+  /** The cause, if `code` has several. It is as stable as the code. */
+  readonly reason?: ErrorReason;
   /** The HTTP status, if a node responded. */
   readonly status: number | undefined;
   /** A suggestion for fixing the error. */
@@ -47,6 +51,7 @@ export class ClientError extends Error {
     Object.defineProperty(this, BRAND, { value: true });
     this.name = "ClientError";
     this.code = code;
+    if (options.reason !== undefined) this.reason = options.reason;
     this.status = options.status;
     this.hint = options.hint;
     this.details = options.details ?? [];
@@ -68,7 +73,8 @@ export class ClientError extends Error {
       });
     }
     const { code, message, hint, diagnostics = [] } = body.error;
-    return new ClientError(code, message, { status, hint, details: diagnostics });
+    const reason = body.error.reason ?? reasonInMessage(message);
+    return new ClientError(code, message, { reason, status, hint, details: diagnostics });
   }
 }
 

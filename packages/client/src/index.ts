@@ -17,7 +17,7 @@ export type * from "./api/deployments/routes.js";
 export type * from "./api/docker-socket.js";
 export { HOST_CONFIG_CAPABILITY } from "./api/docker-socket.js";
 export type { Diagnosis, Finding, FindingMatch, KnownFinding, KnownMatch } from "./api/doctor.js";
-export type { ErrorBody } from "./api/errors.js";
+export type { ErrorBody, ErrorReason } from "./api/errors.js";
 export type * from "./api/events.js";
 export * from "./api/exec.js";
 export type * from "./api/history.js";

@@ -3,7 +3,7 @@ import { CliError } from "../errors.js";
 
 /** Rethrows an error of a route of projects. If the daemon lacks the route, the error says so. */
 export function refuseOlderDaemon(error: unknown): never {
-  if (!ClientError.is(error) || !error.message.includes("no such route")) throw error;
+  if (!ClientError.is(error) || error.reason !== "no-such-route") throw error;
   throw new CliError("this version of flotillad keeps no projects", {
     hint: "upgrade the cluster; flotilla history and flotilla rollback work on single services",
     cause: error,

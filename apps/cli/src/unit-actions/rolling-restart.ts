@@ -18,7 +18,7 @@ export async function beginRestart(
   try {
     return await api.putRollingRestart(name, request);
   } catch (error) {
-    if (!ClientError.is(error) || error.code !== "unit-differs") throw error;
+    if (!ClientError.is(error) || error.reason !== "restart-in-progress") throw error;
     await waitForRestart(api, name);
     return api.putRollingRestart(name, request);
   }

@@ -68,12 +68,13 @@ function writeJson(response: ServerResponse, status: number, body: unknown): voi
 /** Maps an error to an HTTP status and body. */
 export function describeError(error: unknown): [status: number, body: ErrorBody] {
   if (NodeError.is(error)) {
-    const { code, message, hint, diagnostics } = error;
+    const { code, reason, message, hint, diagnostics } = error;
     return [
       STATUS[code] ?? 500,
       {
         error: {
           code,
+          ...(reason === undefined ? {} : { reason }),
           message,
           ...(hint === undefined ? {} : { hint }),
           ...(diagnostics === undefined ? {} : { diagnostics }),

@@ -48,6 +48,14 @@ it.each(["failed", "store-unavailable"] as const)(
   },
 );
 
+it("passes on the reason of a peer's error", async () => {
+  const router = new Router().on("GET /flotilla/v1/local/it", () => {
+    throw new NodeError("unit-differs", "in new words", { reason: "contention" });
+  });
+  const answer = await answerOf((await serve(router)).url);
+  expect(answer).toMatchObject([409, { error: { code: "unit-differs", reason: "contention" } }]);
+});
+
 it("names an unreachable machine and gives a hint", async () => {
   const nobody = createServer().listen(0, "127.0.0.1");
   await once(nobody, "listening");

@@ -107,12 +107,13 @@ export class Peers {
     } catch (error) {
       request.signal?.throwIfAborted();
       if (!ClientError.is(error)) throw error;
-      const { code, status = 502, message, hint, details } = error;
+      const { code, reason, status = 502, message, hint, details } = error;
       // Pass on a refusal as this node's own. A node that fails, or is not flotillad, counts as
       // unreachable.
       if (status < 500 && code !== "not-flotilla") {
         throw new NodeError(code as NodeErrorCode, `${record.name}: ${message}`, {
           cause: error,
+          reason,
           ...(hint === undefined ? {} : { hint }),
           ...(details.length === 0 ? {} : { diagnostics: details }),
         });

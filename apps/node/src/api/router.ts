@@ -211,7 +211,7 @@ export class Router {
         },
       );
     }
-    throw new NodeError("not-found", `no such route: ${url.pathname}`);
+    throw new NodeError("not-found", `no such route: ${url.pathname}`, { reason: "no-such-route" });
   }
 
   #actorOf(request: IncomingMessage, allow: Allow): Promise<Caller> | undefined {

@@ -38,8 +38,7 @@ async function createNetwork(api: Client, name: string, pool: NetworkSubnet): Pr
     try {
       return await api.createNetwork(name, pool);
     } catch (error) {
-      const isStale =
-        ClientError.is(error) && error.message.includes(`the route to ${pool.subnet} `);
+      const isStale = ClientError.is(error) && error.reason === "subnet-has-route";
       if (!isStale || performance.now() > deadline) throw error;
     }
     await sleep(RETRY_MS);

@@ -87,6 +87,7 @@ async function commit(options: WriteOptions, plan: () => Change): Promise<void> 
     return;
   }
   throw new NodeError("unit-differs", "the dashboard's host name is being changed concurrently", {
+    reason: "contention",
     hint: "try again",
   });
 }

@@ -113,6 +113,7 @@ function checkLeader(name: string, { view }: Context): void {
 
 function inProgress(name: string): NodeError {
   return new NodeError("unit-differs", `a rolling restart of ${name} is in progress`, {
+    reason: "restart-in-progress",
     hint: "wait for it to finish",
   });
 }

@@ -216,5 +216,5 @@ function refuseInUse(what: string, claims: readonly Claim[], force: boolean): vo
 
 function contended(kind: SecretKind, name: string): NodeError {
   const message = `cannot change ${kind} ${name}: too many concurrent changes`;
-  return new NodeError("unit-differs", message, { hint: "try again" });
+  return new NodeError("unit-differs", message, { reason: "contention", hint: "try again" });
 }

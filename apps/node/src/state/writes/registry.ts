@@ -175,6 +175,7 @@ export class Registry {
       if (attempt >= (fence ? FENCED_ATTEMPTS : ATTEMPTS)) break;
     }
     throw new NodeError("unit-differs", `unit ${name} is being changed by another client`, {
+      reason: "contention",
       hint: "check its state and try again",
     });
   }
@@ -244,6 +245,7 @@ export class Registry {
       if (fence === undefined || current() !== known || attempt === FENCED_ATTEMPTS) break;
     }
     throw new NodeError("unit-differs", `the rollout of ${name} was changed concurrently`, {
+      reason: "contention",
       hint: "check its state and try again",
     });
   }

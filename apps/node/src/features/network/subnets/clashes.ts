@@ -1,3 +1,4 @@
+import type { ErrorReason } from "@flotilla/client";
 import { findUnfinishedUpdate } from "@flotilla/internal";
 import { overlaps } from "@flotilla/network";
 import type { NetworkPool } from "@flotilla/units";
@@ -5,8 +6,8 @@ import type { Records } from "../../../state/records.js";
 import type { NetworkView } from "../attachments.js";
 import { networkSettings } from "../settings.js";
 
-/** The reason for a refusal, and the fix. */
-export type Problem = readonly [reason: string, hint: string];
+/** The text of a refusal, the fix, and a reason if clients act on it. */
+export type Problem = readonly [text: string, hint: string, reason?: ErrorReason];
 
 /** The hint for a subnet that a host has a route to. */
 export const ROUTE_HINT =
@@ -47,7 +48,9 @@ export function findClash(
   for (const [id, { value }] of driver === undefined ? view.records.networkPeer : []) {
     const route = hiddenRoute(subnet, value);
     const machine = (view.machines.get(id) ?? view.records.member.get(id))?.value.name ?? id;
-    if (route !== undefined) return clash(`the route to ${route} on ${machine}`, ROUTE_HINT);
+    if (route === undefined) continue;
+    const [text, hint] = clash(`the route to ${route} on ${machine}`, ROUTE_HINT);
+    return route === subnet ? [text, hint, "subnet-has-route"] : [text, hint];
   }
   return undefined;
 }

@@ -60,8 +60,8 @@ async function newPool(
   source: PoolSource,
   refreshRoutes: RefreshRoutes,
 ): Promise<NetworkPool> {
-  const refusal = ([reason, hint]: Problem): NodeError =>
-    new NodeError("bad-request", `cannot create the network ${name}: ${reason}`, { hint });
+  const refusal = ([cause, hint, reason]: Problem): NodeError =>
+    new NodeError("bad-request", `cannot create the network ${name}: ${cause}`, { hint, reason });
   if (!/^\w[\w.-]{0,127}$/.test(name)) {
     throw refusal(["its name is not valid", "use at most 128 letters, digits, _, . and -"]);
   }

@@ -35,6 +35,9 @@ export async function applyChange(
     if (await scaler.apply(change)) return attempts;
     if (attempts.length < ATTEMPTS_MAX) continue;
     const message = `cannot scale ${change.template}: too many concurrent changes`;
-    throw new NodeError("unit-differs", message, { hint: "check its state and try again" });
+    throw new NodeError("unit-differs", message, {
+      reason: "contention",
+      hint: "check its state and try again",
+    });
   }
 }
