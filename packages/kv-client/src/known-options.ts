@@ -16,6 +16,7 @@ import type { RangeAllOptions } from "./client/range-all.js";
 import type { RangeStreamOptions } from "./client/range-stream.js";
 import type { SessionOptions } from "./recipes/session.js";
 import type { remove } from "./recipes/transaction.js";
+import type { WatchMapOptions } from "./recipes/watch-map.js";
 
 export const CALL_OPTIONS: KnownOptions<CallOptions> = { signal: true };
 
@@ -137,6 +138,8 @@ export const RANGE_ALL_OPTIONS: KnownOptions<RangeAllOptions> = {
 };
 
 export const SESSION_OPTIONS: KnownOptions<SessionOptions> = { ttl: true, signal: true };
+
+export const WATCH_MAP_OPTIONS: KnownOptions<WatchMapOptions> = { onRetry: true, signal: true };
 
 export const PUT_OPERATION_OPTIONS: KnownOptions<Omit<PutOptions, "signal">> = {
   lease: true,

@@ -13,3 +13,4 @@ export {
   TransactionBuilder,
   transaction,
 } from "./transaction.js";
+export { type WatchMapOptions, watchMap } from "./watch-map.js";
