@@ -5,6 +5,7 @@ export {
   readPlacement,
   requestsOf,
 } from "./options/placement.js";
+export { type ReadJobResult, readJob } from "./options/read-job.js";
 export { explain, plan } from "./plan.js";
 export { Scheduler } from "./scheduler.js";
 export type * from "./types.js";
