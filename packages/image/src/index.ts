@@ -4,6 +4,8 @@ export type * from "./api/image-store.js";
 export type * from "./api/options.js";
 export type * from "./api/transfer.js";
 export { ImageError, type ImageErrorCode, type ImageErrorOptions } from "./errors.js";
+export { createImageHook } from "./hook/image-hook.js";
+export type * from "./hook/types.js";
 export { digestOf, isDigest } from "./oci/digest.js";
 export { MANIFEST_MEDIA_TYPES, MAX_MANIFEST_BYTES, MediaType } from "./oci/media-types.js";
 export { formatPlatform, hostPlatform, parsePlatform, platformMatches } from "./oci/platform.js";

@@ -2,6 +2,8 @@ import type { Image, Layer } from "../api/image.js";
 import { ImageError } from "../errors.js";
 import { digestOf } from "../oci/digest.js";
 import { formatPlatform, platformMatches } from "../oci/platform.js";
+import { parseReference } from "../registry/parse-reference.js";
+import { findByName } from "../store/find-by-name.js";
 import { encodeEnd } from "../tar/writer.js";
 import { contextSources } from "./context/used.js";
 import { locate, syntaxError } from "./dockerfile/errors.js";
@@ -129,8 +131,10 @@ export class StageBuilder {
   async #fetch(reference: string): Promise<Image> {
     const { store, resolveImage, signal } = this.#session.options;
     const { lease } = this.#session;
-    const name = (await resolveImage?.(reference, { lease, signal })) ?? reference;
-    const image = await store.get(name, { lease });
+    const resolved = await resolveImage?.(reference, { lease, signal });
+    const image = resolved
+      ? await store.get(resolved, { lease })
+      : await findByName(store, parseReference(reference), { lease });
     if (image === undefined) {
       throw new ImageError("not-found", `the image ${reference} is not in the store`, {
         hint: "pull or load it first",
