@@ -192,7 +192,7 @@ export const AREAS = {
     sources: ["docs/start/getting-started.md", "examples", harness("demo"), scripts("start")],
     tests: [
       harnessTests("docs demo compose/ci-example compose/guide compose/postgres-ha"),
-      harnessTests("units/containers"),
+      harnessTests("units/containers packages/orchestrator"),
     ],
   },
   "the build and the packages": {
