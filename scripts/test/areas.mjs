@@ -145,7 +145,11 @@ export const AREAS = {
     ],
   },
   membership: {
-    sources: [features("membership"), cli("saved-contexts/ssh-logins"), commands("member cloud-config")],
+    sources: [
+      features("membership"),
+      cli("saved-contexts/ssh-logins"),
+      commands("member cloud-config"),
+    ],
     tests: [harnessTests("membership join ssh-setup force-new-cluster"), daemonTests("locked-out")],
   },
   "pools and autoscaling": {

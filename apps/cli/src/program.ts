@@ -1,7 +1,6 @@
 import type { Command } from "commander";
 import type { ContextOf } from "./command-context.js";
 import { programWith, version } from "./command-line/base-program.js";
-import { createOutput } from "./command-line/create-context.js";
 import type { HelpTopic } from "./command-line/help.js";
 import { addAlerts } from "./commands/alert.js";
 import { addAudit } from "./commands/audit.js";
@@ -44,6 +43,7 @@ import { addScale, addUnitVerbs } from "./commands/unit-verbs.js";
 import { unitsCommand } from "./commands/units/index.js";
 import { addUpdate } from "./commands/update/index.js";
 import { addVolumes } from "./commands/volumes/index.js";
+import { createOutput } from "./create-context.js";
 import type { Environment } from "./options/global-options.js";
 import { withFormat } from "./output/format-option.js";
 

@@ -1,8 +1,8 @@
 import { createRequire } from "node:module";
 import { Command, Help } from "commander";
 import type { ContextOf } from "../command-context.js";
+import { createContext } from "../create-context.js";
 import { addGlobalOptions, type Environment, warnIgnored } from "../options/global-options.js";
-import { createContext } from "./create-context.js";
 import { type HelpTopic, programHelp } from "./help.js";
 import { warnOfRepeatedOptions } from "./repeated-options.js";
 

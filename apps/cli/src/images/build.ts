@@ -7,9 +7,9 @@ import { messageOf } from "@flotilla/internal";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import type { Environment } from "../options/global-options.js";
+import { assignments } from "../options/repeatable-options.js";
 import { TransferProgress } from "../output/transfer-progress.js";
 import { warningPrinter } from "../output/warnings.js";
-import { assignments } from "../options/repeatable-options.js";
 import { credentialsFor } from "./credentials.js";
 import { showImages } from "./image-names.js";
 

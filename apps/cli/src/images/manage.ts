@@ -2,11 +2,11 @@ import { ClientError, type ImageRemoval } from "@flotilla/client";
 import type { Context } from "../command-context.js";
 import { Exit, errorText } from "../errors.js";
 import type { Environment } from "../options/global-options.js";
+import { toCliError } from "../output/printable-errors.js";
 import { bytes } from "../output/times.js";
 import { TransferProgress } from "../output/transfer-progress.js";
 import { credentialsFor } from "./credentials.js";
 import { familiar, showImages } from "./image-names.js";
-import { toCliError } from "../output/printable-errors.js";
 
 /** `flotilla image pull` and `flotilla image push`. */
 export async function transfer(

@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
 import { replaceFile } from "@flotilla/internal/node";
 import { run } from "@flotilla/internal/tree-copy";
-import type { SavedNetwork } from "./journal/records.js";
+import type { SavedNetwork } from "./plan/networks.js";
 
 const UNIT = "flotilla-subnets.service";
 const UNIT_FILE = `/etc/systemd/system/${UNIT}`;

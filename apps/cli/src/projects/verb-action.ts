@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import type { ContextOf } from "../command-context.js";
-import { escapingErrors } from "../output/printable-errors.js";
 import type { Environment } from "../options/global-options.js";
+import { escapingErrors } from "../output/printable-errors.js";
 import type { Invocation } from "./invocation.js";
 import { withComposeErrors } from "./load-project.js";
 

@@ -4,8 +4,8 @@ import type { BackupFile, BackupInfo, PostBackupRestore } from "@flotilla/client
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { onInterrupt } from "../../local-process/on-interrupt.js";
-import { type Columns, rowsText } from "../../output/rows.js";
 import { printable } from "../../output/printable.js";
+import { type Columns, rowsText } from "../../output/rows.js";
 import { longTime } from "../../output/times.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
 import {

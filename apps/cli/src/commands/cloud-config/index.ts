@@ -1,6 +1,6 @@
 import { type Command, Option } from "commander";
 import type { ContextOf } from "../../command-context.js";
-import { createOutput } from "../../command-line/create-context.js";
+import { createOutput } from "../../create-context.js";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
 import { withFormat } from "../../output/format-option.js";

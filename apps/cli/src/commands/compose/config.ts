@@ -1,6 +1,6 @@
 import type { Project } from "@flotilla/compose";
 import { type Command, Option } from "commander";
-import { createOutput } from "../../command-line/create-context.js";
+import { createOutput } from "../../create-context.js";
 import type { Environment } from "../../options/global-options.js";
 import { formatOption } from "../../output/format-option.js";
 import { loadComposeProject, withComposeErrors } from "../../projects/load-project.js";

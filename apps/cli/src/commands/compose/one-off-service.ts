@@ -1,6 +1,6 @@
 import { type Mount, type Project, parsePort, type Service, splitCommand } from "@flotilla/compose";
-import { assignments } from "../../options/repeatable-options.js";
 import type { Environment } from "../../options/global-options.js";
+import { assignments } from "../../options/repeatable-options.js";
 
 /** The options of `run` that change the service's definition. */
 export interface Overrides {

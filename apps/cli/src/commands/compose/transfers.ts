@@ -10,8 +10,8 @@ import { tryParseReference } from "@flotilla/image/reference";
 import { Exit, errorText } from "../../errors.js";
 import { transfer } from "../../images/manage.js";
 import { assignments } from "../../options/repeatable-options.js";
-import { toCliError } from "../../output/printable-errors.js";
 import { printable } from "../../output/printable.js";
+import { toCliError } from "../../output/printable-errors.js";
 import { deployContext } from "../../projects/deploy-context.js";
 import { type Invocation, loadWithSelection } from "../../projects/invocation.js";
 

@@ -1,8 +1,9 @@
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import { listContainers } from "../../containers/names.js";
 import { isStopped } from "../../projects/containers.js";
+import { dockerSize } from "./formats.js";
 import { type Listing, printList } from "./listing.js";
-import { dockerSize, type Verb } from "./shared.js";
+import type { Verb } from "./verb.js";
 
 /** An image, a container or a volume. The size of a container's own changes is not measured. */
 interface Item {

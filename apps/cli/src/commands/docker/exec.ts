@@ -4,12 +4,12 @@ import type { Context } from "../../command-context.js";
 import { type DockerContainer, getContainer, listContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
 import { exec as execInUnit } from "../../exec/exec.js";
-import { assignments } from "../../options/repeatable-options.js";
 import type { Environment } from "../../options/global-options.js";
+import { assignments } from "../../options/repeatable-options.js";
 import { hasProcess, machineOf } from "../../projects/containers.js";
 import { type CpOptions, cp as copy } from "../../projects/cp.js";
 import DETACH_SCRIPT from "./detach.sh?raw";
-import type { Verb } from "./shared.js";
+import type { Verb } from "./verb.js";
 
 /** The options that `exec` and `run` share. */
 export interface ProcessOptions {

@@ -9,8 +9,9 @@ import { confirm } from "../../input/confirm.js";
 import { printable } from "../../output/printable.js";
 import { ago } from "../../output/times.js";
 import { muted } from "../../projects/muted.js";
+import { dockerSize } from "./formats.js";
 import { type Listing, type ListOptions, printList } from "./listing.js";
-import { dockerSize, forEach, type Verb } from "./shared.js";
+import { forEach, type Verb } from "./verb.js";
 
 type Row = Pick<ImageDetail, "digest" | "createdAt" | "size" | "tags" | "units"> & {
   name: string[];

@@ -3,9 +3,9 @@ import { type Command, Option } from "commander";
 import type { ContextOf } from "../../command-context.js";
 import { CliError, Exit } from "../../errors.js";
 import { withBuildOptions } from "../../images/build-options.js";
-import { collect } from "../../options/repeatable-options.js";
 import { refuseDockerOptions } from "../../options/docker-options.js";
 import type { Environment } from "../../options/global-options.js";
+import { collect } from "../../options/repeatable-options.js";
 import { type VerbAction, verbAction } from "../../projects/verb-action.js";
 import { LACKING, VERBS } from "./verbs.js";
 

@@ -6,9 +6,10 @@ import { CliError } from "../../errors.js";
 import { toJson } from "../../output/go-functions.js";
 import { compileTemplate } from "../../output/go-template.js";
 import { printable } from "../../output/printable.js";
+import { sortedMap } from "./formats.js";
 import { imageObject } from "./images.js";
 import { networkObject } from "./networks.js";
-import { forEach, sortedMap, type Verb } from "./shared.js";
+import { forEach, type Verb } from "./verb.js";
 import { volumeObject } from "./volumes.js";
 
 /** In the order in which Docker tries them. */

@@ -26,7 +26,7 @@ import {
   withoutReport,
 } from "../../projects/unreachable.js";
 import { warnOfLocalEdits } from "./local-edits.js";
-import { forEach, type Verb } from "./shared.js";
+import { forEach, type Verb } from "./verb.js";
 
 type Containers = readonly DockerContainer[];
 

@@ -4,7 +4,7 @@ import { delimiter, isAbsolute, join, resolve } from "node:path";
 import { makeDirectories } from "@flotilla/internal/node";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
-import type { Verb } from "./shared.js";
+import type { Verb } from "./verb.js";
 
 const PROGRAMS = { docker: ["docker"], "docker-compose": ["docker", "compose"] } as const;
 

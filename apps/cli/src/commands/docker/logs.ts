@@ -6,7 +6,7 @@ import { queryOf } from "../../journal/journal.js";
 import { printableOutput } from "../../output/printable.js";
 import { isStopped, machineOf } from "../../projects/containers.js";
 import { shownLines, TAIL_MARGIN } from "../../projects/log-lines.js";
-import type { Verb } from "./shared.js";
+import type { Verb } from "./verb.js";
 
 type LogsOptions = { follow?: boolean; tail?: string; since?: string; timestamps?: boolean };
 

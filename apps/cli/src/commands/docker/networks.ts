@@ -15,8 +15,9 @@ import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { hasProcess } from "../../projects/containers.js";
 import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
+import { refuseName } from "./own-project.js";
 import { readOwners } from "./owners.js";
-import { forEach, refuseName, type Verb } from "./shared.js";
+import { forEach, type Verb } from "./verb.js";
 
 interface CreateOptions {
   /** `dockerArguments` gives `--driver` this name. */

@@ -8,8 +8,9 @@ import { ago } from "../../output/times.js";
 import { hasProcess, isStopped } from "../../projects/containers.js";
 import { labelsText, wantedStates } from "../../projects/docker-listing.js";
 import { publishedPorts } from "../../projects/endpoints.js";
+import { dockerSize } from "./formats.js";
 import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
-import { dockerSize, type Verb } from "./shared.js";
+import type { Verb } from "./verb.js";
 
 const SAMPLE_MS = 1_000;
 

@@ -5,12 +5,12 @@ import { unitPrefix } from "@flotilla/internal/compose";
 import type { Context } from "../../command-context.js";
 import { checkName, containersIn, getContainer, isExpired } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
-import { transfer } from "../../images/manage.js";
 import { credentialsFor } from "../../images/credentials.js";
-import { toCliError } from "../../output/printable-errors.js";
+import { transfer } from "../../images/manage.js";
 import { withRunExitCode } from "../../one-off/exit-code.js";
 import { runOneOff } from "../../one-off/one-off.js";
 import { printable } from "../../output/printable.js";
+import { toCliError } from "../../output/printable-errors.js";
 import { lifecycleOf } from "../../projects/cluster-lifecycle.js";
 import { ClusterPoller } from "../../projects/cluster-poller.js";
 import type { Invocation } from "../../projects/invocation.js";
@@ -20,9 +20,10 @@ import { variablesOf } from "./exec.js";
 import { findImage } from "./images.js";
 import { removeOneOffs } from "./lifecycle.js";
 import { listNetworks } from "./networks.js";
+import { ownProject } from "./own-project.js";
 import { mountsOf, planRunMounts } from "./run-mounts.js";
 import { type RunOptions, runUnit } from "./run-unit.js";
-import { ownProject, type Verb } from "./shared.js";
+import type { Verb } from "./verb.js";
 import { volumesFrom } from "./volumes-from.js";
 
 /** How long a machine may take to load a new container. */

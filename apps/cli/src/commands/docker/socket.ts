@@ -4,7 +4,7 @@ import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { table } from "../../output/table.js";
 import { accessText } from "../../projects/up/socket-rows.js";
-import type { Verb } from "./shared.js";
+import type { Verb } from "./verb.js";
 
 interface SocketOptions extends Partial<DockerSocketSettings> {
   readonly grant?: readonly string[];

@@ -1,7 +1,7 @@
 import { createRequire } from "node:module";
 import { toJson } from "../../output/go-functions.js";
 import { compileTemplate } from "../../output/go-template.js";
-import type { Verb } from "./shared.js";
+import type { Verb } from "./verb.js";
 
 /** The release of Docker whose command line these verbs follow. Scripts compare it. */
 const VERSION = "28.5.0+flotilla";

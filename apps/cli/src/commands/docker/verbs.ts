@@ -1,5 +1,5 @@
 import { SERVICE_KEYS } from "./service-keys.js";
-import type { Verb } from "./shared.js";
+import type { Verb } from "./verb.js";
 
 /**
  * Help texts, by flags. An option without one is hidden. One whose text ends in "repeatable" collects

@@ -5,8 +5,9 @@ import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { labelsText } from "../../projects/docker-listing.js";
 import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
+import { refuseName } from "./own-project.js";
 import { readOwners } from "./owners.js";
-import { forEach, refuseName, type Verb } from "./shared.js";
+import { forEach, type Verb } from "./verb.js";
 
 const VOLUMES: Listing<DockerVolume> = {
   columns: { Driver: "DRIVER", Name: "VOLUME NAME" },

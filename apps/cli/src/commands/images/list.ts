@@ -3,8 +3,8 @@ import { tryParseReference } from "@flotilla/image/reference";
 import type { Context } from "../../command-context.js";
 import { familiar } from "../../images/image-names.js";
 import { showJson } from "../../output/output.js";
-import { type Columns, rowsText } from "../../output/rows.js";
 import { printable } from "../../output/printable.js";
+import { type Columns, rowsText } from "../../output/rows.js";
 import { shortDigest } from "../../output/short-digest.js";
 import { ago, bytes } from "../../output/times.js";
 

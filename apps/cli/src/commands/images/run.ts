@@ -1,12 +1,12 @@
 import type { PostRun } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
-import { assignments } from "../../options/repeatable-options.js";
 import { credentialsFor } from "../../images/credentials.js";
-import { toCliError } from "../../output/printable-errors.js";
 import { withRunExitCode } from "../../one-off/exit-code.js";
 import { runOneOff } from "../../one-off/one-off.js";
 import { parseRunMount, planMounts } from "../../one-off/run-mounts.js";
 import type { Environment } from "../../options/global-options.js";
+import { assignments } from "../../options/repeatable-options.js";
+import { toCliError } from "../../output/printable-errors.js";
 import { ownMachine } from "../../projects/own-machine.js";
 
 /** Options of `run`. */

@@ -1,10 +1,10 @@
 import { Argument, type Command } from "commander";
 import type { Context, ContextOf } from "../../command-context.js";
-import { createOutput } from "../../command-line/create-context.js";
+import { createOutput } from "../../create-context.js";
 import { CliError } from "../../errors.js";
-import { escapingErrors } from "../../output/printable-errors.js";
 import type { Environment } from "../../options/global-options.js";
 import { withFormat } from "../../output/format-option.js";
+import { escapingErrors } from "../../output/printable-errors.js";
 import type { DiscoverOptions } from "./discover.js";
 
 /** Adds `flotilla trust`, and `sign` to `flotilla image`. */

@@ -2,8 +2,8 @@ import type { TrustChange, TrustedKey } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { familiar } from "../../images/image-names.js";
-import { type Columns, rowsText } from "../../output/rows.js";
 import { printable } from "../../output/printable.js";
+import { type Columns, rowsText } from "../../output/rows.js";
 import { readKeyFile } from "./key-file.js";
 
 const UNITS_SHOWN = 20;

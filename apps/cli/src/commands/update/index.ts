@@ -3,7 +3,7 @@ import type { UpdateSource, UpdateStatus } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../../command-context.js";
-import { createOutput } from "../../command-line/create-context.js";
+import { createOutput } from "../../create-context.js";
 import { withSource } from "../../distribution/options.js";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, ClientError, type NetworkSubnet } from "@flotilla/client";
 import { ifAbsent } from "@flotilla/deploy/internal";
 import { allSettled } from "../all-settled.js";
-import type { SavedNetwork } from "../journal/records.js";
+import type { SavedNetwork } from "../plan/networks.js";
 
 /** A worker reports within 15 s that Docker's route is gone. A manager looks at once. */
 const ROUTE_WAIT_MS = 40_000;

@@ -1,8 +1,8 @@
 // Tells a move's own networks in Docker from those that something else has created meanwhile.
 import { isDeepStrictEqual } from "node:util";
 import { CliError } from "../../errors.js";
-import type { SavedNetwork } from "../journal/records.js";
 import { assignments } from "../plan/groups.js";
+import type { SavedNetwork } from "../plan/networks.js";
 import { overlaps, subnetOf } from "../plan/networks.js";
 import { nameOf, projectOf } from "./labels.js";
 import type { DockerContainer, DockerNetwork } from "./types.js";

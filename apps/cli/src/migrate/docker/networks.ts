@@ -1,6 +1,6 @@
 // A subnet can be routed to only one engine, so Docker's networks are removed while Flotilla has them.
 import { allSettled } from "../all-settled.js";
-import type { SavedNetwork } from "../journal/records.js";
+import type { SavedNetwork } from "../plan/networks.js";
 import { membersOf } from "../plan/networks.js";
 import type { DockerClient } from "./client.js";
 import { projectOf } from "./labels.js";

@@ -8,10 +8,10 @@ import { planSpace, planVolumes, type VolumeMove } from "../data/index.js";
 import { nameOf, projectOf } from "../docker/labels.js";
 import type { DockerContainer } from "../docker/types.js";
 import { type ImageMove, planImages } from "../images/index.js";
-import type { SavedNetwork } from "../journal/records.js";
 import { refuseCompanions, withCompanions } from "../plan/groups.js";
 import { hostJobRows } from "../plan/host-jobs.js";
 import { type Inventory, stateRefusals, takeInventory } from "../plan/inventory.js";
+import type { SavedNetwork } from "../plan/networks.js";
 import { planNetworks } from "../plan/networks.js";
 import { leavesFirewallAlone } from "../plan/port-addresses.js";
 import {

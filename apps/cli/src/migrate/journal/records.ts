@@ -1,15 +1,11 @@
 // The journal's content. Later releases read it, so its fields keep their names.
-import type { NetworkSubnet, PostDockerSocketGrant } from "@flotilla/client";
+import type { PostDockerSocketGrant } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { Remembered } from "../../projects/remembered.js";
 import type { VolumeMove } from "../data/index.js";
-import type {
-  DockerContainer,
-  DockerEndpoint,
-  DockerNetwork,
-  RestartPolicy,
-} from "../docker/types.js";
+import type { DockerContainer, RestartPolicy } from "../docker/types.js";
 import type { MovedImage } from "../images/index.js";
+import type { SavedNetwork } from "../plan/networks.js";
 import type { Baseline } from "../verify/index.js";
 
 export const JOURNAL_VERSION = 1;
@@ -51,16 +47,6 @@ export interface ProjectOptions {
   readonly files: readonly string[];
   readonly envFiles: readonly string[];
   readonly profiles: readonly string[];
-}
-
-/** A network of Docker that a move removes, with the settings of its containers by their IDs. */
-export interface SavedNetwork {
-  readonly network: DockerNetwork;
-  members: Readonly<Record<string, DockerEndpoint>>;
-  /** Its addresses in Flotilla. */
-  readonly pool?: NetworkSubnet;
-  /** A Compose file defines those addresses. */
-  readonly isDeclared: boolean;
 }
 
 /** A container of Docker, and whether it is to run once its project is back. */

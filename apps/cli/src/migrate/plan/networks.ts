@@ -3,13 +3,30 @@ import { BlockList } from "node:net";
 import type { NetworkInfo, NetworkSubnet } from "@flotilla/client";
 import type { Network, Project } from "@flotilla/compose";
 import { projectOf } from "../docker/labels.js";
-import type { AddressPool, DockerContainer, DockerNetwork } from "../docker/types.js";
-import type { SavedNetwork } from "../journal/records.js";
+import type {
+  AddressPool,
+  DockerContainer,
+  DockerEndpoint,
+  DockerNetwork,
+} from "../docker/types.js";
 import { assignments, isPredefined } from "./groups.js";
 import { type Row, refusal } from "./rows.js";
 
 const RESTRICTING_OPTION =
   /\.(?:host_binding_ipv4=(?!0\.0\.0\.0)|enable_(?:icc|ip_masquerade)=(?:0|f))/i;
+
+/**
+ * A network of Docker that a move removes, with the settings of its containers by their IDs. The
+ * journal stores it, so its fields keep their names.
+ */
+export interface SavedNetwork {
+  readonly network: DockerNetwork;
+  members: Readonly<Record<string, DockerEndpoint>>;
+  /** Its addresses in Flotilla. */
+  readonly pool?: NetworkSubnet;
+  /** A Compose file defines those addresses. */
+  readonly isDeclared: boolean;
+}
 
 /** The networks of both sides, and all containers of Docker. */
 export interface NetworkFacts {

@@ -1,6 +1,6 @@
 import { nameOf } from "../docker/labels.js";
 import type { DockerContainer } from "../docker/types.js";
-import type { SavedNetwork } from "../journal/records.js";
+import type { SavedNetwork } from "../plan/networks.js";
 import type { Direction, Pair, Sides } from "../sides.js";
 import { type RecordedAnswer, recordAnswers } from "./answers.js";
 import { type DataMount, dataMountsOf } from "./mounts.js";

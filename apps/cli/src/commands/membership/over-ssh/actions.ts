@@ -4,7 +4,7 @@ import { decodeBundle } from "@flotilla/client/context";
 import type { SshOptions } from "@flotilla/client/ssh";
 import type { Command } from "commander";
 import type { Context } from "../../../command-context.js";
-import { createOutput } from "../../../command-line/create-context.js";
+import { createOutput } from "../../../create-context.js";
 import { releaseVersion } from "../../../distribution/source.js";
 import { CliError } from "../../../errors.js";
 import {

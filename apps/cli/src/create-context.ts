@@ -7,21 +7,21 @@ import {
 } from "@flotilla/client/context";
 import { throughTunnel } from "@flotilla/client/ssh";
 import type { Command } from "commander";
-import type { Context } from "../command-context.js";
+import type { Context } from "./command-context.js";
 import {
   credentialFiles,
   type Environment,
   type GlobalOptions,
   seconds,
   sshOptions,
-} from "../options/global-options.js";
-import { formatOf } from "../output/format-option.js";
-import { Output } from "../output/output.js";
-import { forStream } from "../output/printable.js";
-import { clearProgress, painter } from "../output/terminal.js";
-import { expiryWarning } from "../saved-contexts/expiry.js";
-import { followCa } from "../saved-contexts/renewal.js";
-import { otherGates } from "../saved-contexts/ssh-logins.js";
+} from "./options/global-options.js";
+import { formatOf } from "./output/format-option.js";
+import { Output } from "./output/output.js";
+import { forStream } from "./output/printable.js";
+import { clearProgress, painter } from "./output/terminal.js";
+import { expiryWarning } from "./saved-contexts/expiry.js";
+import { followCa } from "./saved-contexts/renewal.js";
+import { otherGates } from "./saved-contexts/ssh-logins.js";
 
 /** Completes the global options from the environment and the saved contexts. */
 function withContext(program: Command, environment: Environment): GlobalOptions {
