@@ -7,13 +7,13 @@ import { REPOSITORY } from "../../src/cluster/executables.js";
 const GENERATED = ["node_modules", "dist", "reports", "coverage"];
 
 /** Does not ask git, so that it also works in an exported copy. */
-function markdownFiles(directory: string): string[] {
+function filesIn(directory: string, extension: string): string[] {
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
     const path = join(directory, entry.name);
-    if (!entry.isDirectory()) return entry.name.endsWith(".md") ? [path] : [];
+    if (!entry.isDirectory()) return entry.name.endsWith(extension) ? [path] : [];
     const isSkipped =
       GENERATED.includes(entry.name) || /^\.(?!github$|changeset$)/.test(entry.name);
-    return isSkipped ? [] : markdownFiles(path);
+    return isSkipped ? [] : filesIn(path, extension);
   });
 }
 
@@ -39,7 +39,7 @@ function parse(file: string): { links: string[]; anchors: Set<string> } {
   return { links, anchors };
 }
 
-const pages = new Map(markdownFiles(REPOSITORY).map((file) => [file, parse(file)]));
+const pages = new Map(filesIn(REPOSITORY, ".md").map((file) => [file, parse(file)]));
 
 function resolves(file: string, link: string): boolean {
   const [path, anchor] = link.split("#").map(decodeURIComponent);
@@ -57,6 +57,14 @@ it("every relative link and anchor in the repository's Markdown resolves", () =>
   expect(links.length).toBeGreaterThan(100);
   const broken = links.filter(({ file, link }) => !resolves(file, link));
   expect(broken.map(({ file, link }) => `${relative(REPOSITORY, file)}: ${link}`)).toEqual([]);
+});
+
+it("the architecture page names only source files that exist", () => {
+  const page = readFileSync(join(REPOSITORY, "docs/internals/architecture.md"), "utf8");
+  const named = [...page.matchAll(/`([\w./-]+\.ts)`/g)].map(([, path]) => path);
+  const sources = filesIn(REPOSITORY, ".ts");
+  expect(named.length).toBeGreaterThan(20);
+  expect(named.filter((path) => !sources.some((file) => file.endsWith(`/${path}`)))).toEqual([]);
 });
 
 it("docs/README.md lists every page of the manual", () => {
