@@ -17,11 +17,16 @@ const UNUSED = "@grpc/proto-loader";
 /** The name of a package, as opposed to a path or a built-in module. */
 const PACKAGE_NAME = /^(@[\w-]+\/)?\w[\w.-]*(\/|$)/;
 
-/** Returns the code for the path of a source file's published package, if that is a library workspace. */
-function codeForEntryOf(file: string): string | undefined {
+/** Stands for `import.meta.url`. It is outside the modules, because some declare their own `require`. */
+const URL_OF_PACKAGE = `function __urlOfPackage(name) {
+  return require("node:url").pathToFileURL(name ? require.resolve(name) : __filename).href;
+}`;
+
+/** Returns the name of the published library that a source file belongs to, if it is not the daemon's. */
+function libraryOf(file: string): string | undefined {
   const [folder] = relative(PACKAGES, file).split("/");
   if (folder === ".." || folder === "internal") return undefined;
-  return `require.resolve("@flotilla/${folder}")`;
+  return `@flotilla/${folder}`;
 }
 
 /** Lets bundled workspaces find their files and their other dependencies from where they are installed. */
@@ -32,15 +37,15 @@ const installedPlaces: Plugin = {
       if (kind === "require-resolve" || path === UNUSED) return { path, external: true };
       const isForLibrary = importer.includes("/node_modules/");
       if (kind === "entry-point" || isForLibrary || BUNDLED.test(path)) return undefined;
-      const entry = codeForEntryOf(importer);
-      if (entry === undefined) return { path, external: true, sideEffects: false };
-      return { path, namespace: "installed", pluginData: entry, sideEffects: false };
+      const library = libraryOf(importer);
+      if (library === undefined) return { path, external: true, sideEffects: false };
+      return { path, namespace: "installed", pluginData: library, sideEffects: false };
     });
-    build.onLoad({ filter: /./, namespace: "installed" }, ({ path, pluginData: entry }) => ({
-      contents: `module.exports = require("node:module").createRequire(${entry})("${path}");`,
+    build.onLoad({ filter: /./, namespace: "installed" }, ({ path, pluginData: library }) => ({
+      contents: `module.exports = require("node:module").createRequire(require.resolve("${library}"))("${path}");`,
     }));
     build.onLoad({ filter: /\.ts$/ }, ({ path }) => {
-      const url = `require("node:url").pathToFileURL(${codeForEntryOf(path) ?? "__filename"}).href`;
+      const url = `__urlOfPackage("${libraryOf(path) ?? ""}")`;
       const contents = readFileSync(path, "utf8").replaceAll("import.meta.url", url);
       return { loader: "ts", contents };
     });
@@ -68,6 +73,7 @@ export const bundle: Options = {
   noExternal: [/./],
   removeNodeProtocol: false,
   minifySyntax: true,
+  footer: { js: URL_OF_PACKAGE },
   esbuildPlugins: [installedPlaces],
   plugins: [
     {

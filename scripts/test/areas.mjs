@@ -207,6 +207,10 @@ export const AREAS = {
     ],
     tests: [harnessTests("demo node- npm-versions package readme updates/one-machine")],
   },
+  "the daemon's bundle": {
+    sources: ["apps/node/tsup", daemon("daemon/launch"), packages("internal/src/code-cache")],
+    tests: [harnessTests("demo node- package updates images"), cli("load-main")],
+  },
   "earlier releases": {
     sources: [scripts("releases")],
     tests: [harnessTests("compatibility comparison/release.reference.full.test.ts")],

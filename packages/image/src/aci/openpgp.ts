@@ -23,7 +23,8 @@ async function loadOpenPgp(): Promise<typeof import("openpgp")> {
   try {
     return await import("openpgp");
   } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code !== "ERR_MODULE_NOT_FOUND") throw cause;
+    // The code has the prefix ERR_, except in a CommonJS bundle.
+    if (!(cause as NodeJS.ErrnoException).code?.endsWith("MODULE_NOT_FOUND")) throw cause;
     const message = 'cannot use OpenPGP keys or signatures: the package "openpgp" is not installed';
     throw new ImageError("unsupported", message, { cause, hint: "run npm install openpgp@6" });
   }
