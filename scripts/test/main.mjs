@@ -58,6 +58,7 @@ function printPlan() {
 
 async function runTests() {
   Object.assign(process.env, { TEST_DEPTH: run.depth, TEST_SEED: String(run.seed) });
+  if (isRecorded) process.env.TEST_SOURCE = run.source.hash;
   removeReports();
   if (isRecorded) trimRecord();
   if (isForTurbo) await runInTurbo();
@@ -69,7 +70,7 @@ async function runTests() {
 async function runInTurbo() {
   await step("build and tests", turbo("test", "--continue=dependencies-successful", ...args));
   // The reports also cover the workspaces that came from turbo's cache.
-  if (isRecorded) recordResults(readReports().files, run);
+  if (isRecorded && !hasSourceChanged()) recordResults(readReports().files, run);
 }
 
 async function runPlan() {
@@ -130,7 +131,13 @@ function summarize() {
 function printProgress(progress) {
   const noun = command === "affected" ? "affected file" : "file";
   for (const line of describeProgress(progress, run, noun)) console.log(line);
-  if (readSource().hash !== run.source.hash) {
-    console.log("warning: the source has changed during this run, so these results are outdated");
+  if (hasSourceChanged()) {
+    console.log(
+      "warning: the source has changed during this run, so later results were not recorded",
+    );
   }
+}
+
+function hasSourceChanged() {
+  return readSource().hash !== run.source.hash;
 }

@@ -2,10 +2,18 @@ import { recordResults } from "./record.mjs";
 import TestReporter from "./reporter.mjs";
 import { readSource } from "./source.mjs";
 
-/** The reporter of a recorded run. It also appends each file's result to the record as soon as the file ends. */
+/** Hashing the source after each of the many quick files would take minutes. */
+const SOURCE_CHECK_INTERVAL_MS = 30_000;
+
+/**
+ * The reporter of a recorded run. It also appends each file's result to the record as soon as the file ends.
+ * It stops doing so once the source differs from the one that the run has built.
+ */
 export default class TestRecorder extends TestReporter {
   #run = { source: readSource(), depth: process.env.TEST_DEPTH, seed: process.env.TEST_SEED };
   #outcomes = new Map();
+  #isBuiltSource = this.#run.source.hash === process.env.TEST_SOURCE;
+  #checkedAt = performance.now();
 
   onTestModuleEnd(module) {
     super.onTestModuleEnd(module);
@@ -22,6 +30,15 @@ export default class TestRecorder extends TestReporter {
     const result = this.resultOf(module);
     if (this.#outcomes.get(module.id) === result.outcome) return;
     this.#outcomes.set(module.id, result.outcome);
-    recordResults([result], this.#run);
+    if (this.#isSourceUnchanged()) recordResults([result], this.#run);
+  }
+
+  #isSourceUnchanged() {
+    const isDue = performance.now() - this.#checkedAt > SOURCE_CHECK_INTERVAL_MS;
+    if (this.#isBuiltSource && isDue) {
+      this.#isBuiltSource = readSource().hash === this.#run.source.hash;
+      this.#checkedAt = performance.now();
+    }
+    return this.#isBuiltSource;
   }
 }

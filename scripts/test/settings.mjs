@@ -2,7 +2,22 @@
 import { readSource } from "./source.mjs";
 
 /** These variables change what tests do, so a result with one of them says nothing about the usual run. */
-const OVERRIDES = ["SEED", "SEEDS", "STEPS", "ROUNDS", "KILLS", "TRIALS", "CAPTURES"];
+const OVERRIDES = [
+  "CAPTURES",
+  "FLEETCTL",
+  "FLOOD_DAEMON",
+  "FLOOD_SECONDS",
+  "FUZZ_RUNS",
+  "KILLS",
+  "ROUNDS",
+  "RUNS",
+  "SEED",
+  "SEEDS",
+  "STEPS",
+  "TRIALS",
+  "UPDATE",
+  "VOLUME_MB",
+];
 
 /**
  * Returns the source, the depth and the seed of a run. The default seed follows from the source, so it rotates with each

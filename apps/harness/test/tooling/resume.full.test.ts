@@ -93,6 +93,17 @@ it("a file has not passed if it ran in part, or left an unhandled error", async 
   expect(code).toBe(1);
 });
 
+it("records nothing if the source has changed since the build", async () => {
+  const checkout = Checkout.withScripts({ "packages/a/test/a.test.ts": testFile("a") });
+  // The programs are installed between the build and the tests.
+  checkout.write({ "scripts/install-test-tools.sh": "echo edited >packages/a/source.ts" });
+  const { output } = await checkout.run("full");
+  expect(output).toContain("the source has changed during this run");
+  expect(takeRuns(checkout)).toEqual(["a"]);
+  await checkout.run("full", "--resume");
+  expect(takeRuns(checkout)).toEqual(["a"]);
+});
+
 it("a shard keeps its files when it resumes", async () => {
   const names = ["a", "b", "c", "d"];
   const entries = names.map((name) => [`packages/a/test/${name}.test.ts`, testFile(name)]);
