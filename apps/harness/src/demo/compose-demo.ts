@@ -151,13 +151,17 @@ ${bold("To stop: Ctrl-C here")}, or kill ${process.pid}.
     say(bold(`Powering off ${victim.name}, which runs ${name}`));
     const start = performance.now();
     await victim.powerOff();
-    const target = await waitFor(`${name} to be healthy on another machine`, async () => {
-      const { states } = await api.unit(unit);
-      const moved = states.find(
-        ({ machine, health }) => machine !== victim.id && health === "healthy",
-      );
-      return this.#machines.find(({ id }) => id === moved?.machine);
-    });
+    const target = await waitFor(
+      `${name} to be healthy on another machine`,
+      async () => {
+        const { states } = await api.unit(unit);
+        const moved = states.find(
+          ({ machine, health }) => machine !== victim.id && health === "healthy",
+        );
+        return this.#machines.find(({ id }) => id === moved?.machine);
+      },
+      { intervalMs: 50 },
+    );
     const seconds = `${((performance.now() - start) / 1_000).toFixed(1)} s`;
     say(
       `    ${name} moved from ${victim.name} to ${target.name} and is healthy again: ${bold(seconds)} later`,
@@ -182,10 +186,14 @@ ${bold("To stop: Ctrl-C here")}, or kill ${process.pid}.
     say(bold(`Powering off ${victim.name}, which has the volume with the visits`));
     const start = performance.now();
     await victim.powerOff();
-    await waitFor("counter to be healthy on the standby", async () => {
-      const { states } = await api.unit("hello-counter@1.service");
-      return states.some((one) => one.machine === standby?.machine && one.health === "healthy");
-    });
+    await waitFor(
+      "counter to be healthy on the standby",
+      async () => {
+        const { states } = await api.unit("hello-counter@1.service");
+        return states.some((one) => one.machine === standby?.machine && one.health === "healthy");
+      },
+      { intervalMs: 50 },
+    );
     const seconds = `${((performance.now() - start) / 1_000).toFixed(1)} s`;
     say(`    counter continues on the standby ${standby?.machineName}: ${bold(seconds)} later`);
     await visit(this.#url, 1);

@@ -46,10 +46,14 @@ export async function containerDemo(
   say(bold(`Killing (SIGKILL) ${builder.name}, which built the image and runs ${unit}`));
   const start = performance.now();
   await builder.kill();
-  const machine = await waitFor(`${unit} to answer from another machine`, async () => {
-    const now = await machineOf(witness, unit);
-    return now !== builderId && (await ask(port)) !== "" && now;
-  });
+  const machine = await waitFor(
+    `${unit} to answer from another machine`,
+    async () => {
+      const now = await machineOf(witness, unit);
+      return now !== builderId && (await ask(port)) !== "" && now;
+    },
+    { intervalMs: 50 },
+  );
   const seconds = `${((performance.now() - start) / 1_000).toFixed(1)} s`;
   const { name } = await cluster.byMachine(machine);
   say(

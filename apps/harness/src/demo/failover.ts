@@ -21,11 +21,15 @@ export async function failOver(
   const start = performance.now();
   await from.kill();
   const witness = cluster.other(from);
-  await waitFor(`${unit} to answer from another machine`, async () => {
-    const { states } = await witness.api.unit(unit);
-    const moved = states.some(({ machine, active }) => machine !== target && active === "active");
-    return moved && (await askWeb(port));
-  });
+  await waitFor(
+    `${unit} to answer from another machine`,
+    async () => {
+      const { states } = await witness.api.unit(unit);
+      const moved = states.some(({ machine, active }) => machine !== target && active === "active");
+      return moved && (await askWeb(port));
+    },
+    { intervalMs: 50 },
+  );
   const milliseconds = performance.now() - start;
   const now = (await witness.api.unit(unit)).target ?? "";
   return { unit, from, to: await cluster.byMachine(now), milliseconds };

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { isActiveDeployment } from "@flotilla/client";
 import { waitFor } from "@flotilla/test-support";
+import { sampleOf } from "@flotilla/test-support/campaign";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { shellProject } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
@@ -18,14 +19,7 @@ const STEPS = [
   ...[...CAPTURE, "stage", "settle"].map((step) => ["rollback", step]),
 ];
 const FAULTS = ["n1", "n2", "n3", "the leader's process"];
-/** Each step meets this many of the faults, beginning with another one for each step. */
-const { FAULTS_PER_STEP = "1", FIRST_FAULT = "0" } = process.env;
-const CASES = STEPS.flatMap((step, i) =>
-  Array.from({ length: Number(FAULTS_PER_STEP) }, (_, j) => [
-    ...step,
-    FAULTS[(i + j + Number(FIRST_FAULT)) % FAULTS.length],
-  ]),
-);
+const CASES = STEPS.flatMap((step, i) => sampleOf(FAULTS, i).map((fault) => [...step, fault]));
 
 /** Appends each line that it receives, and answers once that is synced. */
 const store = (machine: string, volume: string, version: number) =>

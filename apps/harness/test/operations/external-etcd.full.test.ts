@@ -109,10 +109,14 @@ describe.skipIf(!has(DEBIAN_ETCD) || !has(ETCDCTL))("on Debian's etcd", () => {
     const began = performance.now();
     leader.process.pause();
     onTestFinished(() => leader.process.kill().then(() => undefined));
-    await waitFor("a new leader", async () => {
-      const now = (await kv.status(follower!)).leader;
-      return now !== 0n && now !== statuses[0]!.leader;
-    });
+    await waitFor(
+      "a new leader",
+      async () => {
+        const now = (await kv.status(follower!)).leader;
+        return now !== 0n && now !== statuses[0]!.leader;
+      },
+      { intervalMs: 50 },
+    );
     skip(performance.now() - began > 3_000, "the election took longer than an ordinary one");
     expect((await doctorNames(api, "store-member-down")).what).toContain(leader.clientUrl);
     expect(await api.status("single.service")).toMatchObject([{ active: "active", mainPid }]);

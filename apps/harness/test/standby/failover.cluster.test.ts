@@ -24,13 +24,13 @@ it.runIf(canRunStandby)(
     // The second write arrives as a change to the first.
     await inUnit("head -c 1000000 /dev/urandom >/data/table; echo 1 >/data/rows");
     await shippedTo(cluster, manager, manager);
-    const written = await inUnit("echo 2 >>/data/rows; sha256sum /data/*");
+    const written = await inUnit("seq 2 >/data/rows; sha256sum /data/*");
     await shippedTo(cluster, manager, manager);
 
     await worker.powerOff();
     const isPromoted = async () => (await volumeOn(cluster, manager, "data")).primary === manager;
     await waitFor("the failover", isPromoted, SLOWLY);
     expect(await inUnit("sha256sum /data/* || true")).toBe(written);
-    expect(await inUnit("echo 3 >>/data/rows; cat /data/rows")).toBe("1\n2\n3\n");
+    expect(await inUnit("echo 3 >/data/more; cat /data/rows /data/more")).toBe("1\n2\n3\n");
   },
 );
