@@ -55,8 +55,8 @@ it.runIf(system.includes("VERSION_CODENAME=bookworm"))("Debian 12 has the table'
 /** Returns the text of a test file and of the test helpers that it imports, directly or not. */
 function withHelpers(file: string): string {
   const isHelper = (path) => relative(REPOSITORY, path).includes("/test/");
-  const files = importsOf(file).filter((path) => path === file || isHelper(path));
-  return files.map((path) => readFileSync(path, "utf8")).join("\n");
+  const texts = importsOf(file, isHelper).map((path) => readFileSync(path, "utf8"));
+  return texts.join("\n");
 }
 
 it("the middle tiers install each Debian program that their tests look for", () => {
