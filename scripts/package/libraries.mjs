@@ -11,7 +11,6 @@ export const LIBRARIES = [
   "client",
   "compose",
   "container",
-  "deploy",
   "discovery",
   "image",
   "kv",

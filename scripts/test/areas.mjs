@@ -61,7 +61,9 @@ export const AREAS = {
     ],
     tests: [
       harnessTests("compose comparison/seeds checkpoints/upgrades projects applications demo"),
-      harnessTests("simulation windows compatibility/compose-upgrade ingress/compose"),
+      harnessTests(
+        "simulation windows compatibility/compose-upgrade ingress/compose packages/deploy",
+      ),
     ],
   },
   "folders of units": {

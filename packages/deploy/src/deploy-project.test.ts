@@ -1,0 +1,116 @@
+// The parts of the contract that need no cluster. apps/harness/test/packages/deploy.full.test.ts has the others.
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { deployProject, followDeployment, planProject } from "./index.js";
+
+const VALID = "services: { web: { image: localhost/app } }";
+
+function projectWith(text: string): string {
+  const directory = mkdtempSync(join(tmpdir(), "flotilla-deploy-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, "compose.yaml"), text);
+  return directory;
+}
+
+/** A client whose reads never end. It records the reports of failures. */
+function hungClient() {
+  const read = vi.fn(() => new Promise(() => {}));
+  const prepare = vi.fn(async () => undefined);
+  const lists = { list: read };
+  const deployments = { list: read, prepare };
+  const client = {
+    machines: read,
+    units: read,
+    states: read,
+    images: lists,
+    secrets: lists,
+    deployments,
+  };
+  return { client, read, prepare };
+}
+
+it("rejects with the signal's reason while the cluster does not answer, and reports no failure", async () => {
+  const { client, read, prepare } = hungClient();
+  const controller = new AbortController();
+  const { signal } = controller;
+  const result = deployProject(client, { directory: projectWith(VALID), signal });
+  await vi.waitUntil(() => read.mock.calls.length > 0, 30_000);
+  controller.abort("enough");
+  await expect(result).rejects.toBe("enough");
+  expect(prepare).not.toHaveBeenCalled();
+});
+
+it("takes variables only from its options, and aborts with the error of an event handler", async () => {
+  const directory = projectWith(
+    "services: { web: { image: localhost/app, command: $PATH $GIVEN } }",
+  );
+  const events = [];
+  function onEvent(event) {
+    events.push(event);
+    throw new Error("refused");
+  }
+  const options = { directory, environment: { GIVEN: "1" }, onEvent };
+  await expect(deployProject(hungClient().client, options)).rejects.toThrow("refused");
+  expect(events).toEqual([
+    {
+      type: "warning",
+      code: "compose-file",
+      message: expect.stringContaining("PATH"),
+      location: { file: join(directory, "compose.yaml"), line: 1 },
+    },
+  ]);
+});
+
+it("tells the cluster of files that do not load, except for a plan", async () => {
+  const { client, prepare } = hungClient();
+  const options = { directory: projectWith("services: ["), name: "shop" };
+  await expect(planProject(client, options)).rejects.toMatchObject({ code: "syntax" });
+  expect(prepare).not.toHaveBeenCalled();
+  await expect(deployProject(client, options)).rejects.toMatchObject({ code: "syntax" });
+  expect(prepare.mock.calls).toMatchObject([["shop", expect.any(String), { failed: true }, {}]]);
+});
+
+it.each([
+  [{ directory: "shop" }, "invalid-argument"],
+  [{ directory: undefined }, "invalid-argument"],
+  [{ scale: { web: 1.5 } }, "invalid-scale"],
+  [{ scale: { web: -1 } }, "invalid-scale"],
+])("refuses %j before it reads the cluster", async (options, code) => {
+  const { client, read } = hungClient();
+  const result = deployProject(client, { directory: projectWith(VALID), ...options });
+  await expect(result).rejects.toMatchObject({ name: "DeployError", code });
+  expect(read).not.toHaveBeenCalled();
+});
+
+it.each([
+  [
+    "failed",
+    { code: "timeout", message: "web-1 is not healthy" },
+    "deployment-failed",
+    "web-1 is not healthy",
+  ],
+  ["cancelled", undefined, "cancelled", "the up of project shop was cancelled"],
+])(
+  "rejects with the last state of a deployment that is %s",
+  async (phase, failure, code, message) => {
+    const services = [{ service: "db" }, { service: "web", failure }];
+    const deployment = {
+      project: "shop",
+      id: "1",
+      action: "up",
+      phase,
+      services,
+      warnings: ["late"],
+    };
+    const client = { deployments: { follow: () => [deployment] } };
+    const events = [];
+    const result = followDeployment(client, deployment, { onEvent: (event) => events.push(event) });
+    await expect(result).rejects.toMatchObject({ code, message, deployment });
+    expect(events).toEqual([
+      { type: "progress", deployment },
+      { type: "warning", code: "cluster", message: "late" },
+    ]);
+  },
+);
