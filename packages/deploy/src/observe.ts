@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import type { Client } from "@flotilla/client";
 import { abortable, anySignal } from "@flotilla/internal";
 import type { DeployContext } from "./context.js";
@@ -15,6 +16,8 @@ export async function observe<T>(
 ): Promise<T> {
   const handlerFailed = new AbortController();
   const signal = anySignal([options.signal, handlerFailed.signal]);
+  // Each pending event listens to it, and Node would print a warning at the eleventh.
+  setMaxListeners(0, signal);
   async function report(event: DeployEvent): Promise<void> {
     if (signal.aborted) return;
     try {
