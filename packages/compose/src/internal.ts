@@ -4,6 +4,7 @@
  */
 
 export { COMPOSE_TERMS } from "./convert/terms.js";
+export { resolve as localPath } from "./local-path.js";
 export { type DeployedMounts, readDeployedMounts } from "./mounts/deployed-mounts.js";
 export type { MountProblem, Origin } from "./mounts/diagnostics.js";
 export { checkDevices } from "./mounts/host-paths.js";
@@ -16,4 +17,4 @@ export type {
 export { linesOf, type MountLine, volumeLine } from "./mounts/lines.js";
 export { type HostTie, MountPlan } from "./mounts/mount-plan.js";
 export type { PlannedMount } from "./mounts/planned-mount.js";
-export { type MountTerms, wordProblem } from "./mounts/wording.js";
+export { type MountTerms, type WordedProblem, wordProblem } from "./mounts/wording.js";

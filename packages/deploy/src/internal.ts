@@ -5,13 +5,18 @@
  * @module
  */
 export type { DeployContext, Warn } from "./context.js";
+export type { PathSource } from "./data/cluster-conversion.js";
+export type { PlacementUnit } from "./data/eligibility.js";
+export type { DataUser } from "./data/groups.js";
 export { isInEffect } from "./data/groups.js";
 export { hostPathRows, type ServiceFile } from "./data/host-path-rows.js";
 export { ProjectData } from "./data/index.js";
 export { scan } from "./data/job-inputs.js";
 export { isWithin } from "./data/linked-paths.js";
 export { localMachine } from "./data/local-machine.js";
+export { openPathData } from "./data/path-data.js";
 export type { PlannedBind } from "./data/planned-bind.js";
+export { type PathTerms, PROJECT_TERMS } from "./data/terms.js";
 export { followToEnd } from "./deployment/follow.js";
 export { queueTicket, submitQueued } from "./deployment/queue.js";
 export { reportFailure } from "./deployment/report-failure.js";

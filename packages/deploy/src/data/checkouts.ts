@@ -6,6 +6,7 @@ import type { BindPlan } from "@flotilla/compose/convert";
 import { DeployError } from "../errors.js";
 import { isInEffect } from "./groups.js";
 import { identityOf } from "./linked-paths.js";
+import type { PathTerms } from "./terms.js";
 
 /** Returns the paths of a machine's linked volumes, by volume. */
 export function linksOn(machine: string, volumes: readonly VolumeInfo[]): Map<string, string> {
@@ -33,6 +34,7 @@ export function inOrderOfUse(
 export async function checkCheckoutWrites(
   binds: readonly BindPlan[],
   volumes: readonly VolumeInfo[],
+  terms: PathTerms,
 ): Promise<void> {
   for (const { replaces, isWritable, source, shown } of binds) {
     const link = volumes.find(({ name }) => name === replaces);
@@ -41,7 +43,7 @@ export async function checkCheckoutWrites(
     const changed = await findLeftChange(link.path, source, createdAt(link));
     if (changed === undefined) continue;
     const cause = `${changed} has changed since it was mounted, and a container may have written to it`;
-    const discard = `add :ro to its mounts, or set x-flotilla.binds: { ${shown}: upload }`;
+    const discard = `add :ro to its mounts, or set ${terms.setting(shown, "upload")}`;
     throw new DeployError("data-conflict", `cannot mount ${shown} from this directory: ${cause}`, {
       hint: `to keep the change, copy that file here; to go without it, ${discard}`,
     });

@@ -1,18 +1,48 @@
 import type { MachineInfo, ProjectPaths } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
-import type { Conversion } from "@flotilla/compose/convert";
-import type { DataFacts, DataGroup } from "./groups.js";
+import type { BindMount, BindPlan, Conversion } from "@flotilla/compose/convert";
+import type { MountOptions } from "@flotilla/compose/internal";
+import type { PlacementUnit } from "./eligibility.js";
+import type { DataFacts, DataGroup, DataUser } from "./groups.js";
+import type { PathTerms } from "./terms.js";
 
-/** A conversion, with the facts that it was made from. */
-export interface ClusterConversion {
-  readonly conversion: Conversion;
-  readonly groups: readonly DataGroup[];
+/** An application whose local paths have their treatments. */
+export interface Treated<Service extends DataUser = DataUser> {
+  readonly binds: readonly BindPlan[];
+  readonly services: readonly Service[];
+}
+
+/** An application with local paths, such as a Compose project or a folder of units. */
+export interface PathSource<Result extends Treated> {
+  readonly terms: PathTerms;
+  readonly serviceNames: readonly string[];
+  /** Gives its paths their treatments, or throws. It may be called several times, and changes nothing. */
+  convert(options: MountOptions): Promise<Result>;
+  /** Returns the units with which the cluster is asked where these services and their volumes can be. */
+  placementUnitsOf(services: Result["services"]): PlacementUnit[];
+}
+
+/** The cluster's state that decides the treatments of an application's paths. */
+export interface PathState {
   readonly facts: DataFacts;
   readonly paths: ProjectPaths;
-  /** The machine that runs this command, if the project may use its paths in place. */
+  /** The machine that runs this command, if the application may use its paths in place. */
   readonly local: MachineInfo | undefined;
   /** The volumes that the cluster fills with the data of the project that this one copies. */
   readonly copiedVolumes: ReadonlySet<string>;
+}
+
+/** An application that is converted for one cluster, with the facts that it was made from. */
+export interface ClusterPaths<Result extends Treated = Treated> extends PathState {
+  readonly source: PathSource<Result>;
+  readonly conversion: Result;
+  readonly groups: readonly DataGroup<Result["services"][number]>[];
+  /** The bind mounts of all services, if only some are converted. */
+  readonly allMounts?: readonly BindMount[] | undefined;
+}
+
+/** A Compose project that is converted for one cluster. */
+export interface ClusterConversion extends ClusterPaths<Conversion> {
   /** The project with all profiles, if some are inactive and their services can be loaded. */
   readonly wholeProject: Project | undefined;
 }

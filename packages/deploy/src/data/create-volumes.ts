@@ -1,7 +1,8 @@
 import type { PostRelocation } from "@flotilla/client";
 import { OPEN_TO_ALL } from "@flotilla/compose/convert";
 import type { DeployContext } from "../context.js";
-import type { DataGroup } from "./groups.js";
+import type { ClusterPaths } from "./cluster-conversion.js";
+import type { DataGroup, DataUser } from "./groups.js";
 import { identityOf } from "./linked-paths.js";
 import type { PlannedBind } from "./planned-bind.js";
 import { seedVolume } from "./seed-volume.js";
@@ -10,13 +11,13 @@ import { seedVolume } from "./seed-volume.js";
 export async function createVolumes(
   context: DeployContext,
   binds: readonly PlannedBind[],
-  groups: readonly DataGroup[],
+  { groups, source }: ClusterPaths,
   homes: Readonly<Record<string, string>>,
 ): Promise<void> {
   const roots = binds.filter(({ isNew, subpath }) => isNew && subpath === undefined);
-  const groupOf = ({ volume }: PlannedBind): DataGroup | undefined =>
+  const groupOf = ({ volume }: PlannedBind): DataGroup<DataUser> | undefined =>
     groups.find(({ volumes }) => volumes.includes(volume));
-  const machineOfGroup = new Map<DataGroup | undefined, string>();
+  const machineOfGroup = new Map<DataGroup<DataUser> | undefined, string>();
 
   // Paths of a machine come first, because the other volumes of their groups must go there too.
   for (const bind of roots) {
@@ -33,7 +34,7 @@ export async function createVolumes(
     if (await startsEmpty(bind)) continue;
     const group = groupOf(bind);
     const wanted = machineOfGroup.get(group) ?? homes[bind.volume] ?? group?.homes[0]?.machine;
-    const machine = await seedVolume(context, bind, wanted);
+    const machine = await seedVolume(context, bind, wanted, source.terms);
     machineOfGroup.set(group, machine);
   }
 }

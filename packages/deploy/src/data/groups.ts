@@ -1,5 +1,5 @@
 import type { MachineInfo, UnitInfo, UnitStateInfo, VolumeInfo } from "@flotilla/client";
-import { type ConvertedService, serviceFacts } from "@flotilla/compose/convert";
+import { type ConvertedService, type ServiceFacts, serviceFacts } from "@flotilla/compose/convert";
 
 /** The facts about the cluster that say where a project's data is. */
 export interface DataFacts {
@@ -21,9 +21,18 @@ export interface Home {
   readonly service?: string;
 }
 
+/** The parts of a service that decide where its data can be. */
+export interface DataUser
+  extends Pick<ConvertedService, "service" | "unit" | "instances" | "volumes" | "externals"> {
+  readonly facts: Pick<ServiceFacts, "sticky" | "standbyVolumes">;
+  readonly pod?: { readonly unit: string };
+  /** Services with the same value run on one machine. The default is the unit of its pod, or its own. */
+  readonly group?: string;
+}
+
 /** Services that must run on one machine, because they share volumes or a pod. */
-export interface DataGroup {
-  readonly services: readonly ConvertedService[];
+export interface DataGroup<Service extends DataUser = ConvertedService> {
+  readonly services: readonly Service[];
   readonly volumes: readonly string[];
   /** The machines that the group is tied to. More than one means that it cannot run. */
   readonly homes: readonly Home[];
@@ -44,22 +53,25 @@ export function hasData({ state }: VolumeInfo): boolean {
 }
 
 /** Returns the named volumes of a service, including external ones. */
-export function volumesOf({ volumes, externals }: ConvertedService): string[] {
+export function volumesOf({ volumes, externals }: DataUser): string[] {
   return [...volumes, ...externals.flatMap(({ kind, name }) => (kind === "volume" ? name : []))];
 }
 
 /** Divides services into groups. */
-export function dataGroups(services: readonly ConvertedService[], facts: DataFacts): DataGroup[] {
-  const tiesOf = (one: ConvertedService): string[] => [
+export function dataGroups<Service extends DataUser>(
+  services: readonly Service[],
+  facts: DataFacts,
+): DataGroup<Service>[] {
+  const tiesOf = (one: Service): string[] => [
     ...volumesOf(one),
-    one.pod?.unit ?? one.unit,
+    one.group ?? one.pod?.unit ?? one.unit,
   ];
-  const users = new Map<string, ConvertedService[]>();
+  const users = new Map<string, Service[]>();
   for (const service of services) {
     for (const tie of tiesOf(service))
       if (!users.get(tie)?.push(service)) users.set(tie, [service]);
   }
-  const groups: DataGroup[] = [];
+  const groups: DataGroup<Service>[] = [];
   const left = new Set(services);
   for (const first of left) {
     const members = new Set([first]);
@@ -92,7 +104,10 @@ export function machineNameOf(id: string, { machines }: Pick<DataFacts, "machine
   return machines.find((one) => one.id === id)?.name ?? id.slice(0, 8);
 }
 
-function describe(services: readonly ConvertedService[], facts: DataFacts): DataGroup {
+function describe<Service extends DataUser>(
+  services: readonly Service[],
+  facts: DataFacts,
+): DataGroup<Service> {
   const volumes = [...new Set(services.flatMap(volumesOf))];
   const copies = facts.volumes.filter((one) => isInEffect(one) && one.machine !== "");
   const homes: Home[] = copies
@@ -117,7 +132,7 @@ function describe(services: readonly ConvertedService[], facts: DataFacts): Data
   return { services, volumes, homes, current, anonymousHome };
 }
 
-function isDeployedSticky(service: ConvertedService, { deployed }: DataFacts): boolean {
+function isDeployedSticky(service: DataUser, { deployed }: DataFacts): boolean {
   const unit = service.pod?.unit ?? service.unit;
   const content = deployed.get(unit);
   return content !== undefined && serviceFacts({ unit, content }).sticky === true;

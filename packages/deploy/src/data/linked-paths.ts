@@ -3,16 +3,18 @@ import { join } from "node:path";
 import type { VolumeInfo } from "@flotilla/client";
 import { DeployError } from "../errors.js";
 import type { PlannedBind } from "./planned-bind.js";
+import type { PathTerms } from "./terms.js";
 
 /**
- * Finds the volumes of this machine that are other paths than the Compose file names now, as after the
- * project directory was copied. Either path may have the newer data, so only the user can choose.
+ * Finds the volumes of this machine that are other paths than an application names now, as after its
+ * directory was copied. Either path may have the newer data, so only the user can choose.
  * Throws, or returns a warning if deployed services use those volumes already.
  */
 export async function checkLinkedPaths(
   project: string,
   binds: readonly PlannedBind[],
   volumes: readonly VolumeInfo[],
+  terms: PathTerms,
 ): Promise<string | undefined> {
   const found = new Map<VolumeInfo, string>();
   const changing = new Set(binds.filter(({ isNew }) => isNew).map(({ volume }) => volume));
@@ -23,19 +25,19 @@ export async function checkLinkedPaths(
     const path = join(linked.path, subpath);
     const [before, now] = await Promise.all([identityOf(path), identityOf(source)]);
     if (before === undefined || before === now) continue;
-    found.set(linked, `${shown} is ${source}, but the project keeps its data in ${path}`);
+    found.set(linked, `${shown} is ${source}, but the ${terms.kind} keeps its data in ${path}`);
   }
   if (found.size === 0) return undefined;
   const facts = [...found.values()].join("; ");
   const forget = `flotilla volume rm ${[...found.keys()].map(({ name }) => name).join(" ")}`;
   if ([...found.keys()].some(({ units }) => units.length > 0)) {
-    return `${facts}; to switch, run flotilla compose -p ${project} down, then ${forget}, which deletes no files, and up again`;
+    return `${facts}; to switch, run ${terms.down(project)}, then ${forget}, which deletes no files, and ${terms.deploy} again`;
   }
   throw new DeployError(
     "data-conflict",
-    `cannot run project ${project} from this directory: ${facts}`,
+    `cannot run ${terms.kind} ${project} from this directory: ${facts}`,
     {
-      hint: `to switch, run ${forget}, which deletes no files; or run up in the earlier directory`,
+      hint: `to switch, run ${forget}, which deletes no files; or run ${terms.deploy} in the earlier directory`,
     },
   );
 }

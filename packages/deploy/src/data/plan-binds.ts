@@ -1,17 +1,17 @@
 /** Plans what `up` must do for each local path before its containers can mount it. */
 import { realpath } from "node:fs/promises";
 import type { VolumeInfo } from "@flotilla/client";
-import { type BindPlan, bindMountsOf, type ConvertedService } from "@flotilla/compose/convert";
+import type { BindPlan } from "@flotilla/compose/convert";
 import { DeployError } from "../errors.js";
-import type { ClusterConversion } from "./cluster-conversion.js";
-import { hasData, isInEffect, machineNameOf } from "./groups.js";
+import type { ClusterPaths } from "./cluster-conversion.js";
+import { type DataUser, hasData, isInEffect, machineNameOf } from "./groups.js";
 import { identityOf, isWithin } from "./linked-paths.js";
 import type { PlannedBind } from "./planned-bind.js";
 
 /** Plans the local paths that these services mount, and the directories whose volumes they use. */
 export function planBinds(
-  cluster: ClusterConversion,
-  services: readonly ConvertedService[],
+  cluster: ClusterPaths,
+  services: readonly DataUser[],
 ): Promise<PlannedBind[]> {
   const names = new Set(services.map(({ service }) => service));
   const volumes = new Set(services.flatMap((service) => service.volumes));
@@ -27,7 +27,7 @@ function needsVolume({ action, isShared }: BindPlan): boolean {
   return action === "pin" || isShared;
 }
 
-async function planBind(bind: BindPlan, cluster: ClusterConversion): Promise<PlannedBind> {
+async function planBind(bind: BindPlan, cluster: ClusterPaths): Promise<PlannedBind> {
   const { facts, local, copiedVolumes } = cluster;
   const copies = facts.volumes.filter((copy) => copy.name === bind.volume && hasData(copy));
   const volume = copies.find(isInEffect) ?? copies[0];
@@ -46,7 +46,7 @@ async function planBind(bind: BindPlan, cluster: ClusterConversion): Promise<Pla
     : planExistingVolume(bind, volume, cluster);
 }
 
-function planNewVolume(bind: BindPlan, { facts, local, groups }: ClusterConversion): PlannedBind {
+function planNewVolume(bind: BindPlan, { facts, local, groups }: ClusterPaths): PlannedBind {
   const { override, inPlace, volume } = bind;
   const source = bind.linkTarget ?? bind.source;
 
@@ -68,13 +68,13 @@ function planNewVolume(bind: BindPlan, { facts, local, groups }: ClusterConversi
 async function planExistingVolume(
   bind: BindPlan,
   volume: VolumeInfo,
-  cluster: ClusterConversion,
+  cluster: ClusterPaths,
 ): Promise<PlannedBind> {
   const { path, machine, machineName } = volume;
   const kept = { ...bind, isNew: false, machine: machineName, linkedPath: path };
   if (bind.subpath !== undefined) return kept;
 
-  // x-flotilla.binds has changed the treatment.
+  // A setting has changed the treatment.
   if (path === undefined) return bind.inPlace ? moveToPath(bind, volume, cluster) : kept;
   if (bind.setting === "pin") return { ...kept, isNew: true, relocation: { to: "volume" } };
   if (machine !== cluster.local?.id) return kept;
@@ -104,7 +104,7 @@ async function planExistingVolume(
 async function moveToPath(
   bind: BindPlan,
   volume: VolumeInfo,
-  cluster: ClusterConversion,
+  cluster: ClusterPaths,
 ): Promise<PlannedBind> {
   const { source: path, shown, isFile, hasContent } = bind;
   const prefer = hasContent && !isWritten(bind, cluster) ? "path" : "volume";
@@ -115,13 +115,14 @@ async function moveToPath(
     (other) => other.inPlace && other.volume !== bind.volume && isWithin(path, other.source),
   );
   if (prefer === "volume" && (isProjectDirectory || inner)) {
-    const content = inner?.shown ?? "the Compose file";
+    const { terms } = cluster.source;
+    const content = inner?.shown ?? terms.files;
     const { name } = volume;
     throw new DeployError(
       "data-conflict",
       `cannot move volume ${name} to ${shown}: that would replace ${content}`,
       {
-        hint: `run flotilla compose down and flotilla volume backup ${name} data.tar, and extract the files that you need into ${shown}; then run flotilla volume rm ${name}, and up again`,
+        hint: `run ${terms.down()} and flotilla volume backup ${name} data.tar, and extract the files that you need into ${shown}; then run flotilla volume rm ${name}, and ${terms.deploy} again`,
       },
     );
   }
@@ -135,12 +136,11 @@ async function moveToPath(
 /** Tells whether a service of any profile can write to a path or inside it, or could until now. */
 function isWritten(
   { source, shown }: BindPlan,
-  { conversion, wholeProject, paths }: ClusterConversion,
+  { conversion, allMounts = [], paths }: ClusterPaths,
 ): boolean {
-  const ofAllProfiles = wholeProject ? bindMountsOf(wholeProject) : [];
   return (
     conversion.binds.some((other) => other.isWritable && isWithin(source, other.source)) ||
-    ofAllProfiles.some((mount) => !mount.readOnly && isWithin(source, mount.source)) ||
+    allMounts.some((mount) => !mount.readOnly && isWithin(source, mount.source)) ||
     paths.mounts.some((mount) => !mount.readOnly && isWithin(shown, mount.shown))
   );
 }

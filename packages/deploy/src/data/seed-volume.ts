@@ -6,6 +6,7 @@ import type { DeployContext } from "../context.js";
 import { callOptions } from "../context.js";
 import { DeployError } from "../errors.js";
 import { runTransfer } from "../transfer.js";
+import type { PathTerms } from "./terms.js";
 
 /**
  * Creates the volume of a local path as a copy of it, with its owners, modes and times. Returns the ID
@@ -15,6 +16,7 @@ export async function seedVolume(
   context: DeployContext,
   { source, shown, volume, isFile, isShared, hasContent, content }: BindPlan,
   machine: string | undefined,
+  terms: PathTerms,
 ): Promise<string> {
   const skip = isShared ? [".git", ...content.skip] : content.skip;
   const name = isFile ? "content" : ".";
@@ -28,8 +30,7 @@ export async function seedVolume(
     return result.machine;
   } catch (error) {
     context.signal?.throwIfAborted();
-    const unreadable =
-      "run up as a user who can read it, or move it away to start with an empty volume";
+    const unreadable = `run ${terms.deploy} as a user who can read it, or move it away to start with an empty volume`;
     throw new DeployError(
       "copy-failed",
       `cannot copy ${shown} to volume ${volume}: ${messageOf(error)}`,

@@ -2,14 +2,14 @@ import { posix } from "node:path";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { anonymousPaths } from "./anonymous.js";
-import type { DataGroup } from "./groups.js";
+import type { DataGroup, DataUser } from "./groups.js";
 import { standbyVolumes } from "./standby.js";
 
 /** Paths of a machine that hold no lasting data, and uploads, which come with their unit. */
 const NOT_DATA = /^(?:\/(?:dev|etc|proc|run|sys|tmp|var\/run|var\/tmp)|%\w)(?:\/|$)/;
 
 /** Tells whether a group's services fail over with a standby. */
-export function hasStandby({ services }: DataGroup): boolean {
+export function hasStandby({ services }: DataGroup<DataUser>): boolean {
   return standbyVolumes(services).size > 0;
 }
 

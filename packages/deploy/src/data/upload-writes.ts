@@ -3,14 +3,16 @@ import { createReadStream } from "node:fs";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { type Client, ClientError, type MachineInfo, type UploadWrites } from "@flotilla/client";
-import { type ConvertedService, writableUploadName } from "@flotilla/compose/convert";
+import { writableUploadName } from "@flotilla/compose/convert";
 import { printable } from "@flotilla/internal";
 import { DeployError } from "../errors.js";
+import type { DataUser } from "./groups.js";
 import type { PlannedBind } from "./planned-bind.js";
+import type { PathTerms } from "./terms.js";
 
 /** A mount whose container may have written to a copy of an upload. */
 interface FormerUpload {
-  readonly service: string;
+  readonly user: DataUser;
   readonly bind: PlannedBind;
 }
 
@@ -21,8 +23,9 @@ interface FormerUpload {
 export async function checkUploadWrites(
   api: Client,
   machines: readonly MachineInfo[],
-  services: readonly ConvertedService[],
+  services: readonly DataUser[],
   binds: readonly PlannedBind[],
+  terms: PathTerms,
 ): Promise<string[]> {
   const former = formerUploads(services, binds);
   if (former.size === 0) return [];
@@ -33,13 +36,13 @@ export async function checkUploadWrites(
     const request = { machine: machine.id, uploads: [...former.keys()] };
     const found = await api.volumes.uploadWrites(request).catch(ifLimited);
     for (const writes of found) {
-      const { service, bind } = former.get(writes.upload)!;
+      const { user, bind } = former.get(writes.upload)!;
       const [first, ...more] = await filesLackedBy(bind.source, writes);
       if (first === undefined) continue;
 
       const file = first === "" ? bind.shown : `${bind.shown}/${first}`;
       const others = more.length > 0 ? ` and ${more.length} more` : "";
-      const fact = `${service} has written ${file}${others} only to its upload on ${machine.name}`;
+      const fact = `${user.service} has written ${file}${others} only to its upload on ${machine.name}`;
       const copy = `${writes.directory}/content`;
       if (bind.override?.machine === machine.id) {
         warnings.push(`${fact}; that is kept in ${copy}, and flotilla doctor shows what to do`);
@@ -47,10 +50,7 @@ export async function checkUploadWrites(
       }
       const keep = `keep the changes with cp -aT ${copy} ${bind.source}`;
       const discard = `discard them with rm -r ${writes.directory}`;
-      refusals.push(
-        fact,
-        `  hint: run flotilla compose stop ${service}; then ${keep}, or ${discard}`,
-      );
+      refusals.push(fact, `  hint: run ${terms.stop(user)}; then ${keep}, or ${discard}`);
     }
   }
   if (refusals.length === 0) return warnings;
@@ -65,7 +65,7 @@ export async function checkUploadWrites(
 
 /** Returns the mounts that have had an upload and get something else, by the name of that upload. */
 function formerUploads(
-  services: readonly ConvertedService[],
+  services: readonly DataUser[],
   binds: readonly PlannedBind[],
 ): Map<string, FormerUpload> {
   const former = new Map<string, FormerUpload>();
@@ -73,8 +73,8 @@ function formerUploads(
     const hadUpload = bind.earlier === "upload" || (bind.earlier === "override" && bind.isWritable);
     if (!hadUpload || bind.treatment === "upload") continue;
     for (const { service, target } of bind.mounts) {
-      const unit = services.find((converted) => converted.service === service)?.unit;
-      if (unit !== undefined) former.set(writableUploadName(unit, target), { service, bind });
+      const user = services.find((candidate) => candidate.service === service);
+      if (user !== undefined) former.set(writableUploadName(user.unit, target), { user, bind });
     }
   }
   return former;

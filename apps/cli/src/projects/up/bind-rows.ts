@@ -1,8 +1,8 @@
 import type { PostRelocation } from "@flotilla/client";
-import type { PlannedBind } from "@flotilla/deploy/internal";
+import type { PathTerms, PlannedBind } from "@flotilla/deploy/internal";
 
 /** Explains the treatment of a local path: verb, object, explanation. */
-export function bindRow(bind: PlannedBind, isChanged: boolean): string[] {
+export function bindRow(bind: PlannedBind, isChanged: boolean, terms: PathTerms): string[] {
   const { action, shown, reason, volume, source, subpath, isNew, machine, linkedPath } = bind;
   if (bind.relocation !== undefined) return ["move", shown, relocationText(bind, bind.relocation)];
   if (action === "host") return ["mount", shown, `${source} of the machine (${reason})`];
@@ -12,7 +12,7 @@ export function bindRow(bind: PlannedBind, isChanged: boolean): string[] {
       ? "; writes stay in each container's copy, and are not kept after a new upload or a move"
       : "";
     return isChanged
-      ? ["upload", shown, `${reason}; local edits need another up${writes}`]
+      ? ["upload", shown, `${reason}; local edits need another ${terms.deploy}${writes}`]
       : ["keep", shown, `uploaded, unchanged${writes}`];
   }
   if (bind.isCopied) return ["copy", shown, `the source's data, to volume ${volume}`];
@@ -32,7 +32,8 @@ export function bindRow(bind: PlannedBind, isChanged: boolean): string[] {
     return [verb, shown, isNew ? `${reason}; ${text}, and its services stay there` : text];
   }
   if (!isNew) {
-    const unread = "the local path is not read; compose cp copies in and out";
+    const copying = terms.copy === undefined ? "" : `; ${terms.copy} copies in and out`;
+    const unread = `the local path is not read${copying}`;
     return [verb, shown, `pinned on ${place} in volume ${volume}; ${unread}`];
   }
   const start = bind.hasContent ? ", which starts as a copy" : "";

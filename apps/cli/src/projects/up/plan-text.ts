@@ -1,6 +1,6 @@
 import type { CopyPlan, DeploymentPlan, ServicePlan } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import { isTimer, type ProjectPlan } from "@flotilla/deploy/internal";
+import { isTimer, PROJECT_TERMS, type ProjectPlan } from "@flotilla/deploy/internal";
 import { composeKeysText } from "@flotilla/internal/compose";
 import { printable } from "../../output/printable.js";
 import { longTime } from "../../output/times.js";
@@ -24,7 +24,7 @@ export function planText(
       `for ${services.join(", ")}${fallback === "build" ? "; built if that fails" : ""}`,
     ]),
     ...plan.uploads.filter((origin) => !mounted.has(origin)).map((origin) => ["store", origin, ""]),
-    ...plan.binds.map((bind) => bindRow(bind, plan.uploads.includes(bind.shown))),
+    ...plan.binds.map((bind) => bindRow(bind, plan.uploads.includes(bind.shown), PROJECT_TERMS)),
     ...hostPaths,
     ...plan.orphans
       .filter(({ remove }) => remove)
