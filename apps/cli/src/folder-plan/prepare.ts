@@ -4,6 +4,7 @@ import { basename } from "node:path";
 import type { DesiredState } from "@flotilla/client";
 import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
 import { StoredFiles } from "@flotilla/deploy/internal";
+import { messageOf } from "@flotilla/internal";
 import { labelOf } from "@flotilla/internal/node";
 import { formatDiagnostic } from "@flotilla/units";
 import type { Context } from "../command-context.js";
@@ -35,7 +36,7 @@ import {
   readUnits,
   SECTION,
 } from "./deployed.js";
-import { planPaths } from "./paths.js";
+import { type PlannedPaths, planPaths } from "./paths.js";
 
 /** A unit as the folder wants it. */
 export interface WantedUnit {
@@ -61,8 +62,8 @@ export interface PreparedFolder {
   readonly removed: readonly DeployedUnit[];
   /** Explains each local path: verb, path, explanation. */
   readonly pathRows: readonly string[][];
-  /** Sends the variables, uploads and volumes that the units need. */
-  readonly provide: () => Promise<void>;
+  /** Sends the variables, uploads and volumes that the units need. They are kept until the result is disposed of. */
+  readonly provide: () => Promise<Disposable>;
 }
 
 /** Reads a directory and the cluster, and prints the warnings. It changes nothing. */
@@ -115,11 +116,28 @@ export async function prepareFolder(context: Context, directory: string): Promis
       ({ name, pod }) => pod === undefined && !units.some((unit) => unit.name === name),
     ),
     pathRows: paths.rows,
-    async provide() {
-      await stored.store([...secrets, ...paths.files]);
-      await paths.createVolumes();
-    },
+    provide: () => provide(context, stored, [...secrets, ...paths.files], paths),
   };
+}
+
+async function provide(
+  { warn }: Context,
+  stored: StoredFiles,
+  files: readonly StoredFile[],
+  { createVolumes }: PlannedPaths,
+): Promise<Disposable> {
+  // A unit names its new files only when its turn comes, which may be long after the upload.
+  const kept = stored.keep(files, (error) =>
+    warn(printable(`warning: cannot renew the folder's uploads: ${messageOf(error)}`)),
+  );
+  try {
+    await stored.store(files);
+    await createVolumes();
+    return kept;
+  } catch (error) {
+    kept[Symbol.dispose]();
+    throw error;
+  }
 }
 
 /** Returns what [Install] enables, with all that it pulls in. If it enables nothing, the whole folder counts. */

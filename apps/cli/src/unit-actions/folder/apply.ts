@@ -35,7 +35,7 @@ export async function applyFolder(
   if (!options.replace) refuseEdits(directory, prepared);
   await checkPlan(context, directory, prepared);
   await context.output.say(pathsText(prepared));
-  await prepared.provide();
+  using _uploads = await prepared.provide();
 
   // A missing image or secret shows when a file is submitted, so that comes before anything stops.
   const added = units.filter(({ known }) => known === undefined);
