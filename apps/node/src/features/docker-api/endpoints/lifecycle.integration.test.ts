@@ -41,7 +41,8 @@ async function restartDuringUp(router = new Router()) {
 
 async function finishRestart(world): Promise<void> {
   const newest = () => world.deployments.list("shop").at(-1);
-  await vi.waitFor(() => expect(newest().record.action).toBe("restart"), 10_000);
+  const started = { action: "restart", phase: "running" };
+  await vi.waitFor(() => expect(newest().record).toMatchObject(started), 10_000);
   await world.finish(newest().id);
 }
 
