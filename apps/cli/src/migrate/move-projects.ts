@@ -1,5 +1,4 @@
 // The course of both directions: continue an interrupted switch, or else plan, confirm and run a move.
-import { VOLUME_IMPORT_CAPABILITY } from "@flotilla/client";
 import { keepsSources } from "@flotilla/deploy/internal";
 import { CliError } from "../errors.js";
 import { onInterrupt } from "../local-process/on-interrupt.js";
@@ -16,6 +15,7 @@ import { openSession, type Session } from "./session.js";
 import type { Direction } from "./sides.js";
 import { planDeparture } from "./to-docker/plan.js";
 import { resumeDeparture, runDeparture } from "./to-docker/run.js";
+import { hasCapability } from "@flotilla/internal";
 
 /** A move that the user has asked for, and the two points at which it involves the user. */
 export interface MoveRequest {
@@ -153,7 +153,7 @@ async function noteDeployments({ api }: Session, move: Move): Promise<void> {
 async function requireCapable({ api, machine }: Session): Promise<void> {
   const machines = await api.machines();
   const own = machines.find(({ id }) => id === machine);
-  if (keepsSources(machines) && own?.capabilities?.includes(VOLUME_IMPORT_CAPABILITY)) return;
+  if (keepsSources(machines) && hasCapability(own, "volume-imports")) return;
   throw new CliError(
     "cannot move projects: this machine is down, or it or a manager runs an older release",
     {

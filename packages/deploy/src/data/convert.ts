@@ -2,13 +2,7 @@
 
 import type { Client, CopyRequest, MachineInfo, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
-import {
-  type BindPlan,
-  bindMountsOf,
-  type Conversion,
-  type ConvertOptions,
-  convertProject,
-} from "@flotilla/compose/convert";
+import { type BindPlan, bindMountsOf, type Conversion, type ConvertOptions, convertProject } from "@flotilla/compose/convert";
 import type { MountOptions } from "@flotilla/compose/internal";
 import type { DeployContext } from "../context.js";
 import { deployedFiles } from "../project/deployed-files.js";
@@ -22,6 +16,7 @@ import { placementUnitsOf } from "./eligibility.js";
 import { markEndingOverrides } from "./ending-overrides.js";
 import { mountOptionsOf, readPathState } from "./path-state.js";
 import { PROJECT_TERMS } from "./terms.js";
+import { hasCapability } from "@flotilla/internal";
 
 /** The state of the cluster that a command has read already. */
 export interface ClusterState {
@@ -113,6 +108,6 @@ async function subnetSupport(
 }
 
 /** Tells whether a machine can give containers variables from a secret, or runs no containers. */
-function canHideVariables({ capabilities = [] }: MachineInfo): boolean {
-  return capabilities.includes("secrets") || !capabilities.includes("containers");
+function canHideVariables(machine: MachineInfo): boolean {
+  return hasCapability(machine, "secrets") || !hasCapability(machine, "containers");
 }

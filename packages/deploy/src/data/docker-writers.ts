@@ -1,10 +1,5 @@
-import {
-  type Client,
-  ClientError,
-  DOCKER_WRITERS_CAPABILITY,
-  type MachineInfo,
-} from "@flotilla/client";
-import { concurrently, printable } from "@flotilla/internal";
+import { type Client, ClientError, type MachineInfo } from "@flotilla/client";
+import { concurrently, printable, hasCapability } from "@flotilla/internal";
 import { DeployError } from "../errors.js";
 
 /** Throws if Docker runs a container of the project that writes to one of a machine's paths. */
@@ -17,7 +12,7 @@ export async function refuseDockerWriters(
   const details: string[] = [];
   await concurrently(machines, async (machine) => {
     const paths = pathsOn(machine);
-    if (paths.length === 0 || !machine.capabilities?.includes(DOCKER_WRITERS_CAPABILITY)) return;
+    if (paths.length === 0 || !hasCapability(machine, "docker-writers")) return;
     const request = { machine: machine.id, project, paths };
     for (const { container, path } of await api.volumes.dockerWriters(request).catch(ifUnknown)) {
       details.push(printable(`${container} writes to ${path} on ${machine.name}`));

@@ -15,6 +15,7 @@ import { hostPathRows } from "./host-path-rows.js";
 import { outdatedMounts } from "./outdated-mounts.js";
 import { PathData } from "./path-data.js";
 import type { PlannedBind } from "./planned-bind.js";
+import { allUpHave } from "@flotilla/internal";
 
 /**
  * A project that is converted for one cluster, with the places of its data. A command uses it in this order:
@@ -54,8 +55,7 @@ export class ProjectData extends PathData<Conversion> {
   /** Returns the treatments to submit with these services, or undefined while a machine of 0.5.0 is up. */
   treatments(services: readonly ConvertedService[]): PathMount[] | undefined {
     const { machines } = this.#cluster.facts;
-    if (!machines.every(({ capabilities }) => capabilities?.includes("path-treatments")))
-      return undefined;
+    if (!allUpHave(machines, "path-treatments")) return undefined;
 
     const names = new Set(services.map(({ service }) => service));
     return this.conversion.binds.flatMap(({ source, shown, treatment, mounts }) => {

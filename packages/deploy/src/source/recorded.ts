@@ -1,15 +1,10 @@
-import {
-  type Client,
-  type MachineInfo,
-  SOURCES_CAPABILITY,
-  type SourceInfo,
-} from "@flotilla/client";
+import type { Client, MachineInfo, SourceInfo } from "@flotilla/client";
 import { ifAbsent } from "../project/ownership.js";
+import { allUpDeployersHave } from "@flotilla/internal";
 
 /** Tells whether all managers keep sources. One of 0.5.0 refuses a request that has such fields. */
 export function keepsSources(machines: readonly MachineInfo[]): boolean {
-  const managers = machines.filter(({ capabilities }) => capabilities?.includes("deployments"));
-  return managers.every(({ capabilities }) => capabilities?.includes(SOURCES_CAPABILITY));
+  return allUpDeployersHave(machines, "sources");
 }
 
 /** Returns where and how a project was deployed, if the cluster knows that. */

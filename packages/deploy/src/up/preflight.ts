@@ -2,6 +2,7 @@ import type { MachineInfo, ServicePlan, UnitInfo } from "@flotilla/client";
 import { formatLocation, type Project } from "@flotilla/compose";
 import type { ConvertedService, External } from "@flotilla/compose/convert";
 import { DeployError } from "../errors.js";
+import { type Capability, hasCapability } from "@flotilla/internal";
 
 /** The facts about the cluster that decide whether a project can run. */
 export interface ClusterFacts {
@@ -18,8 +19,8 @@ export function checkCluster(
   { machines, units, has }: ClusterFacts,
 ): void {
   const problems = new Map<string, string>();
-  const able = (capability: string): number =>
-    machines.filter(({ capabilities }) => capabilities?.includes(capability)).length;
+  const able = (capability: Capability): number =>
+    machines.filter((machine) => hasCapability(machine, capability)).length;
   for (const { service, unit, timer, facts, instances, externals, onePerMachine } of services) {
     const where = formatLocation(project.locate(["services", service]));
     const taken = units.find(

@@ -1,17 +1,11 @@
-import {
-  type CheckpointPolicy,
-  type DeclaredHostConfig,
-  HOST_CONFIG_CAPABILITY,
-  SHARED_DATA_CAPABILITY,
-  type UpRequest,
-  type WantedService,
-} from "@flotilla/client";
+import type { CheckpointPolicy, DeclaredHostConfig, UpRequest, WantedService } from "@flotilla/client";
 import type { Service } from "@flotilla/compose";
 import { resourcesOf } from "../project/ownership.js";
 import { type Deployment, deploymentsOf } from "../project/pods.js";
 import { keepsSources } from "../source/recorded.js";
 import type { ReadProject } from "./read-project.js";
 import { goalOf, type UpSettings } from "./settings.js";
+import { allUpDeployersHave, allUpHave } from "@flotilla/internal";
 
 /** Returns the request that asks the cluster for these services. */
 export function upRequest(read: ReadProject, settings: UpSettings): UpRequest {
@@ -42,11 +36,7 @@ export function upRequest(read: ReadProject, settings: UpSettings): UpRequest {
 /** Returns the file's policy. A manager of an earlier release refuses `include`, and keeps shared data anyway. */
 function checkpointPolicy({ data, machines }: ReadProject): CheckpointPolicy {
   const { include: _include, ...olderPolicy } = data.conversion.checkpoints;
-  const hasOlderManager = machines.some(
-    ({ capabilities = [] }) =>
-      capabilities.includes("deployments") && !capabilities.includes(SHARED_DATA_CAPABILITY),
-  );
-  return hasOlderManager ? olderPolicy : data.conversion.checkpoints;
+  return allUpDeployersHave(machines, "shared-data") ? data.conversion.checkpoints : olderPolicy;
 }
 
 /** Returns the part of the request for one service, or for a pod with all of its members. */
@@ -119,9 +109,7 @@ function declaredServices({
   data,
   machines,
 }: ReadProject): NonNullable<UpRequest["declared"]> {
-  const takesHostConfig = machines.every(({ capabilities }) =>
-    capabilities?.includes(HOST_CONFIG_CAPABILITY),
-  );
+  const takesHostConfig = allUpHave(machines, "host-config");
   const known = new Map(Object.entries({ ...data.wholeProject?.services, ...project.services }));
   return [...Object.keys(project.services), ...project.disabledServices].map((service) => {
     const definition = known.get(service);

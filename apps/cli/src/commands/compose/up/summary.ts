@@ -1,11 +1,4 @@
-import {
-  type Client,
-  type ContainerProgress,
-  INGRESS_UNIT,
-  type IngressInfo,
-  type MachineInfo,
-  type UnitStateInfo,
-} from "@flotilla/client";
+import { type Client, type ContainerProgress, INGRESS_UNIT, type IngressInfo, type MachineInfo, type UnitStateInfo } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { ProjectPlan } from "@flotilla/deploy/internal";
 import type { Context } from "../../../command-context.js";
@@ -14,6 +7,7 @@ import { ClusterPoller } from "../../../projects/cluster-poller.js";
 import { shownName } from "../../../projects/deployed.js";
 import { publishedPorts } from "../../../projects/endpoints.js";
 import { ingressUrls } from "../unit-details.js";
+import { hasCapability } from "@flotilla/internal";
 
 /** The cluster's state, as far as it decides where a project can be reached. */
 export interface Endpoints {
@@ -129,7 +123,7 @@ function judgeIngress(
 ): { readonly isPending: boolean; readonly problems: string[] } {
   if (ingress === undefined) return { isPending: false, problems: [] };
   const { proxies } = ingress;
-  const able = machines.filter(({ capabilities }) => capabilities?.includes("ingress")).length;
+  const able = machines.filter((machine) => hasCapability(machine, "ingress")).length;
   const own = ownRoutes(ingress, services);
   const broken = proxies.filter(({ error, errorCode }) => (error ?? errorCode) !== undefined);
   const running = proxies.filter((proxy) => {
