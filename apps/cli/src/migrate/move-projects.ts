@@ -1,5 +1,6 @@
 // The course of both directions: continue an interrupted switch, or else plan, confirm and run a move.
 import { keepsSources } from "@flotilla/deploy/internal";
+import { hasCapability } from "@flotilla/internal";
 import { CliError } from "../errors.js";
 import { onInterrupt } from "../local-process/on-interrupt.js";
 import type { Invocation } from "../projects/invocation.js";
@@ -15,7 +16,6 @@ import { openSession, type Session } from "./session.js";
 import type { Direction } from "./sides.js";
 import { planDeparture } from "./to-docker/plan.js";
 import { resumeDeparture, runDeparture } from "./to-docker/run.js";
-import { hasCapability } from "@flotilla/internal";
 
 /** A move that the user has asked for, and the two points at which it involves the user. */
 export interface MoveRequest {

@@ -2,8 +2,15 @@
 
 import type { Client, CopyRequest, MachineInfo, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
-import { type BindPlan, bindMountsOf, type Conversion, type ConvertOptions, convertProject } from "@flotilla/compose/convert";
+import {
+  type BindPlan,
+  bindMountsOf,
+  type Conversion,
+  type ConvertOptions,
+  convertProject,
+} from "@flotilla/compose/convert";
 import type { MountOptions } from "@flotilla/compose/internal";
+import { hasCapability } from "@flotilla/internal";
 import type { DeployContext } from "../context.js";
 import { deployedFiles } from "../project/deployed-files.js";
 import { externalRestrictions } from "../project/external-networks.js";
@@ -16,7 +23,6 @@ import { placementUnitsOf } from "./eligibility.js";
 import { markEndingOverrides } from "./ending-overrides.js";
 import { mountOptionsOf, readPathState } from "./path-state.js";
 import { PROJECT_TERMS } from "./terms.js";
-import { hasCapability } from "@flotilla/internal";
 
 /** The state of the cluster that a command has read already. */
 export interface ClusterState {

@@ -1,5 +1,5 @@
 import { type Client, ClientError, type MachineInfo } from "@flotilla/client";
-import { concurrently, printable, hasCapability } from "@flotilla/internal";
+import { concurrently, hasCapability, printable } from "@flotilla/internal";
 import { DeployError } from "../errors.js";
 
 /** Throws if Docker runs a container of the project that writes to one of a machine's paths. */

@@ -1,6 +1,7 @@
 import type { PathMount } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import { type Conversion, type ConvertedService, hostPathsOf } from "@flotilla/compose/convert";
+import { allUpHave } from "@flotilla/internal";
 import type { DeployContext } from "../context.js";
 import { DeployError } from "../errors.js";
 import type { StoredFiles } from "../project/stored-files.js";
@@ -15,7 +16,6 @@ import { hostPathRows } from "./host-path-rows.js";
 import { outdatedMounts } from "./outdated-mounts.js";
 import { PathData } from "./path-data.js";
 import type { PlannedBind } from "./planned-bind.js";
-import { allUpHave } from "@flotilla/internal";
 
 /**
  * A project that is converted for one cluster, with the places of its data. A command uses it in this order:

@@ -1,6 +1,6 @@
 import type { Client, MachineInfo, SourceInfo } from "@flotilla/client";
-import { ifAbsent } from "../project/ownership.js";
 import { allUpDeployersHave } from "@flotilla/internal";
+import { ifAbsent } from "../project/ownership.js";
 
 /** Tells whether all managers keep sources. One of 0.5.0 refuses a request that has such fields. */
 export function keepsSources(machines: readonly MachineInfo[]): boolean {

@@ -1,8 +1,8 @@
 import type { MachineInfo, ServicePlan, UnitInfo } from "@flotilla/client";
 import { formatLocation, type Project } from "@flotilla/compose";
 import type { ConvertedService, External } from "@flotilla/compose/convert";
-import { DeployError } from "../errors.js";
 import { type Capability, hasCapability } from "@flotilla/internal";
+import { DeployError } from "../errors.js";
 
 /** The facts about the cluster that decide whether a project can run. */
 export interface ClusterFacts {

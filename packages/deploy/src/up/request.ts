@@ -1,11 +1,16 @@
-import type { CheckpointPolicy, DeclaredHostConfig, UpRequest, WantedService } from "@flotilla/client";
+import type {
+  CheckpointPolicy,
+  DeclaredHostConfig,
+  UpRequest,
+  WantedService,
+} from "@flotilla/client";
 import type { Service } from "@flotilla/compose";
+import { allUpDeployersHave, allUpHave } from "@flotilla/internal";
 import { resourcesOf } from "../project/ownership.js";
 import { type Deployment, deploymentsOf } from "../project/pods.js";
 import { keepsSources } from "../source/recorded.js";
 import type { ReadProject } from "./read-project.js";
 import { goalOf, type UpSettings } from "./settings.js";
-import { allUpDeployersHave, allUpHave } from "@flotilla/internal";
 
 /** Returns the request that asks the cluster for these services. */
 export function upRequest(read: ReadProject, settings: UpSettings): UpRequest {

@@ -1,13 +1,20 @@
-import { type Client, type ContainerProgress, INGRESS_UNIT, type IngressInfo, type MachineInfo, type UnitStateInfo } from "@flotilla/client";
+import {
+  type Client,
+  type ContainerProgress,
+  INGRESS_UNIT,
+  type IngressInfo,
+  type MachineInfo,
+  type UnitStateInfo,
+} from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { ProjectPlan } from "@flotilla/deploy/internal";
+import { hasCapability } from "@flotilla/internal";
 import type { Context } from "../../../command-context.js";
 import { printable } from "../../../output/printable.js";
 import { ClusterPoller } from "../../../projects/cluster-poller.js";
 import { shownName } from "../../../projects/deployed.js";
 import { publishedPorts } from "../../../projects/endpoints.js";
 import { ingressUrls } from "../unit-details.js";
-import { hasCapability } from "@flotilla/internal";
 
 /** The cluster's state, as far as it decides where a project can be reached. */
 export interface Endpoints {
