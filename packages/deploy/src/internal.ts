@@ -12,7 +12,6 @@ export { isInEffect } from "./data/groups.js";
 export { hostPathRows, type ServiceFile } from "./data/host-path-rows.js";
 export { ProjectData } from "./data/index.js";
 export { scan } from "./data/job-inputs.js";
-export { isWithin } from "./data/linked-paths.js";
 export { localMachine } from "./data/local-machine.js";
 export { openPathData } from "./data/path-data.js";
 export type { PlannedBind } from "./data/planned-bind.js";

@@ -1,6 +1,6 @@
 /** Keeps the units that depend on each other on one machine, whose supervisor has systemd's semantics. */
 
-import { isWithin } from "@flotilla/deploy/internal";
+import { isWithin } from "@flotilla/internal";
 import { type Diagnostic, pathMatch, type UnitModel } from "@flotilla/units";
 import type { Draft } from "./draft.js";
 import { draftsOf, type Folder, type FolderUnit } from "./folder.js";

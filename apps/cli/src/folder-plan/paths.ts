@@ -3,13 +3,8 @@
 import { resolve } from "node:path";
 import type { BindPlan, StoredFile } from "@flotilla/compose/convert";
 import { linesOf, type MountLine } from "@flotilla/compose/internal";
-import {
-  isWithin,
-  openPathData,
-  type PlannedBind,
-  type StoredFiles,
-  scan,
-} from "@flotilla/deploy/internal";
+import { openPathData, type PlannedBind, type StoredFiles, scan } from "@flotilla/deploy/internal";
+import { isWithin } from "@flotilla/internal";
 import type { Context } from "../command-context.js";
 import type { Folder } from "../folder-compiler/folder.js";
 import type { Group } from "../folder-compiler/groups.js";
@@ -146,6 +141,6 @@ async function digestOfConfiguration(
   const roots = mounted
     .filter(({ isConfiguration }) => isConfiguration)
     .map(({ source }) => source)
-    .filter((source) => !data.some((path) => isWithin(path, source)));
+    .filter((source) => !data.some((path) => isWithin(source, path)));
   return roots.length === 0 ? undefined : (await scan(roots, data)).digest.slice(0, 16);
 }

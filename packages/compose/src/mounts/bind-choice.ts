@@ -226,7 +226,7 @@ function classify(
   const writableTargets = uses.filter(isWritable).map(({ mount }) => mount.target);
   const isSource = uses.some(({ service }) => {
     const context = services.get(service)?.buildContext;
-    return context !== undefined && isInside(context, source);
+    return context !== undefined && isInside(source, context);
   });
   return classifyBind({ shown, facts, writableTargets, isSource });
 }

@@ -148,7 +148,7 @@ function findLocalSources(
     ([source, all]) =>
       settings.has(source) ||
       isWindowsPath(source) ||
-      isInside(application.directory, source) ||
+      isInside(source, application.directory) ||
       all.some(({ mount }) => mount.isRelative),
   );
   return new Map(local);

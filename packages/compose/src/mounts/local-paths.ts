@@ -48,7 +48,7 @@ export async function inspectPaths(
   const found: Omit<LocalPath, "parents">[] = [];
   for (const [source, uses] of sources) {
     const fromProject = fromDirectory(directory, source);
-    const isRelative = isInside(directory, source) || uses.some(({ mount }) => mount.isRelative);
+    const isRelative = isInside(source, directory) || uses.some(({ mount }) => mount.isRelative);
     const [fromHome] = uses.flatMap(({ mount }) => mount.homePath ?? []);
     const shown = fromHome ?? (isRelative ? fromProject : source);
     const real = withSlashes((await files.resolve?.(source)) ?? source);
@@ -78,8 +78,8 @@ export function ancestorsOf(path: string): string[] {
   return parent === dirname(parent) ? [] : [parent, ...ancestorsOf(parent)];
 }
 
-/** Tells whether a path is a directory other than the root, or lies below it. */
-export function isInside(directory: string, path: string): boolean {
+/** Like `isWithin`, for paths with either kind of slash. Nothing is inside the root. */
+export function isInside(path: string, directory: string): boolean {
   return directory !== "/" && `${withSlashes(path)}/`.startsWith(`${withSlashes(directory)}/`);
 }
 
@@ -93,7 +93,7 @@ export function viewsThrough(outer: LocalPath, inner: LocalPath, services: Mount
     const target = posix.join(base, relative(outer.real, inner.real));
     const isHidden = services.get(use.service)?.mounts.some((other) => {
       const at = absolute(other.target);
-      return at !== base && isInside(base, at) && isInside(at, target);
+      return at !== base && isInside(at, base) && isInside(target, at);
     });
     return isHidden ? [] : { ...use, mount: { ...use.mount, target } };
   });

@@ -42,11 +42,6 @@ export async function checkLinkedPaths(
   );
 }
 
-/** Tells whether a path is a directory or lies below it. */
-export function isWithin(directory: string, path: string): boolean {
-  return `${path}/`.startsWith(directory.endsWith("/") ? directory : `${directory}/`);
-}
-
 /** Returns a text that is equal for all paths to one file or directory, or undefined if it is missing. */
 export function identityOf(path: string): Promise<string | undefined> {
   return stat(path, { bigint: true }).then(

@@ -1,7 +1,7 @@
 import type { PathEdit } from "@flotilla/client";
 import type { BindPlan } from "@flotilla/compose/convert";
+import { isWithin } from "@flotilla/internal";
 import type { ClusterConversion } from "./cluster-conversion.js";
-import { isWithin } from "./linked-paths.js";
 import type { PlannedBind } from "./planned-bind.js";
 
 /**
@@ -37,6 +37,6 @@ function isEditOf(bind: BindPlan, edit: PathEdit, all: readonly BindPlan[]): boo
   if (!bind.isConfiguration) return false;
 
   const overlaps = ({ source }: BindPlan): boolean =>
-    isWithin(bind.source, source) || (!bind.isFile && isWithin(source, bind.source));
+    isWithin(source, bind.source) || (!bind.isFile && isWithin(bind.source, source));
   return !all.some((other) => other.isWritable && overlaps(other));
 }

@@ -1,11 +1,13 @@
 /** Plans what `up` must do for each local path before its containers can mount it. */
+
 import { realpath } from "node:fs/promises";
 import type { VolumeInfo } from "@flotilla/client";
 import type { BindPlan } from "@flotilla/compose/convert";
+import { isWithin } from "@flotilla/internal";
 import { DeployError } from "../errors.js";
 import type { ClusterPaths } from "./cluster-conversion.js";
 import { type DataUser, hasData, isInEffect, machineNameOf } from "./groups.js";
-import { identityOf, isWithin } from "./linked-paths.js";
+import { identityOf } from "./linked-paths.js";
 import type { PlannedBind } from "./planned-bind.js";
 
 /** Plans the local paths that these services mount, and the directories whose volumes they use. */
@@ -112,7 +114,7 @@ async function moveToPath(
   // The path's present content is set aside, which must not take the Compose file or other mounts along.
   const isProjectDirectory = shown.split("/").every((name) => ["", ".", "..", "~"].includes(name));
   const inner = cluster.conversion.binds.find(
-    (other) => other.inPlace && other.volume !== bind.volume && isWithin(path, other.source),
+    (other) => other.inPlace && other.volume !== bind.volume && isWithin(other.source, path),
   );
   if (prefer === "volume" && (isProjectDirectory || inner)) {
     const { terms } = cluster.source;
@@ -139,8 +141,8 @@ function isWritten(
   { conversion, allMounts = [], paths }: ClusterPaths,
 ): boolean {
   return (
-    conversion.binds.some((other) => other.isWritable && isWithin(source, other.source)) ||
-    allMounts.some((mount) => !mount.readOnly && isWithin(source, mount.source)) ||
-    paths.mounts.some((mount) => !mount.readOnly && isWithin(shown, mount.shown))
+    conversion.binds.some((other) => other.isWritable && isWithin(other.source, source)) ||
+    allMounts.some((mount) => !mount.readOnly && isWithin(mount.source, source)) ||
+    paths.mounts.some((mount) => !mount.readOnly && isWithin(mount.shown, shown))
   );
 }

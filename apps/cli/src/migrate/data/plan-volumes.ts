@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { VolumeInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
-import { isWithin } from "@flotilla/deploy/internal";
+import { isWithin } from "@flotilla/internal";
 import { composeLabel, nameOf } from "../docker/labels.js";
 import type { DockerContainer, DockerVolume } from "../docker/types.js";
 import type { Direction, Pair, Remark, Sides } from "../sides.js";
@@ -209,7 +209,7 @@ function writerByPath(
   containers: readonly DockerContainer[],
 ): Refusal | undefined {
   const writer = containers.find(({ Mounts }) =>
-    Mounts.some(({ Type, Source, RW }) => Type === "bind" && RW && isWithin(directory, Source)),
+    Mounts.some(({ Type, Source, RW }) => Type === "bind" && RW && isWithin(Source, directory)),
   );
   if (writer === undefined) return undefined;
   return {

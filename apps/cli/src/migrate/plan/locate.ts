@@ -1,6 +1,7 @@
 // Finds a project's files from the labels of its containers.
+
 import { posix } from "node:path";
-import { isWithin } from "@flotilla/deploy/internal";
+import { isWithin } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import { composeLabel, nameOf } from "../docker/labels.js";
 import type { DockerContainer } from "../docker/types.js";
@@ -61,7 +62,7 @@ export function locateFiles(
 }
 
 function hostPathOf({ Mounts }: DockerContainer, path: string): string {
-  const around = Mounts.filter(({ Destination }) => isWithin(Destination, path));
+  const around = Mounts.filter(({ Destination }) => isWithin(path, Destination));
   const [innermost] = around.sort((a, b) => b.Destination.length - a.Destination.length);
   return innermost
     ? posix.join(innermost.Source, posix.relative(innermost.Destination, path))
