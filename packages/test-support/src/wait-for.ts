@@ -12,7 +12,7 @@ export interface WaitOptions {
   readonly timeoutMs?: number;
   /**
    * A fixed delay between attempts, for a state that passes quickly or a wait that is measured.
-   * Default: {@link pauseAfter}.
+   * Default: a tenth of the time waited so far, from 50 to 500.
    */
   readonly intervalMs?: number;
 }
@@ -21,7 +21,7 @@ export interface WaitOptions {
  * Returns the delay before the next attempt: a tenth of the time waited so far, from 50 to 500 ms. A
  * long wait thus leaves the CPU to the work that it waits for, and ends at most a tenth later.
  */
-export function pauseAfter(waitedMs: number): number {
+function pauseAfter(waitedMs: number): number {
   return Math.min(Math.max(waitedMs / 10, PAUSE_MS_MIN), PAUSE_MS_MAX);
 }
 
