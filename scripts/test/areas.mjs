@@ -61,6 +61,7 @@ export const AREAS = {
     ],
     tests: [
       harnessTests("compose comparison/seeds checkpoints/upgrades projects applications demo"),
+      harnessTests("compatibility/paths-upgrade folders/paths"),
       harnessTests(
         "simulation windows compatibility/compose-upgrade ingress/compose packages/deploy",
       ),
@@ -68,7 +69,10 @@ export const AREAS = {
   },
   "folders of units": {
     sources: [packages("units"), cli("folder- unit- cluster-units"), commands("units")],
-    tests: [harnessTests("folders units fleet comparison/quadlet compatibility/timers")],
+    tests: [
+      harnessTests("folders units fleet comparison/quadlet compatibility/timers"),
+      harnessTests("compatibility/paths-upgrade"),
+    ],
   },
   "the move from Docker": {
     sources: [cli("migrate"), commands("migrate"), packages("internal/src/tree-copy")],

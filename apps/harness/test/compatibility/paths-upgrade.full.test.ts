@@ -1,0 +1,103 @@
+import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { PATIENCE, waitFor } from "@flotilla/test-support";
+import { expect, it, onTestFinished } from "vitest";
+import { REPOSITORY } from "../../src/cluster/executables.js";
+import { shellProject } from "../compose/project.js";
+import { script } from "../compose/test-project.js";
+import { writeFolder } from "../folders/support.js";
+import { BUSYBOX, canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { hasRelease, releasedBuild } from "./release.js";
+
+const FILES = {
+  "site.conf": "site\n",
+  "ui.yml": "light\n",
+  "www/index.html": "page\n",
+  "data/seed": "seed\n",
+  "cache/seed": "cached\n",
+  "app.env": "WORD=first\n",
+};
+/** From another computer, these become a config file, two archives and two pinned copies. */
+const MOUNTS = [
+  "./site.conf:/etc/site.conf:ro",
+  "./ui.yml:/etc/ui.yml",
+  "./www:/www:ro",
+  "./data:/data",
+  "./cache:/cache",
+];
+
+const MODEL = {
+  services: { web: script("exec sleep 9999", { volumes: MOUNTS, env_file: "app.env" }) },
+  "x-flotilla": { binds: { "./cache": "pin" } },
+};
+
+/** A container with all mounts, and one of a pod that shares a path with it and writes to one of the machine. */
+function unitFiles(name: string, hostPath: string): Record<string, string> {
+  const container = (...lines: string[]) =>
+    ["[Container]", `Image=${BUSYBOX}`, "Exec=sleep 9999", ...lines, ""].join("\n");
+  const volumes = MOUNTS.map((mount) => `Volume=${mount}`);
+  const settings = ["EnvironmentFile=app.env", "[X-Folder]", "Bind=./cache pin"];
+  return {
+    [`${name}.container`]: container(...volumes, ...settings),
+    [`${name}.pod`]: "[Pod]\nVolume=./data:/data:ro\n",
+    [`${name}-side.container`]: container(`Pod=${name}.pod`, `Volume=${hostPath}:/host`),
+  };
+}
+
+it.runIf(hasRelease && canRunNetworkCluster)(
+  "replaces nothing when the projects and folders of 0.6.0 are deployed again unchanged",
+  { timeout: 900_000 * PATIENCE },
+  async () => {
+    const release = join(await releasedBuild("fdec1d889"), "bin");
+    const released = `"${process.execPath}" "${release}/flotilla"`;
+    const directory = mkdtempSync(join(tmpdir(), "flotilla-upgrade-"));
+    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+    const bin = join(directory, "bin");
+    symlinkSync(release, bin);
+    const cluster = await startNetworkCluster({ machines: 1, bin, flags: ["--ingress=false"] });
+    onTestFinished(() => cluster[Symbol.asyncDispose]());
+    await cluster.loadBusybox();
+
+    // The machine uses its paths in place, and another computer sends them.
+    const places = ["local", "remote"].map((name) => {
+      const project = shellProject(cluster, name, MODEL, FILES, { isRemote: name === "remote" });
+      const hostPath = writeFolder(join(cluster.root, `${name}-host`), { seed: "host\n" });
+      const files = { ...FILES, ...unitFiles(`${name}app`, hostPath) };
+      return { project, folder: writeFolder(join(cluster.root, `${name}app`), files) };
+    });
+
+    /** Deploys everything. Returns what a second deployment would do, as the CLI prints it. */
+    async function deployAll(flotilla: string): Promise<string[]> {
+      const printed = [];
+      for (const { project, folder } of places) {
+        await project.ok(`${flotilla} compose up; ${flotilla} deploy --healthy=1s ${folder}`);
+        printed.push(await project.ok(`${flotilla} compose up --dry-run 2>&1`));
+        printed.push(await project.ok(`${flotilla} plan deploy ${folder} 2>&1`));
+      }
+      return printed;
+    }
+
+    async function deployed() {
+      const names = (await cluster.api.units()).map(({ name }) => name).sort();
+      const units = await Promise.all(names.map((name) => cluster.api.unit(name)));
+      return units.map(({ name, content, states }) => ({ name, content, pid: states[0]?.mainPid }));
+    }
+
+    const printed = await deployAll(released);
+    const before = await deployed();
+    expect(before.filter(({ name, pid }) => pid && !name.includes("-pod"))).toHaveLength(6);
+    expect(printed.join()).toMatch(/used in place.*pinned on.*uploaded, unchanged/s);
+
+    rmSync(bin);
+    symlinkSync(join(REPOSITORY, "bin"), bin);
+    await cluster.machines[0].restartDaemon("SIGUSR2");
+    await waitFor("the adopted containers", async () => {
+      expect(await deployed()).toEqual(before);
+      return true;
+    });
+
+    expect(await deployAll("flotilla")).toEqual(printed);
+    expect(await deployed()).toEqual(before);
+  },
+);
