@@ -1,6 +1,3 @@
-/** Managers with this capability leave shared data out of checkpoints, and accept `include` and `leaveOut`. */
-export const SHARED_DATA_CAPABILITY = "shared-data";
-
 /** The checkpoint settings of a project. */
 export interface CheckpointPolicy {
   /**
