@@ -116,8 +116,8 @@ function changedDirectories(path: string, firstCreated: string | undefined): str
   return directories;
 }
 
-/** Ignores the error of a file system that cannot sync directories, as some shared folders cannot. */
+/** Some shared folders cannot sync directories, and a directory that is only writable cannot be opened. */
 function ignoreUnsupported(error: unknown): void {
   const { code } = error as NodeJS.ErrnoException;
-  if (code !== "EINVAL" && code !== "ENOTSUP") throw error;
+  if (code !== "EINVAL" && code !== "ENOTSUP" && code !== "EACCES") throw error;
 }
