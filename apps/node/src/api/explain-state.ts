@@ -61,10 +61,10 @@ export function awaitedBy(name: string, view: ClusterView, models: UnitModels): 
   for (const [machine, { value }] of view.states.get(name) ?? []) {
     const file = fileOn(view, name, machine);
     const model = file && models.get(name, file).model;
-    const isHeld = model !== undefined && !value.launched && launchOf(view, name) !== undefined;
-    const stopped = isHeld && stoppedDependency(name, view, models);
+    const isBlocked = model !== undefined && !value.launched && launchOf(view, name) !== undefined;
+    const stopped = isBlocked && stoppedDependency(name, view, models);
     if (stopped) return `it requires ${stopped}, which was stopped`;
-    const unmet = isHeld ? unmetConditions(model, view) : [];
+    const unmet = isBlocked ? unmetConditions(model, view) : [];
     if (unmet.length > 0) return `it waits for ${describeConditions(unmet)}`;
     if (value.notStarted !== "missing") continue;
     const required = model === undefined ? [] : namedBy(model, NEEDS);

@@ -9,8 +9,8 @@ import { awaitedBy } from "../explain-state.js";
 export function waitingUnitFindings(view: ClusterView, models: UnitModels): KnownFinding[] {
   const findings: KnownFinding[] = [];
   for (const [where, states] of view.states) {
-    const isHeld = [...states.values()].some(({ value }) => !value.launched);
-    if (!isHeld || launchOf(view, where) === undefined) continue;
+    const isBlocked = [...states.values()].some(({ value }) => !value.launched);
+    if (!isBlocked || launchOf(view, where) === undefined) continue;
     const awaited = awaitedUnits(where, view, models);
     const reason = awaitedBy(where, view, models);
     if (reason === undefined) continue;

@@ -52,6 +52,6 @@ export function nextCaStep({ phase, machines, oldContexts, request }: CaRotation
     if (isUp) return [{ name, reason: "pending" }];
     return waitsForAbsent ? [{ name, reason: "down" }] : [];
   });
-  const isHeld = waitsForAbsent && (request === undefined || oldContexts > 0);
-  return blockers.length > 0 || isHeld ? { blockers } : { enter: NEXT[phase], blockers };
+  const isDelayed = waitsForAbsent && (request === undefined || oldContexts > 0);
+  return blockers.length > 0 || isDelayed ? { blockers } : { enter: NEXT[phase], blockers };
 }
