@@ -8,7 +8,7 @@ import { esm, TEXT_LOADERS, toAscii } from "../../tsup.base.js";
 const LIBRARIES = ["commander", "valibot", "yaml"];
 /** The imports of everyday commands. */
 const BUNDLED =
-  /^(commander|yaml|@flotilla\/(client(\/context|\/docker|\/ssh)?|internal(\/.*)?|compose(\/convert|\/internal)?|deploy\/internal|units(\/node)?|image\/(reference|build\/context)|raft))$/;
+  /^(commander|yaml|@flotilla\/(client(\/context|\/docker|\/internal|\/ssh)?|internal(\/.*)?|compose(\/convert|\/internal)?|deploy\/internal|units(\/node)?|image\/(reference|build\/context)|raft))$/;
 
 function licenceOf(name: string): string {
   const entry = createRequire(import.meta.url).resolve(name);

@@ -3,7 +3,11 @@ import { esm } from "../../tsup.base.js";
 
 export default defineConfig([
   {
-    ...esm({ index: "src/index.ts", "container-status": "src/status/index.ts" }),
+    ...esm({
+      index: "src/index.ts",
+      "container-status": "src/status/index.ts",
+      internal: "src/internal.ts",
+    }),
     clean: ["!**/*.d.ts", "!context/**", "!docker/**", "!ssh/**"],
   },
   // These import the other entry points. Shared chunks would make the main one slower to load.

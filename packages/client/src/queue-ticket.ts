@@ -66,15 +66,18 @@ export class QueueTicket implements AsyncDisposable {
 
   /**
    * Submits the deployment as soon as it is its turn. Rejects with `deployment-in-progress` if that
-   * has not come after about `waitMs` milliseconds.
+   * has not come after about `waitMs` milliseconds, or if `body.after` is outdated, which no wait cures.
    */
   async submitInTurn(body: PutDeployment, waitMs: number = Infinity): Promise<SubmittedDeployment> {
     const deadline = performance.now() + waitMs;
     for (;;) {
+      let refusal: unknown;
       try {
         return await this.submit(body);
       } catch (error) {
-        if (!isOvertaken(error) || performance.now() >= deadline) throw error;
+        const canWait = body.after === undefined && performance.now() < deadline;
+        if (!isOvertaken(error) || !canWait) throw error;
+        refusal = error;
       }
 
       try {
@@ -84,7 +87,9 @@ export class QueueTicket implements AsyncDisposable {
         const hasNoPlace =
           ClientError.is(error) && ["not-found", "not-allowed"].includes(error.code);
         if (!hasNoPlace) throw error;
-        await sleep(UNQUEUED_PAUSE_MS);
+        // Without a place there is nothing to report, so the wait needs a limit.
+        if (waitMs === Infinity) throw refusal;
+        await sleep(UNQUEUED_PAUSE_MS, undefined, this.#callOptions);
       }
     }
   }

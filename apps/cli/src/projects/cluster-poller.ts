@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Client, withRetries } from "@flotilla/client";
+import type { Client } from "@flotilla/client";
+import { withRetries } from "@flotilla/client/internal";
 import { readSnapshot, type Snapshot } from "@flotilla/deploy/internal";
 
 const POLL_MS = 200;

@@ -4,8 +4,8 @@ import {
   ClientError,
   type PutRollingRestart,
   type RollingRestartInfo,
-  withRetries,
 } from "@flotilla/client";
+import { withRetries } from "@flotilla/client/internal";
 
 const POLL_MS = 200;
 

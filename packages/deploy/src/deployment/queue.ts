@@ -1,4 +1,5 @@
-import { type PutDeployment, QueueTicket, type SubmittedDeployment } from "@flotilla/client";
+import type { PutDeployment, SubmittedDeployment } from "@flotilla/client";
+import { QueueTicket } from "@flotilla/client/internal";
 import { callOptions, type DeployContext } from "../context.js";
 
 /**

@@ -2,10 +2,9 @@
 import {
   type DeploymentInfo,
   isActiveDeployment,
-  isOvertaken,
-  type QueueTicket,
   type SubmittedDeployment,
 } from "@flotilla/client";
+import { isOvertaken, type QueueTicket } from "@flotilla/client/internal";
 import { abortable } from "@flotilla/internal";
 import type { UpContext } from "../context.js";
 import { followToEnd } from "../deployment/follow.js";

@@ -1,4 +1,5 @@
-import type { QueueTicket, SubmittedDeployment } from "@flotilla/client";
+import type { SubmittedDeployment } from "@flotilla/client";
+import type { QueueTicket } from "@flotilla/client/internal";
 import type { UpContext } from "../context.js";
 import { reserve } from "../deployment/reservation.js";
 import { fetchImages } from "../images/fetch-images.js";

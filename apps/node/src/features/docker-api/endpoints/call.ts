@@ -13,6 +13,7 @@ import type { Entry } from "../view/entries.js";
 import type { Runtimes } from "../view/runtimes.js";
 import type { UsageSampler } from "../view/usage.js";
 import type { Execs } from "./execs.js";
+import type { Submissions } from "./submissions.js";
 
 /** The newest version of Docker's API whose fields are served. Every version in a path is accepted. */
 export const API_VERSION = "1.51";
@@ -46,6 +47,7 @@ export interface DockerCall {
   readonly client: DockerClient;
   readonly backend: Backend;
   readonly catalog: Catalog;
+  readonly submissions: Submissions;
   /** All containers by ID. Use {@link visible} and {@link findContainer}, which apply the client's scope. */
   readonly entries: ReadonlyMap<string, Entry>;
   readonly execs: Execs;

@@ -12,6 +12,7 @@ import { findRuntimes } from "../view/runtimes.js";
 import { UsageSampler } from "../view/usage.js";
 import { API_VERSION, type Backend, DockerError, Refusal, reply } from "./call.js";
 import { Execs } from "./execs.js";
+import { Submissions } from "./submissions.js";
 import { ping } from "./system.js";
 import { endpointFor } from "./table.js";
 
@@ -47,6 +48,7 @@ export class DockerApi {
   readonly #execs = new WeakMap<Exchange["caller"], Execs>();
   /** The requests of each socket that are in progress. A change outlives its connection. */
   readonly #open = new WeakMap<Exchange["caller"], number>();
+  readonly #submissions = new Submissions();
   #catalog: Catalog | undefined;
   #requests = 0;
   #idle: NodeJS.Timeout | undefined;
@@ -125,6 +127,7 @@ export class DockerApi {
       catalog,
       entries,
       execs,
+      submissions: this.#submissions,
       name: decodeURIComponent(name),
       query: new URLSearchParams(search),
       minor: Number(minor ?? Infinity),

@@ -8,6 +8,7 @@ import { Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import { deploymentRoutes } from "../../deployments/routes.js";
 import { restart } from "./lifecycle.js";
+import { Submissions } from "./submissions.js";
 
 const up = (version: number) => ({ action: "up", services: [service("web", { version })] });
 
@@ -27,7 +28,7 @@ async function restartDuringUp(router = new Router()) {
 
   const unit = { name: "shop-web@1.service" };
   const entry = { details: { id: "web", name: "shop-web-1", project: "shop", unit } };
-  const answered = restart({
+  const call = {
     name: "web",
     query: new URLSearchParams(),
     client: { access: "control" },
@@ -35,8 +36,9 @@ async function restartDuringUp(router = new Router()) {
     backend: { view: world.view, directory: { socket } },
     catalog: { until: async () => undefined, events: { add() {} } },
     response: { writeHead: () => ({ end() {} }) },
-  });
-  return { world, running, answered };
+    submissions: new Submissions(),
+  };
+  return { world, running, call, answered: restart(call) };
 }
 
 async function finishRestart(world): Promise<void> {
@@ -59,6 +61,20 @@ it("restarts a container before the deployments of clients that came later", asy
   const actions = world.deployments.list("shop").map(({ record }) => record.action);
   expect(actions).toEqual(["up", "up", "restart", "up"]);
 }, 30_000);
+
+it("takes one place in the queue for all requests of a machine", async () => {
+  const { world, running, call, answered } = await restartDuringUp();
+  const join = vi.spyOn(world.deployments.queue, "join");
+  const repeated = restart(call);
+  await vi.waitFor(() => expect(join.mock.calls.length).toBeGreaterThanOrEqual(2), 20_000);
+  expect(world.deployments.queue.list("shop")).toHaveLength(1);
+  await world.finish(running.id);
+
+  await finishRestart(world);
+  await answered;
+  await finishRestart(world);
+  await repeated;
+}, 60_000);
 
 it("still restarts it if an older manager keeps no place for a container", async () => {
   const refuse = vi.fn(() => {

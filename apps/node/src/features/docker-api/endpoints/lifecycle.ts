@@ -2,7 +2,6 @@
 // change goes on if its client disconnects, as one that restarts itself does.
 
 import { constants } from "node:os";
-import { QueueTicket } from "@flotilla/client";
 import {
   type ContainerChange,
   ContainerLifecycle,
@@ -20,8 +19,7 @@ import {
   Refusal,
 } from "./call.js";
 
-/** The time limits for a project's other deployments to end, and then for this one. */
-const QUEUE_MS = 300_000;
+/** The time limit for a deployment, once it has left the queue. */
 const DEPLOYMENT_MS = 900_000;
 /** The time for a change to reach this machine's view. */
 const SEEN_MS = 5_000;
@@ -90,7 +88,8 @@ async function apply(call: DockerCall, entry: Entry, change: ContainerChange): P
 }
 
 /** A container may not list the cluster's units, so the change is followed in this machine's view. */
-function lifecycleOf({ client, backend, catalog }: DockerCall, entry: Entry): ContainerLifecycle {
+function lifecycleOf(call: DockerCall, entry: Entry): ContainerLifecycle {
+  const { client, backend, catalog, submissions } = call;
   const api = apiFor(client, false, backend);
   return new ContainerLifecycle({
     api,
@@ -105,10 +104,9 @@ function lifecycleOf({ client, backend, catalog }: DockerCall, entry: Entry): Co
         await api.containers.setStopTimeout(unit.name, stopTimeoutMs, { machine: state.machine });
       }
 
-      await using ticket = new QueueTicket(api, project);
-      await ticket.submitInTurn({ request }, QUEUE_MS);
+      const id = await submissions.submit(api, project, { request });
       const signal = AbortSignal.timeout(DEPLOYMENT_MS);
-      await api.deployments.wait(project, ticket.id, { signal });
+      await api.deployments.wait(project, id, { signal });
     },
   });
 }
