@@ -84,8 +84,6 @@ export function createContext(
     connect: () => new Connection(connection),
     isLocal:
       ssh.tunnel === undefined && connection.endpoints.every((one) => one.startsWith("unix:")),
-    hasSocket:
-      ssh.tunnel === undefined && connection.endpoints.some((one) => one.startsWith("unix:")),
     isStale: () => hasWarned,
     files: credentialFiles(global),
     ssh,

@@ -273,10 +273,10 @@ export async function prepareGenerated(seed: number, root: string, { prepareFold
     edit(random, application);
     if (random.chance(0.05)) fs.rmSync(join(root, "shop/data"), { recursive: true, force: true });
     const directory = writeFiles(root, { ...application.contents, ...unitFilesOf(application) });
-    const hasSocket = random.chance(0.1) ? !isOnMachine : isOnMachine;
+    api.hasLocalSocket = random.chance(0.1) ? !isOnMachine : isOnMachine;
     print(`# round ${round}`);
     try {
-      const context = { api, hasSocket, warn: print, output: { say: async (text) => print(text) } };
+      const context = { api, warn: print, output: { say: async (text) => print(text) } };
       const prepared = await prepareFolder(context, directory);
       for (const row of prepared.pathRows) print(row.join(" | "));
       using _uploads = await prepared.provide();

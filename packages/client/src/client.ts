@@ -120,10 +120,14 @@ export class Client {
   readonly dockerSocket: DockerSocketClient;
   /** Updates of Flotilla itself. */
   readonly updates: UpdateClient;
+  /** One of the endpoints is a unix socket of this computer, and not one behind a tunnel. */
+  readonly hasLocalSocket: boolean;
   readonly #connection: Connection;
 
   constructor(options: ConnectionOptions) {
     this.#connection = new Connection(options);
+    this.hasLocalSocket =
+      options.reach === undefined && options.endpoints.some((one) => one.startsWith("unix:"));
     this.images = new ImageClient(this.#connection);
     this.containers = new ContainerClient(this.#connection);
     this.membership = new MembershipClient(this.#connection);

@@ -10,9 +10,10 @@ export type Warn = (warning: DeployWarning) => void;
 /** The cluster that a step works on, and the caller that it reports to. */
 export interface DeployContext {
   readonly api: Client;
-  /** One of the endpoints of `api` is a unix socket of this computer. */
-  readonly hasSocket?: boolean | undefined;
+  /** Stops the work. It also aborts if the caller's handler fails. */
   readonly signal?: AbortSignal | undefined;
+  /** The caller's own signal. An `up` that it aborts has not failed. */
+  readonly callerSignal?: AbortSignal | undefined;
   readonly warn: Warn;
   /** Receives all other events. It must not reject for `queued`, which nothing waits for. */
   readonly report: (event: Exclude<DeployEvent, { type: "warning" }>) => void | Promise<void>;

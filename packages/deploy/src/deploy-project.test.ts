@@ -1,9 +1,10 @@
 // The parts of the contract that need no cluster. apps/harness/test/packages/deploy.full.test.ts has the others.
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { deployProject, followDeployment, planProject } from "./index.js";
+import { folderRecordPath } from "./project/remembered.js";
 
 const VALID = "services: { web: { image: localhost/app } }";
 
@@ -63,6 +64,51 @@ it("takes variables only from its options, and aborts with the error of an event
   ]);
 });
 
+it("reports the error of an event handler as a failure", async () => {
+  const { client, prepare } = hungClient();
+  const directory = projectWith("services: { web: { image: localhost/app, command: $UNSET } }");
+  const onEvent = () => Promise.reject(new Error("refused"));
+  await expect(deployProject(client, { directory, onEvent })).rejects.toThrow("refused");
+  expect(prepare.mock.calls.map(([, , body]) => body)).toEqual([{ failed: true }]);
+});
+
+it("gives the files their directory as PWD", async () => {
+  const directory = projectWith("include: [$PWD/missing.yaml]");
+  const options = { directory, environment: { PWD: "/elsewhere" } };
+  const result = planProject(hungClient().client, options);
+  await expect(result).rejects.toThrow(join(directory, "missing.yaml"));
+});
+
+it("loads a moved project with its remembered options, also through a link", async () => {
+  const directory = realpathSync(projectWith("services: { web: { image: localhost/$APP } }"));
+  const moves = projectWith("services: { added: { image: localhost/app } }");
+  const environment = { FLOTILLA_MIGRATE_DIR: moves };
+  const moved = {
+    name: "moved",
+    directory,
+    files: [join(directory, "compose.yaml")],
+    envFiles: [],
+    overrideFile: join(moves, "compose.yaml"),
+    variablesFile: join(moves, "moved.env"),
+  };
+  const record = folderRecordPath(environment, directory);
+  writeFileSync(record, JSON.stringify({ projects: [moved] }));
+  writeFileSync(moved.variablesFile, "APP=app");
+  symlinkSync(directory, join(moves, "link"));
+
+  const { client, read } = hungClient();
+  client.machines = () => Promise.reject(new Error("loaded"));
+  const onEvent = vi.fn();
+  const options = { directory: join(moves, "link"), environment, services: ["added"], onEvent };
+  await expect(planProject(client, options)).rejects.toThrow("loaded");
+  expect(read).toHaveBeenCalledWith("moved");
+  // An unset variable would cause a warning.
+  expect(onEvent).not.toHaveBeenCalled();
+
+  writeFileSync(record, "{");
+  await expect(planProject(client, options)).rejects.toMatchObject({ code: "unreadable-options" });
+});
+
 it("tells the cluster of files that do not load, except for a plan", async () => {
   const { client, prepare } = hungClient();
   const options = { directory: projectWith("services: ["), name: "shop" };
@@ -78,10 +124,12 @@ it.each([
   [{ scale: { web: 1.5 } }, "invalid-scale"],
   [{ scale: { web: -1 } }, "invalid-scale"],
 ])("refuses %j before it reads the cluster", async (options, code) => {
-  const { client, read } = hungClient();
-  const result = deployProject(client, { directory: projectWith(VALID), ...options });
+  const { client, read, prepare } = hungClient();
+  const directory = projectWith(VALID);
+  const result = deployProject(client, { directory, name: "shop", ...options });
   await expect(result).rejects.toMatchObject({ name: "DeployError", code });
   expect(read).not.toHaveBeenCalled();
+  expect(prepare).toHaveBeenCalledOnce();
 });
 
 it.each([

@@ -1,14 +1,15 @@
-import { isAbsolute } from "node:path";
+import { isAbsolute, resolve } from "node:path";
 import type { Client, DeploymentInfo } from "@flotilla/client";
-import { loadProject } from "@flotilla/compose";
+import { type LoadOptions, loadProject } from "@flotilla/compose";
 import type { DeployContext } from "./context.js";
 import { reportFailure } from "./deployment/report-failure.js";
 import { DeployError } from "./errors.js";
 import { observe } from "./observe.js";
 import type { DeployOptions } from "./options.js";
-import { type LoadProject, type Selection, selectServices } from "./project/selection.js";
+import { rememberedOptions } from "./project/remembered.js";
+import { type LoadProject, selectServices } from "./project/selection.js";
 import type { ProjectPlan } from "./up/project-plan.js";
-import { runUp, type UpOutcome } from "./up/run-up.js";
+import { runUp, type Up, type UpOutcome } from "./up/run-up.js";
 import type { UpSettings } from "./up/settings.js";
 
 /** The result of {@link deployProject}. */
@@ -33,7 +34,7 @@ export interface DeployResult {
  * ```
  */
 export async function deployProject(client: Client, options: DeployOptions): Promise<DeployResult> {
-  const { plan, deployment } = await loadAndRun(client, options, settingsOf(options));
+  const { plan, deployment } = await loadAndRun(client, options, { dryRun: false });
   return { plan, deployment };
 }
 
@@ -47,45 +48,59 @@ export async function deployProject(client: Client, options: DeployOptions): Pro
  * ```
  */
 export async function planProject(client: Client, options: DeployOptions): Promise<ProjectPlan> {
-  const { plan } = await loadAndRun(client, options, { ...settingsOf(options), dryRun: true });
+  const { plan } = await loadAndRun(client, options, { dryRun: true });
   return plan;
 }
 
-function loadAndRun(api: Client, options: DeployOptions, settings: UpSettings): Promise<UpOutcome> {
-  const beganMs = performance.now();
-  const { environment = {}, hasSocket } = options;
+function loadAndRun(
+  api: Client,
+  options: DeployOptions,
+  mode: Pick<UpSettings, "dryRun">,
+): Promise<UpOutcome> {
+  const { environment = {} } = options;
   return observe(api, options, async (context) => {
-    const selection = await loadSelection(context, options, settings);
-    return runUp({ ...context, environment, hasSocket }, { selection, settings, beganMs });
+    const up = await parse(context, options, mode);
+    return runUp({ ...context, environment }, up);
   });
 }
 
-/** Loads the files and reports their warnings. */
-async function loadSelection(
+/** Checks the options, loads the files and reports their warnings. */
+async function parse(
   context: DeployContext,
   options: DeployOptions,
-  { dryRun }: UpSettings,
-): Promise<Selection> {
-  const { directory: cwd, environment, files, name, profiles, envFiles, services = [] } = options;
-  if (typeof cwd !== "string" || !isAbsolute(cwd)) {
-    const message = `cannot load a project from ${JSON.stringify(cwd)}: directory must be an absolute path`;
-    throw new DeployError("invalid-argument", message, { hint: "use resolve() of node:path" });
-  }
-  const load: LoadProject = (choice) =>
-    loadProject({ cwd, environment, files, name, profiles, envFiles, ...choice });
+  mode: Pick<UpSettings, "dryRun">,
+): Promise<Up> {
+  const beganMs = performance.now();
+  const { environment, name, services = [] } = options;
+  const load: LoadProject = (choice) => loadProject({ ...loadOptionsOf(options), ...choice });
 
   try {
+    const settings = { ...settingsOf(options), ...mode };
     const selection = await selectServices(load, services);
     for (const { message, location } of selection.project.warnings) {
       context.warn({ code: "compose-file", message, ...(location && { location }) });
     }
-    return selection;
+    return { selection, settings, beganMs };
   } catch (error) {
     const given = name || environment?.["COMPOSE_PROJECT_NAME"];
     const findProject = async (): Promise<string> => given || (await load({})).name;
-    if (!dryRun) await reportFailure(context, { findProject, services, error });
+    if (!mode.dryRun) await reportFailure(context, { findProject, services, error });
     throw error;
   }
+}
+
+/** Returns the options with which the command would load the project, if it ran in `directory`. */
+function loadOptionsOf(options: DeployOptions): LoadOptions {
+  const { directory, files, name, profiles, envFiles } = options;
+  if (typeof directory !== "string" || !isAbsolute(directory)) {
+    const message = `cannot load a project from ${JSON.stringify(directory)}: directory must be an absolute path`;
+    throw new DeployError("invalid-argument", message, { hint: "use resolve() of node:path" });
+  }
+  const cwd = resolve(directory);
+  // The caller's PWD would make `${PWD}/data` another path.
+  const environment = { ...options.environment, PWD: cwd };
+  const given = { cwd, environment, files, name, profiles, envFiles };
+  return { ...given, ...rememberedOptions(given) };
 }
 
 /** Returns the settings that the options give. Throws for a count that is no whole number. */

@@ -4,6 +4,8 @@ import type { DeploymentInfo } from "@flotilla/client";
 export type DeployErrorCode =
   /** An option is not valid. */
   | "invalid-argument"
+  /** The options that the move from Docker has remembered for the project cannot be read. */
+  | "unreadable-options"
   /** A count of `scale` is refused, or is for a service that has no replicas. */
   | "invalid-scale"
   /** The cluster lacks something that a service needs, such as a machine or an external secret. */

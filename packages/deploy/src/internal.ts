@@ -4,6 +4,7 @@
  *
  * @module
  */
+export { awaitCleanup } from "./await-cleanup.js";
 export type { DeployContext, Warn } from "./context.js";
 export type { PathSource } from "./data/cluster-conversion.js";
 export type { PlacementUnit } from "./data/eligibility.js";
@@ -37,6 +38,16 @@ export {
 export { externalRestrictions } from "./project/external-networks.js";
 export { checkOwners, ifAbsent, resourcesOf } from "./project/ownership.js";
 export { deploymentsOf } from "./project/pods.js";
+export {
+  envFilesOf,
+  filesOf,
+  folderRecordPath,
+  migrateDirectory,
+  type Remembered,
+  readFolderRecord,
+  realPathOf,
+  rememberedOptions,
+} from "./project/remembered.js";
 export { type LoadProject, type Selection, selectServices } from "./project/selection.js";
 export { readSnapshot, type Snapshot } from "./project/snapshot.js";
 export { StoredFiles } from "./project/stored-files.js";

@@ -1,6 +1,7 @@
 import { setMaxListeners } from "node:events";
 import type { Client } from "@flotilla/client";
 import { abortable, anySignal } from "@flotilla/internal";
+import { awaitCleanup } from "./await-cleanup.js";
 import type { DeployContext } from "./context.js";
 import type { DeployEvent } from "./events.js";
 import type { ObserveOptions } from "./options.js";
@@ -30,7 +31,8 @@ export async function observe<T>(
 
   signal.throwIfAborted();
   try {
-    return await work({ api, signal, report, warn });
+    const context = { api, signal, callerSignal: options.signal, report, warn };
+    return await awaitCleanup(work(context), signal);
   } finally {
     signal.throwIfAborted();
   }

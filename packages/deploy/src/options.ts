@@ -21,7 +21,7 @@ export interface DeployOptions extends ObserveOptions {
   /**
    * The variables for interpolation and the `COMPOSE_*` settings. Default: none. `DOCKER_CONFIG`, `HOME`
    * and `PATH` locate the logins for image registries, and `XDG_CACHE_HOME` the records of earlier builds.
-   * Without `HOME`, the user's home directory is used.
+   * Without `HOME`, the user's home directory is used. `PWD` is always `directory`.
    */
   readonly environment?: Readonly<Record<string, string | undefined>> | undefined;
   /** The Compose files, in merge order (`-f`). */
@@ -46,9 +46,4 @@ export interface DeployOptions extends ObserveOptions {
   readonly removeOrphans?: boolean | undefined;
   /** If false, containers need only start, and need not become healthy (`--no-wait`). */
   readonly wait?: boolean | undefined;
-  /**
-   * Set it if the client connects through a unix socket of this computer. A machine of the cluster uses
-   * local paths in place, and is otherwise recognised only if its address is one of this computer's.
-   */
-  readonly hasSocket?: boolean | undefined;
 }

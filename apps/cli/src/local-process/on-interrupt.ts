@@ -1,3 +1,4 @@
+import { awaitCleanup } from "@flotilla/deploy/internal";
 import { Exit } from "../errors.js";
 
 /** The shell's exit code for SIGINT. */
@@ -18,10 +19,10 @@ export function onInterrupt(action: () => unknown): Disposable {
   return { [Symbol.dispose]: dispose };
 }
 
-/** Runs `work` with a signal that SIGINT and SIGTERM abort. They end the process once it has cleaned up. */
+/** Runs `work` with a signal that SIGINT and SIGTERM abort. They end the process once it has cleaned up, or after a few seconds. */
 export async function interruptibly<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const interrupted = new AbortController();
-  const result = work(interrupted.signal);
+  const result = awaitCleanup(work(interrupted.signal), interrupted.signal);
   using _interruption = onInterrupt(() => {
     // The reason prints nothing, in case the process survives its signal, as the first of a container does.
     interrupted.abort(new Exit(SIGINT_EXIT));

@@ -1,10 +1,9 @@
 // The course of both directions: continue an interrupted switch, or else plan, confirm and run a move.
-import { keepsSources } from "@flotilla/deploy/internal";
+import { keepsSources, migrateDirectory } from "@flotilla/deploy/internal";
 import { hasCapability } from "@flotilla/internal";
 import { CliError } from "../errors.js";
 import { onInterrupt } from "../local-process/on-interrupt.js";
 import type { Invocation } from "../projects/invocation.js";
-import { migrateDirectory } from "../projects/remembered.js";
 import { projectOfUnit } from "./cluster/projects.js";
 import { noRoomError } from "./data/index.js";
 import { planArrival } from "./from-docker/plan.js";

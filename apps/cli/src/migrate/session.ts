@@ -1,11 +1,11 @@
 import { stat } from "node:fs/promises";
+import { migrateDirectory } from "@flotilla/deploy/internal";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import type { Environment } from "../options/global-options.js";
 import { printable } from "../output/printable.js";
 import type { Invocation } from "../projects/invocation.js";
 import { ownMachine } from "../projects/own-machine.js";
-import { migrateDirectory } from "../projects/remembered.js";
 import { DockerClient, dockerSocketOf } from "./docker/client.js";
 import type { DockerInfo } from "./docker/types.js";
 import { Journal } from "./journal/journal.js";

@@ -1,9 +1,9 @@
 import type { LoadOptions, Project } from "@flotilla/compose";
+import { DeployError, rememberedOptions } from "@flotilla/deploy/internal";
 import type { Command } from "commander";
-import { CliError } from "../errors.js";
+import { CliError, fromDeployError } from "../errors.js";
 import type { Environment } from "../options/global-options.js";
 import { printable } from "../output/printable.js";
-import { envFilesOf, filesOf, findRemembered } from "./remembered.js";
 
 /** The options of `flotilla compose`, which precede the verb. */
 export interface ComposeOptions {
@@ -27,23 +27,22 @@ export async function loadComposeProject(
 ): Promise<Project> {
   const options = command.parent?.opts<ComposeOptions>() ?? {};
   const { loadProject } = await import("@flotilla/compose");
-  const project = await withComposeErrors(() =>
-    loadProject({
-      cwd: process.cwd(),
-      environment,
-      files: options.file,
-      name: options.projectName,
-      profiles: options.profile,
-      envFiles: options.envFile,
-      projectDirectory: options.projectDirectory,
-      // Opens standard input only if a file is `-`.
-      stdin: readStdin(),
-      ...(overrides.files || overrides.projectDirectory
-        ? {}
-        : rememberedOptions(options, environment)),
-      ...overrides,
-    }),
-  );
+  const given: LoadOptions = {
+    cwd: process.cwd(),
+    environment,
+    files: options.file,
+    name: options.projectName,
+    profiles: options.profile,
+    envFiles: options.envFile,
+    projectDirectory: options.projectDirectory,
+    // Opens standard input only if a file is `-`.
+    stdin: readStdin(),
+  };
+  const isLocated = overrides.files || overrides.projectDirectory;
+  const project = await withComposeErrors(() => {
+    const remembered = isLocated ? {} : rememberedOptions(given);
+    return loadProject({ ...given, ...remembered, ...overrides });
+  });
   if (!quiet) await printLoadWarnings(project);
   return project;
 }
@@ -57,27 +56,6 @@ export async function printLoadWarnings({ warnings }: Project): Promise<void> {
   }
 }
 
-/** Returns the options that a move from Docker has remembered, as far as the command gives none. */
-function rememberedOptions(
-  options: ComposeOptions,
-  environment: Environment,
-): Partial<LoadOptions> {
-  if (options.projectDirectory || environment["COMPOSE_FILE"]) return {};
-  const name = options.projectName || environment["COMPOSE_PROJECT_NAME"];
-  const moved = findRemembered(environment, process.cwd(), { files: options.file ?? [], name });
-  if (moved === undefined) return {};
-
-  const needsFiles = !moved.hasDefaultFiles || moved.overrideFile !== undefined;
-  const envFiles = options.envFile ?? environment["COMPOSE_ENV_FILES"]?.split(",");
-  return {
-    projectDirectory: moved.directory,
-    environment: { ...environment, ...moved.identity },
-    envFiles: envFilesOf(moved, envFiles),
-    ...(needsFiles && { files: filesOf(moved) }),
-    ...(!name && !moved.hasDefaultName && { name: moved.name }),
-  };
-}
-
 const stdinChunks: Uint8Array[] = [];
 
 /** A command may load its project twice, so the input is replayed. The loader limits its size. */
@@ -89,11 +67,12 @@ async function* readStdin(): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** Runs `action`, and converts a `ComposeError` to a {@link CliError} with the same hint. */
+/** Runs `action`, and converts an error of the loading to a {@link CliError} with the same hint. */
 export async function withComposeErrors<T>(action: () => T | Promise<T>): Promise<T> {
   try {
     return await action();
   } catch (error) {
+    if (DeployError.is(error)) throw fromDeployError(error);
     const { ComposeError } = await import("@flotilla/compose");
     if (!ComposeError.is(error)) throw error;
     const { code, hint, details } = error;

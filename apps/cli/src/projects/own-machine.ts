@@ -7,5 +7,5 @@ export async function ownMachine(context: Context): Promise<string | undefined> 
   if (isLocal) return (await api.cluster()).machine;
   // Any directory but the root tells whether a machine has this computer's files.
   const directory = process.cwd() === "/" ? "/etc" : process.cwd();
-  return (await localMachine(context, await api.machines(), directory))?.id;
+  return (await localMachine(api, await api.machines(), directory))?.id;
 }

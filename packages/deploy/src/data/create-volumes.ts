@@ -1,6 +1,6 @@
 import type { PostRelocation } from "@flotilla/client";
 import { OPEN_TO_ALL } from "@flotilla/compose/convert";
-import type { DeployContext } from "../context.js";
+import { callOptions, type DeployContext } from "../context.js";
 import type { ClusterPaths } from "./cluster-conversion.js";
 import type { DataGroup, DataUser } from "./groups.js";
 import { identityOf } from "./linked-paths.js";
@@ -24,7 +24,7 @@ export async function createVolumes(
     context.signal?.throwIfAborted();
     const { volume, linksOn: machine, linkedPath: path, relocation } = bind;
     if (machine !== undefined && path !== undefined) {
-      await context.api.volumes.link(volume, { machine, path });
+      await context.api.volumes.link(volume, { machine, path }, callOptions(context));
       machineOfGroup.set(groupOf(bind), machine);
     }
     if (relocation !== undefined) await relocate(context, bind, relocation);
@@ -44,7 +44,7 @@ async function relocate(
   { volume, shown }: PlannedBind,
   relocation: PostRelocation,
 ): Promise<void> {
-  const { kept } = await context.api.volumes.relocate(volume, relocation);
+  const { kept } = await context.api.volumes.relocate(volume, relocation, callOptions(context));
   if (kept === undefined || relocation.to !== "path") return;
   const text =
     relocation.prefer === "volume"

@@ -3,14 +3,13 @@ import { networkInterfaces } from "node:os";
 import { type Client, ClientError, type MachineInfo } from "@flotilla/client";
 import { readAhead } from "@flotilla/internal";
 import { isWindowsPath } from "@flotilla/internal/node";
-import type { DeployContext } from "../context.js";
 
 /**
  * Returns the machine of the cluster that this command runs on, if it can use `directory` in place. An
  * address may belong to another network too, so the machine must confirm that it has that directory.
  */
 export async function localMachine(
-  { api, hasSocket }: Pick<DeployContext, "api" | "hasSocket">,
+  api: Client,
   machines: readonly MachineInfo[],
   directory: string,
 ): Promise<MachineInfo | undefined> {
@@ -20,7 +19,7 @@ export async function localMachine(
   const near = machines.filter(({ ip }) => addresses.includes(ip));
   // Windows can share a machine's address through WSL, but not its paths.
   if (isWindowsPath(directory)) return undefined;
-  if (directory === "/" || (!hasSocket && near.length === 0)) return undefined;
+  if (directory === "/" || (!api.hasLocalSocket && near.length === 0)) return undefined;
 
   const { dev, ino } = await stat(directory, { bigint: true });
   const identify = ({ id }: MachineInfo): Promise<string | undefined> =>
@@ -29,7 +28,7 @@ export async function localMachine(
 
   // Several machines share a computer in a trial cluster. The one that responds comes first.
   const { machine: responding } = await api.cluster();
-  const first = (hasSocket ? machines : near).filter(({ id }) => id === responding);
+  const first = (api.hasLocalSocket ? machines : near).filter(({ id }) => id === responding);
   for (const machine of new Set([...first, ...near])) {
     const identity = await (identities.get(machine) ?? identify(machine));
     if (identity === `${dev}:${ino}`) return machine;

@@ -33,7 +33,7 @@ export async function readPathState(context: DeployContext, query: PathQuery): P
   const [volumes, deployed, ownMachine, copied, recordedPaths] = await Promise.all([
     api.volumes.list(),
     query.deployed ?? new Map<string, string>(),
-    hasPaths ? localMachine(context, machines, directory) : undefined,
+    hasPaths ? localMachine(api, machines, directory) : undefined,
     query.copied,
     hasPaths ? api.volumes.projectPaths(name).catch(ifAbsent) : NO_PATHS,
   ]);

@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { ClientError } from "@flotilla/client";
+import { anySignal } from "@flotilla/internal";
 import type { DeployContext } from "../context.js";
 import { prepare } from "./reservation.js";
 
@@ -21,13 +22,14 @@ export interface FailedUp {
  * before it. Never rejects: the first error counts.
  */
 export async function reportFailure(
-  context: Pick<DeployContext, "api" | "signal">,
+  context: Pick<DeployContext, "api" | "callerSignal">,
   { findProject, services, error, id = randomUUID() }: FailedUp,
 ): Promise<void> {
-  if (context.signal?.aborted || (ClientError.is(error) && error.code === "unreachable")) return;
+  if (context.callerSignal?.aborted || (ClientError.is(error) && error.code === "unreachable"))
+    return;
   try {
     const project = await findProject();
-    const signal = AbortSignal.timeout(REPORT_MS);
+    const signal = anySignal([context.callerSignal, AbortSignal.timeout(REPORT_MS)]);
     await prepare(context.api, project, id, { failed: true, services }, { signal });
   } catch {
     // The project is new or has another deployment.

@@ -6,7 +6,7 @@ import {
   type PostPreparation,
 } from "@flotilla/client";
 import { anySignal } from "@flotilla/internal";
-import type { DeployContext } from "../context.js";
+import { callOptions, type DeployContext } from "../context.js";
 import { DeployError } from "../errors.js";
 
 /** The cluster ends a reservation after 30 s without renewal. */
@@ -46,9 +46,15 @@ export async function reserve(
   id: string,
   body: Pick<PostPreparation, "after" | "copy" | "services">,
 ): Promise<Reservation> {
-  await prepare(api, project, id, body);
   // If a renewal or the cancellation fails, the reservation expires, which the submission reports.
   const quietly = (call: Promise<unknown>): Promise<unknown> => call.catch(() => undefined);
+  try {
+    await prepare(api, project, id, body, callOptions({ signal }));
+  } catch (error) {
+    // The cluster may have received the request.
+    if (signal?.aborted) await quietly(api.deployments.cancel(project, id));
+    throw error;
+  }
   const lost = new AbortController();
   async function renew(): Promise<void> {
     const deployment = await api.deployments.prepare(project, id);

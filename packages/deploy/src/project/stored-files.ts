@@ -2,6 +2,7 @@ import { createHmac, randomBytes } from "node:crypto";
 import type { Client, SecretInfo } from "@flotilla/client";
 import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
 import { concurrently } from "@flotilla/internal";
+import { callOptions } from "../context.js";
 
 type Kind = StoredFile["kind"];
 
@@ -68,10 +69,10 @@ export class StoredFiles {
   /** Stores the files that the cluster lacks, or may have deleted since it was read. */
   async store(files: readonly StoredFile[], signal?: AbortSignal): Promise<void> {
     const missing = new Map(files.map((file) => [`${file.kind} ${file.name}`, file]));
-    if (missing.size > 0) await this.storeKey();
+    if (missing.size > 0) await this.storeKey(signal);
     await concurrently([...missing.values()], async (file) => {
       signal?.throwIfAborted();
-      await this.#set(file);
+      await this.#set(file, signal);
     });
   }
 
@@ -103,13 +104,16 @@ export class StoredFiles {
   }
 
   /** Stores the key, so that the next fingerprints are the same. */
-  storeKey(): Promise<void> {
-    return this.#set({ kind: "config", name: `${this.#prefix}key`, value: this.#key });
+  storeKey(signal?: AbortSignal): Promise<void> {
+    return this.#set({ kind: "config", name: `${this.#prefix}key`, value: this.#key }, signal);
   }
 
-  async #set({ kind, name, value }: Omit<StoredFile, "origin">): Promise<void> {
+  async #set(
+    { kind, name, value }: Omit<StoredFile, "origin">,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
     if (this.#safe[kind].has(name)) return;
-    await this.#api.secrets.set(kind, name, value);
+    await this.#api.secrets.set(kind, name, value, callOptions({ signal }));
     this.#known[kind].add(name);
     this.#safe[kind].add(name);
   }

@@ -130,8 +130,10 @@ async function finish(
   await context.report({ type: "submitted", deployment: submitted.deployment });
   const deployment = await followToEnd(context, submitted);
 
-  if (settings.start !== false && read.data.conversion.hostPaths.length > 0)
-    await read.data.warnOfSplitPaths(read.services, await readSnapshot(context.api));
+  if (settings.start !== false && read.data.conversion.hostPaths.length > 0) {
+    const snapshot = await abortable(readSnapshot(context.api), context.signal);
+    await read.data.warnOfSplitPaths(read.services, snapshot);
+  }
 
   const plan = { ...revised, images: checked.images, uploads: checked.uploads };
   return { planned, plan, deployment };

@@ -1,11 +1,12 @@
 import type { SubmittedDeployment } from "@flotilla/client";
 import type { QueueTicket } from "@flotilla/client/internal";
-import type { UpContext } from "../context.js";
+import { type UpContext, callOptions } from "../context.js";
 import { reserve } from "../deployment/reservation.js";
 import { fetchImages } from "../images/fetch-images.js";
 import type { PlannedUp } from "./plan.js";
 import type { ProjectPlan } from "./project-plan.js";
 import type { UpSettings } from "./settings.js";
+import { abortable } from "@flotilla/internal";
 
 /** Tells whether the cluster lacks an image, an upload or a volume that the client must provide. */
 export function needsPreparation({ images, uploads, binds }: ProjectPlan): boolean {
@@ -42,7 +43,10 @@ export async function submitUp(
   if (plan.images.length > 0) {
     const imageOptions = { ...settings, project, deployment: id };
     await fetchImages({ ...context, signal }, plan.images, services, imageOptions);
-    await data.warnOfAnonymousVolumes(services, () => true);
+    await abortable(
+      data.warnOfAnonymousVolumes(services, () => true),
+      signal,
+    );
   }
   signal.throwIfAborted();
   await stored.store(files, signal);
@@ -53,7 +57,7 @@ export async function submitUp(
   if (hasNewVolumes) {
     await data.createVolumes(plan.binds, submitted.plan.homes);
     context.signal?.throwIfAborted();
-    await api.deployments.start(project, id);
+    await api.deployments.start(project, id, callOptions(context));
   }
   reservation.handOver();
   return submitted;

@@ -3,8 +3,6 @@
 import { randomBytes } from "node:crypto";
 import { rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { replaceFile } from "@flotilla/internal/node";
-import type { Environment } from "../../options/global-options.js";
 import {
   envFilesOf,
   filesOf,
@@ -12,7 +10,9 @@ import {
   type Remembered,
   readFolderRecord,
   realPathOf,
-} from "../../projects/remembered.js";
+} from "@flotilla/deploy/internal";
+import { replaceFile } from "@flotilla/internal/node";
+import type { Environment } from "../../options/global-options.js";
 import type { MovedProject, ProjectOptions } from "./records.js";
 
 /** The settings that a project's own files lack. */

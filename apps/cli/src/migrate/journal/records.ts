@@ -1,7 +1,7 @@
 // The journal's content. Later releases read it, so its fields keep their names.
 import type { PostDockerSocketGrant } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
-import type { Remembered } from "../../projects/remembered.js";
+import type { Remembered } from "@flotilla/deploy/internal";
 import type { VolumeMove } from "../data/index.js";
 import type { DockerContainer, RestartPolicy } from "../docker/types.js";
 import type { MovedImage } from "../images/index.js";

@@ -2,9 +2,10 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import type { LoadOptions } from "@flotilla/compose";
 import { messageOf } from "@flotilla/internal";
-import { CliError } from "../errors.js";
-import type { Environment } from "../options/global-options.js";
+import type { Environment } from "../context.js";
+import { DeployError } from "../errors.js";
 
 const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
 
@@ -42,15 +43,35 @@ export function readFolderRecord(path: string): Remembered[] {
   try {
     return (JSON.parse(readFileSync(path, "utf8")) as { projects: Remembered[] }).projects;
   } catch (cause) {
-    throw new CliError(`cannot read the options of the moved project: ${messageOf(cause)}`, {
+    const message = `cannot read the options of the moved project: ${messageOf(cause)}`;
+    throw new DeployError("unreadable-options", message, {
       hint: `fix or delete ${path}; --project-directory ignores it`,
       cause,
     });
   }
 }
 
+/** Returns the options that a move from Docker has remembered, as far as the caller gives none. */
+export function rememberedOptions(given: LoadOptions): Partial<LoadOptions> {
+  const { environment = {}, files = [] } = given;
+  if (given.projectDirectory || environment["COMPOSE_FILE"]) return {};
+  const name = given.name || environment["COMPOSE_PROJECT_NAME"];
+  const moved = findRemembered(environment, realPathOf(resolve(given.cwd)), { files, name });
+  if (moved === undefined) return {};
+
+  const needsFiles = !moved.hasDefaultFiles || moved.overrideFile !== undefined;
+  const envFiles = given.envFiles ?? environment["COMPOSE_ENV_FILES"]?.split(",");
+  return {
+    projectDirectory: moved.directory,
+    environment: { ...environment, ...moved.identity },
+    envFiles: envFilesOf(moved, envFiles),
+    ...(needsFiles && { files: filesOf(moved) }),
+    ...(!name && !moved.hasDefaultName && { name: moved.name }),
+  };
+}
+
 /** Finds the moved project that a command means with these `-f` and `-p` options. */
-export function findRemembered(
+function findRemembered(
   environment: Environment,
   cwd: string,
   given: { readonly files: readonly string[]; readonly name: string | undefined },
