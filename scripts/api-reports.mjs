@@ -13,7 +13,7 @@ function entriesOf(folder) {
   const manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
   if (manifest.private) return [];
   return Object.entries(manifest.exports)
-    .filter(([subpath, target]) => target.types && subpath !== "./internal")
+    .filter(([subpath, target]) => target.types && !subpath.startsWith("./internal"))
     .map(([subpath, { types }]) => ({
       folder,
       name: `${basename(folder)}${subpath.slice(1).replaceAll("/", "-")}`,

@@ -8,7 +8,7 @@ import { esm, TEXT_LOADERS, toAscii } from "../../tsup.base.js";
 const LIBRARIES = ["commander", "valibot", "yaml"];
 /** The imports of everyday commands. */
 const BUNDLED =
-  /^(commander|yaml|@flotilla\/(client(\/context|\/docker|\/internal|\/ssh)?|internal(\/.*)?|compose(\/convert|\/internal)?|deploy\/internal|units(\/node)?|image\/(reference|build\/context)|raft))$/;
+  /^(commander|yaml|@flotilla\/(client(\/context|\/docker|\/internal|\/ssh)?|internal(\/.*)?|compose(\/convert|\/internal)?|deploy\/internal(\/light)?|units(\/node)?|image\/(reference|build\/context)|raft))$/;
 
 function licenceOf(name: string): string {
   const entry = createRequire(import.meta.url).resolve(name);
@@ -45,6 +45,7 @@ const directImports: NonNullable<Options["esbuildPlugins"]>[number] = {
   setup(build) {
     const modules: Record<string, Map<string, string>> = {
       "@flotilla/deploy/internal": modulesOf("deploy/src/internal.ts"),
+      "@flotilla/deploy/internal/light": modulesOf("deploy/src/light.ts"),
       "@flotilla/units": modulesOf("units/src/index.ts"),
       "@flotilla/image/registry": modulesOf("image/src/registry/index.ts", /docker-config/),
     };
@@ -55,7 +56,7 @@ const directImports: NonNullable<Options["esbuildPlugins"]>[number] = {
         )
         .join("");
     const imports =
-      /^import \{([^}]*)\} from "(@flotilla\/(?:deploy\/internal|units|image\/registry))";/gm;
+      /^import \{([^}]*)\} from "(@flotilla\/(?:deploy\/internal(?:\/light)?|units|image\/registry))";/gm;
     build.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
       loader: "ts",
       contents: toAscii(readFileSync(path, "utf8")).replace(imports, rewrite),

@@ -53,7 +53,7 @@ try {
   for (const library of LIBRARIES) {
     const name = `@flotilla/${library}`;
     const subpaths = Object.keys(packs.at(-1).get(name).manifest.exports).filter(
-      (subpath) => !/\.json$|internal$/.test(subpath) && ONLY.test(name + subpath.slice(1)),
+      (subpath) => !/\.json$|internal/.test(subpath) && ONLY.test(name + subpath.slice(1)),
     );
     if (subpaths.length === 0) continue;
     const sides = packs

@@ -1,5 +1,5 @@
 import { ClientError } from "@flotilla/client";
-import { DeployError } from "@flotilla/deploy/internal";
+import { DeployError } from "@flotilla/deploy/internal/light";
 import { messageOf } from "@flotilla/internal";
 
 /** An error for the user, with an optional hint. The default exit code is 1. */

@@ -4,7 +4,6 @@
  *
  * @module
  */
-export { awaitCleanup } from "./await-cleanup.js";
 export type { DeployContext, Warn } from "./context.js";
 export type { PathSource } from "./data/cluster-conversion.js";
 export type { PlacementUnit } from "./data/eligibility.js";

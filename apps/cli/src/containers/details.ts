@@ -1,6 +1,6 @@
 import { type Client, splitPins } from "@flotilla/client";
 import { type DockerDetails, describeContainer, type ImageConfig } from "@flotilla/client/docker";
-import { ifAbsent } from "@flotilla/deploy/internal";
+import { ifAbsent } from "@flotilla/deploy/internal/light";
 import { concurrently } from "@flotilla/internal";
 import { type ContainerSection, loadUnit, parseUnitFile, type UnitModel } from "@flotilla/units";
 import { exitCodeOf, isStopped } from "../projects/containers.js";

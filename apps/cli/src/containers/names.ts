@@ -5,7 +5,7 @@ import {
   isExpired,
   matchContainers,
 } from "@flotilla/client/docker";
-import { readSnapshot, type Snapshot } from "@flotilla/deploy/internal";
+import { readSnapshot, type Snapshot } from "@flotilla/deploy/internal/light";
 import { CliError } from "../errors.js";
 import { printable } from "../output/printable.js";
 

@@ -1,7 +1,11 @@
 import { readFile } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 import type { BuildSettings } from "@flotilla/client";
-import { implicitBuildArgs, sentContexts, type TransferObserver } from "@flotilla/deploy/internal";
+import {
+  implicitBuildArgs,
+  sentContexts,
+  type TransferObserver,
+} from "@flotilla/deploy/internal/light";
 import type { LocalContextOptions } from "@flotilla/image/build/context";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../command-context.js";

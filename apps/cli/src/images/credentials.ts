@@ -1,5 +1,5 @@
 import type { CredentialsByRegistry } from "@flotilla/client";
-import { findCredentials } from "@flotilla/deploy/internal";
+import { findCredentials } from "@flotilla/deploy/internal/light";
 import type { Context } from "../command-context.js";
 import type { Environment } from "../options/global-options.js";
 import { warningPrinter } from "../output/warnings.js";

@@ -1,4 +1,4 @@
-import { awaitCleanup } from "@flotilla/deploy/internal";
+import { awaitCleanup } from "@flotilla/deploy/internal/light";
 import { Exit } from "../errors.js";
 
 /** The shell's exit code for SIGINT. */

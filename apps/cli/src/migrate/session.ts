@@ -1,5 +1,5 @@
 import { stat } from "node:fs/promises";
-import { migrateDirectory } from "@flotilla/deploy/internal";
+import { migrateDirectory } from "@flotilla/deploy/internal/light";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import type { Environment } from "../options/global-options.js";

@@ -1,5 +1,5 @@
 import { ClientError } from "@flotilla/client";
-import { DeployError } from "@flotilla/deploy/internal";
+import { DeployError } from "@flotilla/deploy/internal/light";
 import { CliError, fromDeployError } from "../errors.js";
 import { printable, printableOutput } from "./printable.js";
 

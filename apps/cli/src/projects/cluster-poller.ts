@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@flotilla/client";
 import { withRetries } from "@flotilla/client/internal";
-import { readSnapshot, type Snapshot } from "@flotilla/deploy/internal";
+import { readSnapshot, type Snapshot } from "@flotilla/deploy/internal/light";
 
 const POLL_MS = 200;
 /** After a poll, the next waits for this many times its duration. */

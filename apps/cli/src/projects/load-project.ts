@@ -1,5 +1,5 @@
 import type { LoadOptions, Project } from "@flotilla/compose";
-import { DeployError, rememberedOptions } from "@flotilla/deploy/internal";
+import { DeployError, rememberedOptions } from "@flotilla/deploy/internal/light";
 import type { Command } from "commander";
 import { CliError, fromDeployError } from "../errors.js";
 import type { Environment } from "../options/global-options.js";

@@ -1,4 +1,4 @@
-import { localMachine } from "@flotilla/deploy/internal";
+import { localMachine } from "@flotilla/deploy/internal/light";
 import type { Context } from "../command-context.js";
 
 /** Returns the ID of the machine that this command runs on, if it is one of the cluster's. */

@@ -1,7 +1,7 @@
 // Finds and reports the containers that a command has missed, because their machines are down.
 
 import type { Client, DownMachine, ReachedContainer } from "@flotilla/client";
-import { requireUpdated } from "@flotilla/deploy/internal";
+import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { printable } from "../output/printable.js";

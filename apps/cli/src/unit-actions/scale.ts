@@ -1,6 +1,6 @@
 import type { Client, ScalePlan, UnitInfo } from "@flotilla/client";
 import { ClientError } from "@flotilla/client";
-import { requireUpdated } from "@flotilla/deploy/internal";
+import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { UnitContext } from "../cluster-units/outcome.js";
 import { podPathOf, withTheirContainers } from "../cluster-units/pod-arguments.js";
 import { poll, type WaitOptions } from "../cluster-units/wait.js";

@@ -1,6 +1,6 @@
 import type { DeploymentPlan, DownRequest } from "@flotilla/client";
 import type { Project, Service } from "@flotilla/compose";
-import { ifAbsent } from "@flotilla/deploy/internal";
+import { ifAbsent } from "@flotilla/deploy/internal/light";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";

@@ -4,7 +4,7 @@ import type {
   RollbackRequest,
   SubmittedDeployment,
 } from "@flotilla/client";
-import { requireUpdated } from "@flotilla/deploy/internal";
+import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { confirm } from "../../input/confirm.js";

@@ -1,5 +1,5 @@
 import { type ContainerChange, refusalOf } from "@flotilla/client/docker";
-import { requireUpdated } from "@flotilla/deploy/internal";
+import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import {
   type DockerContainer,

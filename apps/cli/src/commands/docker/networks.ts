@@ -7,7 +7,7 @@ import {
   NETWORK_RECORD_SUFFIX,
   networkId,
 } from "@flotilla/client/docker";
-import { createdNetworks, ifAbsent } from "@flotilla/deploy/internal";
+import { createdNetworks, ifAbsent } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import { withDetails } from "../../containers/details.js";
 import { checkName, listContainers } from "../../containers/names.js";

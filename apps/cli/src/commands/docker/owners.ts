@@ -1,5 +1,5 @@
 import type { Client } from "@flotilla/client";
-import { ifAbsent } from "@flotilla/deploy/internal";
+import { ifAbsent } from "@flotilla/deploy/internal/light";
 
 /** Returns a function that gives the project of a network or a volume. */
 export async function readOwners(

@@ -2,7 +2,7 @@ import { devNull } from "node:os";
 import { Readable } from "node:stream";
 import { loadProject, type Project } from "@flotilla/compose";
 import { convertProject, localFiles } from "@flotilla/compose/convert";
-import { externalRestrictions } from "@flotilla/deploy/internal";
+import { externalRestrictions } from "@flotilla/deploy/internal/light";
 import { Option } from "commander";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { findNetwork } from "@flotilla/client/docker";
-import { readSnapshot, requireUpdated } from "@flotilla/deploy/internal";
+import { readSnapshot, requireUpdated } from "@flotilla/deploy/internal/light";
 import { unitPrefix } from "@flotilla/internal/compose";
 import type { Context } from "../../command-context.js";
 import { checkName, containersIn, getContainer, isExpired } from "../../containers/names.js";

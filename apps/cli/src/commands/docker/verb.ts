@@ -1,5 +1,5 @@
 import { ClientError } from "@flotilla/client";
-import { DeployError } from "@flotilla/deploy/internal";
+import { DeployError } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import { CliError, Exit, errorText } from "../../errors.js";
 import { toCliError } from "../../output/printable-errors.js";

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, ClientError, type NetworkSubnet } from "@flotilla/client";
-import { ifAbsent } from "@flotilla/deploy/internal";
+import { ifAbsent } from "@flotilla/deploy/internal/light";
 import { allSettled } from "../all-settled.js";
 import type { SavedNetwork } from "../plan/networks.js";
 

@@ -1,5 +1,5 @@
 import type { PlannedUp } from "@flotilla/deploy/internal";
-import { migrateDirectory } from "@flotilla/deploy/internal";
+import { migrateDirectory } from "@flotilla/deploy/internal/light";
 import { reserveAtBoot } from "../boot-routes.js";
 import { planCreation } from "../cluster/projects.js";
 import type { VolumeTransfer } from "../data/index.js";

@@ -1,6 +1,6 @@
 import { ClientError } from "@flotilla/client";
 import { ComposeError } from "@flotilla/compose";
-import { DeployError } from "@flotilla/deploy/internal";
+import { DeployError } from "@flotilla/deploy/internal/light";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { bytes } from "../../output/times.js";

@@ -6,7 +6,7 @@
  * 3. The journal records the step `start`. Only then do Docker's containers get their restart policies.
  */
 
-import { ifAbsent } from "@flotilla/deploy/internal";
+import { ifAbsent } from "@flotilla/deploy/internal/light";
 import { CliError } from "../../errors.js";
 import { forProjects } from "../all-settled.js";
 import { reserveAtBoot } from "../boot-routes.js";

@@ -1,5 +1,5 @@
 import type { DeploymentPlan, DeploymentRequest } from "@flotilla/client";
-import { requireUpdated } from "@flotilla/deploy/internal";
+import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import { printWarning } from "../../output/warnings.js";
 

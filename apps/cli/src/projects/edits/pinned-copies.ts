@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { Client } from "@flotilla/client";
 import type { BindPlan } from "@flotilla/compose/convert";
 import type { ReadProject } from "@flotilla/deploy/internal";
-import { ifAbsent } from "@flotilla/deploy/internal";
+import { ifAbsent } from "@flotilla/deploy/internal/light";
 
 /** The most entries of one pinned directory that are examined. */
 const ENTRIES_MAX = 2_000;

@@ -1,0 +1,18 @@
+/**
+ * The parts of `./internal` that load neither Compose nor the builder, for the commands that need neither.
+ * This entry point carries no promise: any release may change or remove its names.
+ *
+ * @module
+ */
+export { awaitCleanup } from "./await-cleanup.js";
+export { localMachine } from "./data/local-machine.js";
+export { DeployError } from "./errors.js";
+export { implicitBuildArgs, sentContexts } from "./images/build-inputs.js";
+export { findCredentials } from "./images/credentials.js";
+export { createdNetworks } from "./project/created-networks.js";
+export { externalRestrictions } from "./project/external-networks.js";
+export { ifAbsent } from "./project/ownership.js";
+export { migrateDirectory, rememberedOptions } from "./project/remembered.js";
+export { readSnapshot, type Snapshot } from "./project/snapshot.js";
+export { requireUpdated } from "./require-updated.js";
+export type { TransferObserver } from "./transfer.js";
