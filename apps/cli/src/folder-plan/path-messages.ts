@@ -16,7 +16,10 @@ export const FOLDER_TERMS: PathTerms = {
   setting: (path, treatment) => `Bind=${path} ${treatment} in [X-Folder]`,
   deploy: "deploy",
   down: () => "flotilla destroy on the folder",
-  stop: ({ instances }) => `flotilla stop ${instances.join(" ")}`,
+  stop: ({ unit, instances }) =>
+    instances.length > 0
+      ? `flotilla stop ${instances.join(" ")}`
+      : `flotilla stop on each instance of ${unit}`,
 };
 
 /** The line that causes a problem. */

@@ -7,6 +7,7 @@ import { contextOf } from "../../test/context.js";
 import { container, folderWith } from "../../test/folder.js";
 import { prepareGenerated, summaryOf } from "../../test/generated-folders.js";
 import { errorText } from "../errors.js";
+import { FOLDER_TERMS } from "./path-messages.js";
 import { prepareFolder } from "./prepare.js";
 
 /** Those of the first 120 seeds that together have the most kinds of treatments and messages. */
@@ -34,7 +35,7 @@ function prepare(files: Record<string, string>, deployed = [], written: string[]
   return prepareFolder(context, folderWith(files));
 }
 
-// The file was recorded with 0.6.0. Another text of a unit would restart the deployed one.
+// The file was recorded with 0.6.0, except for the `host` mounts that it dropped. Another text of a unit would restart the deployed one.
 it.runIf(process.platform === "linux")(
   "gives generated folders the recorded units and messages",
   { timeout: 60_000 },
@@ -73,4 +74,15 @@ it.each([
 ])("names only the folder's file and line when it refuses %j", async (lines, cause) => {
   const prepared = prepare({ "app.container": container(lines), "state.db": "rows" });
   await expect(prepared).rejects.toThrow(new RegExp(`app\\.container:\\d: ${cause}`));
+});
+
+it("mounts a relative path that is bound as the host's", async () => {
+  const text = container("Volume=./x:/x\n[X-Folder]\nBind=./x host");
+  const { units } = await prepare({ "app.container": text });
+  expect(units[0].content.match(/^Volume=.*/gm)).toEqual([expect.stringMatching(/shop\/x:\/x$/)]);
+});
+
+it("names the template in the hint to stop instances that the folder does not list", () => {
+  const hint = FOLDER_TERMS.stop({ unit: "web@.service", instances: [] });
+  expect(hint).toBe("flotilla stop on each instance of web@.service");
 });

@@ -57,6 +57,8 @@ export async function planPaths(context: Context, inputs: PathInputs): Promise<P
   const binds = await data.binds(services);
   data.warnOfUnsentPaths(binds);
 
+  // Remove the written lines first. A planned line can equal one, and a draft adds no duplicate.
+  for (const mount of folder.mounts) if (isLocal(mount, binds)) mount.draft.remove(mount.line);
   for (const service of services) {
     const inPlace = binds.filter((bind) => bind.inPlace && bind.services.includes(service.service));
     const isHere = data.inPlaceHere(inPlace).length === inPlace.length;
@@ -70,7 +72,6 @@ export async function planPaths(context: Context, inputs: PathInputs): Promise<P
       if (mounted !== undefined) user.draft.add(SECTION, "Mounted", mounted);
     }
   }
-  for (const mount of folder.mounts) if (isLocal(mount, binds)) mount.draft.remove(mount.line);
   checkRewrittenUnits(folder, services);
 
   const files = services.flatMap(({ mounts }) => mounts).flatMap((mount) => mount.files);

@@ -1,12 +1,12 @@
 import type { SubmittedDeployment } from "@flotilla/client";
 import type { QueueTicket } from "@flotilla/client/internal";
-import { type UpContext, callOptions } from "../context.js";
+import { abortable } from "@flotilla/internal";
+import { callOptions, type UpContext } from "../context.js";
 import { reserve } from "../deployment/reservation.js";
 import { fetchImages } from "../images/fetch-images.js";
 import type { PlannedUp } from "./plan.js";
 import type { ProjectPlan } from "./project-plan.js";
 import type { UpSettings } from "./settings.js";
-import { abortable } from "@flotilla/internal";
 
 /** Tells whether the cluster lacks an image, an upload or a volume that the client must provide. */
 export function needsPreparation({ images, uploads, binds }: ProjectPlan): boolean {
