@@ -121,6 +121,7 @@ it("tells the cluster of files that do not load, except for a plan", async () =>
 it.each([
   [{ directory: "shop" }, "invalid-argument"],
   [{ directory: undefined }, "invalid-argument"],
+  [{ pull: "sometimes" }, "invalid-argument"],
   [{ scale: { web: 1.5 } }, "invalid-scale"],
   [{ scale: { web: -1 } }, "invalid-scale"],
 ])("refuses %j before it reads the cluster", async (options, code) => {

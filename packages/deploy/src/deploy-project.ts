@@ -103,9 +103,13 @@ function loadOptionsOf(options: DeployOptions): LoadOptions {
   return { ...given, ...rememberedOptions(given) };
 }
 
-/** Returns the settings that the options give. Throws for a count that is no whole number. */
+/** Returns the settings that the options give. Throws for a value that the types would refuse. */
 function settingsOf(options: DeployOptions): UpSettings {
   const { build, pull, wait, scale = {}, forceRecreate = false, removeOrphans = false } = options;
+  if (pull !== undefined && !["always", "missing", "never"].includes(pull)) {
+    const message = `cannot use pull: ${JSON.stringify(pull)}; it must be always, missing or never`;
+    throw new DeployError("invalid-argument", message);
+  }
   const replicas = new Map(Object.entries(scale));
   for (const [service, count] of replicas) {
     if (Number.isInteger(count) && count >= 0) continue;

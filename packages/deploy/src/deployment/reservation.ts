@@ -16,6 +16,8 @@ const RENEWAL_MS = 5_000;
 export interface Reservation extends AsyncDisposable {
   /** Aborts with the caller's signal, or once the reservation is found to be cancelled or expired. */
   readonly signal: AbortSignal;
+  /** Returns the error to throw for a failed step: `cancelled` if the reservation's end has caused it. */
+  explain(error: unknown): Promise<unknown>;
   /** The cluster has taken over, so disposal no longer cancels the deployment. */
   handOver(): void;
 }
@@ -62,6 +64,12 @@ export async function reserve(
     const message = deployment.failure?.message ?? `the up of project ${project} was cancelled`;
     lost.abort(new DeployError("cancelled", message));
   }
+  async function explain(error: unknown): Promise<unknown> {
+    if (!ClientError.is(error) || error.code !== "project-conflict") return error;
+    await quietly(renew());
+    if (!lost.signal.aborted) return error;
+    return new DeployError("cancelled", error.message, { hint: error.hint, cause: error });
+  }
   const renewal = setInterval(() => quietly(renew()), RENEWAL_MS);
   let cancelling: Promise<unknown> | undefined;
   function cancel(): Promise<unknown> {
@@ -78,6 +86,7 @@ export async function reserve(
   };
   return {
     signal: anySignal([signal, lost.signal]),
+    explain,
     handOver,
     async [Symbol.asyncDispose]() {
       if (isHeld) await cancel();

@@ -1,3 +1,4 @@
+import { ClientError } from "@flotilla/client";
 import { abortable } from "@flotilla/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { awaitCleanup } from "../await-cleanup.js";
@@ -44,6 +45,19 @@ it.each(["prepare", "set", "link", "relocate", "start"])(
     expect(cancel.mock.calls).toEqual([["shop", "1"]]);
   },
 );
+
+it.each([
+  ["cancelled", { name: "DeployError", code: "cancelled", message: "refused" }],
+  ["preparing", { name: "ClientError", code: "project-conflict" }],
+])("explains a conflict while the reservation is %s", async (phase, expected) => {
+  const deployments = { prepare: async () => ({ phase }), cancel: async () => undefined };
+  const read = { services: [], deployments: [], stored: { store: async () => undefined } };
+  const plan = { project: "shop", services: [], images: [], uploads: [{}], binds: [] };
+  const submit = () => Promise.reject(new ClientError("project-conflict", "refused"));
+  const ticket = { id: "1", markUsed() {}, submit };
+  const result = submitUp({ api: { deployments } }, { read, plan, request: {} }, ticket, {});
+  await expect(result).rejects.toMatchObject(expected);
+});
 
 it("waits 3 s for a cleanup that never ends", async () => {
   vi.useFakeTimers();

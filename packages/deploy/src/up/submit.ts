@@ -19,14 +19,12 @@ export function needsPreparation({ images, uploads, binds }: ProjectPlan): boole
  */
 export async function submitUp(
   context: UpContext,
-  { read, request, plan }: PlannedUp,
+  planned: PlannedUp,
   ticket: QueueTicket,
   settings: UpSettings,
 ): Promise<SubmittedDeployment> {
-  const { api } = context;
-  const { services, data, stored } = read;
-  const { project } = plan;
-  const { id } = ticket;
+  const { read, request, plan } = planned;
+  const { services, stored } = read;
   const after = read.deployments.at(-1)?.id ?? "";
   const files = services.flatMap((service) => service.files);
   if (!needsPreparation(plan) && stored.keepsAll(files)) {
@@ -36,10 +34,28 @@ export async function submitUp(
   // Reserve the project, so that no other deployment retags or deletes what is sent.
   const { copy } = request;
   const preparation = { after, services: changingServices(plan), ...(copy && { copy }) };
-  await using reservation = await reserve(context, project, id, preparation);
-  const { signal } = reservation;
+  await using reservation = await reserve(context, plan.project, ticket.id, preparation);
   ticket.markUsed();
+  try {
+    const submitted = await sendAndSubmit(context, planned, ticket, settings, reservation.signal);
+    reservation.handOver();
+    return submitted;
+  } catch (error) {
+    throw await reservation.explain(error);
+  }
+}
 
+/** Does the work for which the project is reserved. `signal` is the reservation's. */
+async function sendAndSubmit(
+  context: UpContext,
+  { read, request, plan }: PlannedUp,
+  ticket: QueueTicket,
+  settings: UpSettings,
+  signal: AbortSignal,
+): Promise<SubmittedDeployment> {
+  const { services, data, stored } = read;
+  const { project } = plan;
+  const { id } = ticket;
   if (plan.images.length > 0) {
     const imageOptions = { ...settings, project, deployment: id };
     await fetchImages({ ...context, signal }, plan.images, services, imageOptions);
@@ -49,6 +65,7 @@ export async function submitUp(
     );
   }
   signal.throwIfAborted();
+  const files = services.flatMap((service) => service.files);
   await stored.store(files, signal);
 
   // The submitted plan chooses the machine of each new volume. The deployment waits until they are filled.
@@ -57,9 +74,8 @@ export async function submitUp(
   if (hasNewVolumes) {
     await data.createVolumes(plan.binds, submitted.plan.homes);
     context.signal?.throwIfAborted();
-    await api.deployments.start(project, id, callOptions(context));
+    await context.api.deployments.start(project, id, callOptions(context));
   }
-  reservation.handOver();
   return submitted;
 }
 
