@@ -122,15 +122,15 @@ describe.runIf(canBackUp)(
       await expectMarks({ ro: after, rw: before });
     });
 
-    it("is restored as it was at the backup, and stays in place", async () => {
+    it("is restored if the project can write to it, and stays in place", async () => {
       const settings = ["--password-file", passwordFile(cluster), "--schedule=2099-01-01"];
       await cluster.ok("backup", "configure", join(cluster.root, "repository"), ...settings);
       const saved = await mark();
       await app.ok("flotilla backup run");
-      await mark();
+      const edited = await mark();
       await app.ok("flotilla backup restore --project all");
       await untilRunIn(cluster.api, "all-app@1", "true");
-      await expectMarks({ ro: saved, rw: saved });
+      await expectMarks({ ro: edited, rw: saved });
 
       const later = await mark();
       await expectMarks({ ro: later, rw: later });
