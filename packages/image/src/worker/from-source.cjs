@@ -32,6 +32,7 @@ module.exports = function bundle(entry) {
   const temporary = join(cache, randomUUID());
   mkdirSync(cache, { recursive: true });
   writeFileSync(temporary, contents);
+  // biome-ignore lint/plugin: only tests use this cache, and CommonJS cannot import replaceFile
   renameSync(temporary, path);
   bundles.set(entry, path);
   return path;

@@ -62,6 +62,7 @@ export class PoolFile {
       // links and extended attributes of existing volumes and backups.
       await this.#run("mkfs.btrfs", "--quiet", "--nodiscard", "--metadata", "single", unfinished);
       await syncPath(unfinished);
+      // biome-ignore lint/plugin: mkfs.btrfs fills the file, which is then synced
       await rename(unfinished, this.#file);
     } finally {
       await rm(unfinished, { force: true });
