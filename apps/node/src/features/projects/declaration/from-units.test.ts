@@ -33,6 +33,7 @@ const READINGS = [
 
 /** All other code reads fields, and takes names from `@flotilla/internal/compose`. */
 const EXCEPTIONS = {
+  "cli/src/folder-plan/placement-query.ts": "writes a unit to ask where it may run",
   "node/src/state/units/unit-models.ts": "turns a file into fields",
   "node/src/state/capabilities/quadlet-keys.ts": "finds the lines that release 0.5.0 refuses",
   "node/src/features/deployments/copies/isolate.ts": "rewrites the files of a copy",
@@ -43,7 +44,8 @@ const EXCEPTIONS = {
 
 /** Returns the keys that the converter writes, as alternatives of a regular expression. */
 function generatedKeys() {
-  const code = sourcesIn("../packages/compose/src/convert").map(codeOf).join("\n");
+  const folders = ["../packages/compose/src/convert", "../packages/compose/src/mounts"];
+  const code = folders.flatMap(sourcesIn).map(codeOf).join("\n");
   const keys = code.match(/(?<="(?:Unit|Pod|Container|Service|X-\w+)\.)\w+/g);
   return [...new Set(keys)].join("|");
 }
@@ -58,11 +60,13 @@ function codeOf(file) {
 }
 
 describe("generated text and names", () => {
-  it("are read only by those files of the daemon and the CLI that must", () => {
-    const readers = ["node/src", "cli/src"].flatMap(sourcesIn).filter((file) => {
-      const code = codeOf(file);
-      return READINGS.some(([pattern]) => pattern.test(code));
-    });
+  it("are read only by those files of the daemon and its clients that must", () => {
+    const readers = ["node/src", "cli/src", "../packages/deploy/src"]
+      .flatMap(sourcesIn)
+      .filter((file) => {
+        const code = codeOf(file);
+        return READINGS.some(([pattern]) => pattern.test(code));
+      });
     expect(readers.sort()).toEqual(Object.keys(EXCEPTIONS).sort());
   });
 
