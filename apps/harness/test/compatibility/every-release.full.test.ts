@@ -184,7 +184,9 @@ describe.runIf(hasRelease && canRunNetworkCluster && canRunIngress).each(WITH_CO
         expect(await project.ok(`${released} exec ${name}-web@1 sh -c '${read}'`)).toBe(
           "2\nsite\n",
         );
-        expect(await project.ok(`${released} compose ps`)).toMatch(/db.*\n.*web/);
+        // Since 0.6.0, ps shows a container by its container_name.
+        const both = /(db|store).*\n.*(web|site)/;
+        expect(await project.ok(`${released} compose ps`)).toMatch(both);
         await expectServed(name);
         await project.ok(`${released} compose down`);
       }
