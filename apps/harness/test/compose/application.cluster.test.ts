@@ -114,16 +114,16 @@ describe.runIf(canRunNetworkCluster && canRunIngress && hasServers)(
         depends_on: { db: { condition: "service_healthy" } },
         "x-flotilla": { job: true },
       };
-      project.write({ db: db("6s"), migrate }, { volumes: { data: {} } });
+      // With Docker's timing, each of these starts would outlast the test.
+      project.write({ db: db("1h"), migrate }, { volumes: { data: {} } });
       const output = await project.ok("up");
       const times = await project.ok("exec", "db", "cat", "/tmp/began", "/tmp/checks");
       const [began, firstCheck] = times.split("\n").map(Number);
-      expect(firstCheck - began).toBeGreaterThanOrEqual(4);
+      expect(firstCheck - began).toBeGreaterThanOrEqual(3);
       expect(output).toMatch(
-        /db-1: starting.*first health check runs after 6 s.*migrate-1: completed/s,
+        /db-1: starting.*first health check runs once it listens.*migrate-1: completed/s,
       );
-      // With Docker's timing, this update would outlast the test.
-      project.write({ db: db("1h"), migrate }, { volumes: { data: {} } });
+      project.write({ db: db("2h"), migrate }, { volumes: { data: {} } });
       expect(await project.ok("up", "db")).not.toContain("first health check");
       await project.ok("down", "-v");
     });

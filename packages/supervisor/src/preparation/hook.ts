@@ -31,6 +31,7 @@ export interface ImageRunConfig {
   readonly WorkingDir?: string | null | undefined;
   readonly StopSignal?: string | null | undefined;
   readonly Volumes?: Readonly<Record<string, object>> | null | undefined;
+  readonly ExposedPorts?: Readonly<Record<string, object>> | null | undefined;
   readonly Healthcheck?: ImageHealthcheck | null | undefined;
 }
 

@@ -12,6 +12,7 @@ import { backgroundTask } from "../../background-task.js";
 import { isTemporaryPath } from "../../state/data/local-data.js";
 import { isFromCompose } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
+import { exposedTcpPorts } from "./client-ports.js";
 import { hasSampledData, sampleData } from "./data-sample.js";
 import { type DataPlace, isFirstStart } from "./first-start.js";
 
@@ -47,6 +48,7 @@ const schema = v.object({
       sources: v.array(v.string()),
       isFirst: v.boolean(),
       intervalMs: v.number(),
+      exposed: v.optional(v.array(v.number())),
     }),
   ),
 });
@@ -102,7 +104,8 @@ export class FirstStarts implements PreparationHook {
         hasMoved: arrival !== undefined && arrival !== healthy[0]?.arrival,
       });
       const intervalMs = startIntervalOf(container, image);
-      const pending = { image: image.digest, sources, arrival, isFirst, intervalMs };
+      const exposed = exposedTcpPorts(Object.keys(image.config.ExposedPorts ?? {}));
+      const pending = { image: image.digest, sources, arrival, isFirst, intervalMs, exposed };
       if (!request.signal.aborted) this.#starts.set(name, pending);
       return { healthy, pending };
     });
@@ -119,6 +122,11 @@ export class FirstStarts implements PreparationHook {
     if (!this.#starts.has(unit)) this.#starts.set(unit, this.#read(unit).pending);
     const start = this.#starts.get(unit);
     return start?.isFirst ? start.intervalMs : undefined;
+  }
+
+  /** Returns the TCP ports that the image of a container in its first start exposes. */
+  exposedPorts(unit: string): readonly number[] {
+    return this.#starts.get(unit)?.exposed ?? [];
   }
 
   /** Records that a running container has passed its check. Never rejects. */

@@ -40,7 +40,11 @@ async function startWeb() {
 }
 
 /** Monitors the active web.service and records its restarts. */
-function watch(settings: Partial<HealthSettings>, wasHealthy = false) {
+function watch(
+  settings: Partial<HealthSettings>,
+  wasHealthy = false,
+  opennessOf = async () => "none",
+) {
   const restarts: string[] = [];
   const changes: boolean[] = [];
   const reasons: string[] = [];
@@ -61,6 +65,7 @@ function watch(settings: Partial<HealthSettings>, wasHealthy = false) {
       },
     },
     host: "127.0.0.1",
+    opennessOf,
     settingsOf: () => ({
       startup: [],
       liveness: [],
@@ -279,7 +284,7 @@ test.each(["startup", "liveness"])(
   },
 );
 
-test("a first start gets no early probe, and any other start does", async () => {
+test("a first start that does not listen gets no early probe, and any other start does", async () => {
   const [first, later] = await Promise.all([startWeb(), startWeb()]);
   const check = ({ port }) => ({
     liveness: [{ type: "http", port, path: "/" }],
@@ -298,4 +303,22 @@ test("a first start gets no early probe, and any other start does", async () => 
     firstStart: { ...firstStart, startPeriodMs: 600_000 },
   });
   await expect.poll(inPeriod.state).toBe("healthy");
+});
+
+test("a first start is probed once it listens, and those failures do not count", async () => {
+  const web = await startWeb();
+  web.statuses["/"] = 503;
+  const settings = {
+    liveness: [{ type: "http", port: web.port, path: "/" }],
+    startMs: 0,
+    failures: 1,
+    firstStart: { startPeriodMs: 0, startIntervalMs: 1, intervalMs: 600_000 },
+  };
+  let looks = 0;
+  const { state, restarts } = watch(settings, false, async () => (++looks > 2 ? "all" : "none"));
+  await expect.poll(web.asked).toBeGreaterThan(2);
+  expect(looks - web.asked()).toBeGreaterThanOrEqual(2);
+  expect([state(), restarts]).toEqual(["starting", []]);
+  web.statuses["/"] = 200;
+  await expect.poll(state).toBe("healthy");
 });

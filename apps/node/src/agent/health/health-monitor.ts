@@ -4,6 +4,8 @@ import type { HealthCheck } from "@flotilla/units";
 import type { Logger } from "pino";
 import { limited } from "../../limited.js";
 import { withOutput } from "./check-output.js";
+import type { Openness } from "./client-ports.js";
+import { FirstChecks } from "./first-checks.js";
 import { describeCheck, probe, type RunInSandbox } from "./probe.js";
 import { NO_PROBES, type ProbeLog, publishedStreak, withProbe } from "./probe-log.js";
 import { firstStartPauseMs, type MonitoredHealth } from "./settings.js";
@@ -24,6 +26,8 @@ export interface HealthMonitorOptions {
   /** A private directory for the pipes that capture a failing check's output. */
   readonly pipes?: string;
   readonly settingsOf: (unit: string, status: UnitStatus) => MonitoredHealth | undefined;
+  /** Tells whether a container in its first start listens for its clients. It must not reject. */
+  readonly opennessOf: (unit: string) => Promise<Openness>;
   /**
    * Whether an adopted unit was healthy under the previous flotillad. If so, it starts out healthy.
    */
@@ -83,7 +87,7 @@ export class HealthMonitor implements Disposable {
   readonly #states = new Map<string, HealthState>();
   readonly #probes = new Map<string, ProbeLog>();
   readonly #watched = new Map<string, AbortController>();
-  /** The pause before the first probe of each unit in its first start, in milliseconds. */
+  /** The longest pause before the first probe of each unit in its first start, in milliseconds. */
   readonly #firstPauses = new Map<string, number>();
   /** Restarts of each unit since its last long healthy period. */
   readonly #restarts = new Map<string, number>();
@@ -113,7 +117,7 @@ export class HealthMonitor implements Disposable {
   progress(unit: string): string | undefined {
     const ms = this.#firstPauses.get(unit);
     if (ms === undefined || this.state(unit) !== "starting") return undefined;
-    return `first start on this data; as in Docker, the first health check runs after ${ms / 1_000} s`;
+    return `first start on this data; the first health check runs once it listens, or after ${ms / 1_000} s`;
   }
 
   /** Whether the unit stays unhealthy despite repeated restarts. False once it recovers. */
@@ -234,18 +238,22 @@ export class HealthMonitor implements Disposable {
     let failures = 0;
     let healthyFrom: number | undefined;
     const began = performance.now();
-    if (firstStart && !watched.isLive)
-      await sleep(firstStartPauseMs(firstStart, 0), watched.signal);
+    let firstChecks =
+      firstStart && !watched.isLive ? new FirstChecks(firstStart, began) : undefined;
     while (!watched.signal.aborted) {
+      const kind = firstChecks && (await this.#untilFirstCheck(firstChecks, watched, began));
+      if (watched.signal.aborted) return;
+
       const probedAt = performance.now();
-      const isLast = probedAt >= countsFrom && failures + 1 >= settings.failures;
+      const counts = kind !== "early" && probedAt >= countsFrom;
+      const isLast = counts && failures + 1 >= settings.failures;
       const startedAt = Date.now();
       const reason = await this.#probe(liveness, watched, isLast);
       if (watched.signal.aborted) return;
 
       const result = { startedAt, endedAt: Date.now(), hasPassed: reason === undefined };
       const before = this.probes(watched.unit);
-      const probes = withProbe(before, result, probedAt >= countsFrom);
+      const probes = withProbe(before, result, counts);
       this.#probes.set(watched.unit, probes);
       if (publishedStreak(probes) !== publishedStreak(before)) {
         this.#options.onStreakChange?.(watched.unit);
@@ -262,7 +270,7 @@ export class HealthMonitor implements Disposable {
           this.resetRestarts(watched.unit);
         }
         if (liveness.length === 0) return;
-      } else if (probedAt >= countsFrom && ++failures >= settings.failures) {
+      } else if (counts && ++failures >= settings.failures) {
         failures = 0;
         healthyFrom = undefined;
         if (settings.restarts === false) this.#report(watched, `liveness check ${reason}`);
@@ -272,12 +280,33 @@ export class HealthMonitor implements Disposable {
       // probed at the normal interval.
       const settled = watched.isLive || (settings.restarts === false && this.#isUnhealthy(watched));
       const now = performance.now();
-      const soonMs = startingIntervalMs(now - began, countsFrom - began, now - probedAt);
-      const startingMs = firstStart
-        ? firstStartPauseMs(firstStart, now - began)
-        : Math.min(intervalMs, soonMs);
+      if (settled) firstChecks = undefined;
+      if (kind === "due") firstChecks?.endDueCheck(now);
+      const graceMs = firstChecks ? Infinity : countsFrom - began;
+      const soonMs = startingIntervalMs(now - began, graceMs, now - probedAt);
+      const startingMs = Math.min(firstChecks?.untilDueMs(now) ?? intervalMs, soonMs);
       await sleep(settled ? intervalMs : startingMs, watched.signal);
     }
+  }
+
+  /** Watches the ports of a container in its first start until it may be checked, and returns why it may. */
+  async #untilFirstCheck(
+    checks: FirstChecks,
+    { unit, signal }: Watched,
+    beganMs: number,
+  ): Promise<"due" | "early" | undefined> {
+    while (!signal.aborted) {
+      const lookedAt = performance.now();
+      const openness = await this.#options.opennessOf(unit);
+      const now = performance.now();
+      checks.observe(openness, now);
+      const kind = checks.next(now);
+      if (kind !== undefined) return kind;
+
+      const soonMs = startingIntervalMs(now - beganMs, Infinity, now - lookedAt);
+      await sleep(Math.min(checks.untilDueMs(now), soonMs), signal);
+    }
+    return undefined;
   }
 
   async #watchReadiness(watched: Watched): Promise<void> {

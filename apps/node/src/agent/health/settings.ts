@@ -5,11 +5,11 @@ import type { HealthSettings } from "@flotilla/units";
 export interface MonitoredHealth extends HealthSettings {
   /** If false, an unhealthy unit is reported and withdrawn from discovery, but keeps running. */
   readonly restarts?: boolean;
-  /** Until its first success, the check runs no earlier and no more often than in Docker. */
+  /** Until the container serves, the check runs no earlier and no more often than in Docker. */
   readonly firstStart?: FirstStartTiming;
 }
 
-/** The pauses before each probe of a first start, in milliseconds. */
+/** Docker's pauses before each probe of a first start, in milliseconds. */
 export interface FirstStartTiming {
   readonly startPeriodMs: number;
   /** During the start period. */

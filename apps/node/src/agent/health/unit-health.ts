@@ -1,8 +1,12 @@
 import type { UnitStatus } from "@flotilla/supervisor";
+import { formerPortsOf } from "../../state/rollouts/replacements.js";
 import { launchOf } from "../../state/runs/launch.js";
+import { unitStatus } from "../host/unit-status.js";
 import type { RunRecorder } from "../runs/run-recorder.js";
 import { gaveUp } from "../status/gave-up.js";
+import { openPorts, portsOf } from "../traffic/unit-ports.js";
 import { publishedState, type UnitContext } from "../unit-context.js";
+import { type Openness, opennessOf } from "./client-ports.js";
 import { HealthMonitor, type HealthState } from "./health-monitor.js";
 import { PodMonitor } from "./pod-monitor.js";
 import { healthSettings } from "./settings.js";
@@ -74,6 +78,7 @@ export class UnitHealth {
         const hasOwnInterval = container?.health.intervalMs !== undefined;
         return healthSettings(declared, healthCheck, { startIntervalMs, hasOwnInterval });
       },
+      opennessOf: (name) => this.#opennessOf(name),
       wasHealthy: (name) => publishedState(this.#context, name)?.health === "healthy",
       onChange: (name) => {
         if (this.checks.state(name) === "healthy") void firstStarts.noteHealthy(name);
@@ -83,6 +88,23 @@ export class UnitHealth {
       onStreakChange,
       log: log.child({ part: "health" }),
     });
+  }
+
+  /** Finds out whether a container listens on the ports that its clients will use. */
+  async #opennessOf(name: string): Promise<Openness> {
+    const { view, supervisor, files, firstStarts } = this.#context;
+    const status = unitStatus(supervisor, name);
+    if (status === undefined) return "none";
+
+    const ports = portsOf(status, files);
+    const clientPorts = {
+      routed: ports.routed,
+      // A pod's published ports do not say which container they are for.
+      published: ports.namespace === "own" ? ports.published : [],
+      exposed: firstStarts.exposedPorts(name),
+      former: formerPortsOf(view, name),
+    };
+    return opennessOf(clientPorts, await openPorts(ports));
   }
 
   #createPodMonitor(): PodMonitor {

@@ -1,5 +1,6 @@
 import { sleep } from "@flotilla/internal";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
+import { isFixedPort } from "./tcp-sockets.js";
 
 /** The dependencies of {@link SuccessorPorts}. */
 export interface SuccessorPortsOptions {
@@ -20,8 +21,6 @@ const POLL_MS = 100;
 const REST_MS = 5_000;
 /** How long after that its health check gets, before it is suspected of needing its clients. */
 const HEALTH_MS = 5_000;
-/** From here on, ports are mostly picked by the kernel, and differ at each start. */
-const EPHEMERAL_PORT_MIN = 32_768;
 
 /**
  * Finds out when the successor of a replaced unit accepts connections. Without a health check a unit
@@ -92,7 +91,7 @@ export class SuccessorPorts implements Disposable {
     while (!signal.aborted && performance.now() < untilMs) {
       const present = await this.#options.presentPorts(unit);
       if (hasAllPorts(former, present)) return;
-      if (present.some(isFixed)) untilMs = Math.min(untilMs, performance.now() + REST_MS);
+      if (present.some(isFixedPort)) untilMs = Math.min(untilMs, performance.now() + REST_MS);
       await sleep(POLL_MS, signal);
     }
   }
@@ -100,11 +99,9 @@ export class SuccessorPorts implements Disposable {
 
 /** Compares only the numbers of ports, because an update may have changed the ports themselves. */
 function hasAllPorts(former: readonly number[], present: readonly number[]): boolean {
-  return present.length > 0 && present.filter(isFixed).length >= former.filter(isFixed).length;
-}
-
-function isFixed(port: number): boolean {
-  return port < EPHEMERAL_PORT_MIN;
+  return (
+    present.length > 0 && present.filter(isFixedPort).length >= former.filter(isFixedPort).length
+  );
 }
 
 function isUp({ active }: UnitStatus): boolean {

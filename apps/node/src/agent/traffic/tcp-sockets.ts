@@ -1,18 +1,27 @@
 // Reads the TCP sockets of a process's network namespace. One that has exited has none.
 import { readFile } from "node:fs/promises";
 
-/** The local address, the local port and the state in a line of /proc/net/tcp. */
-const SOCKET = /^ *\d+: (\w+):(\w+) \S+ (\w+)/gm;
+/** The local address, the local port, the state and the inode in a line of /proc/net/tcp. */
+const SOCKET = /^ *\d+: (\w+):(\w+) \S+ (\w+)(?: +\S+){5} +(\d+)/gm;
 const LISTEN = "0A";
 /** ESTABLISHED, and CLOSE_WAIT, in which the client may still wait for its response. */
 const OPEN = ["01", "08"];
 /** 127.0.0.0/8, also mapped to IPv6, and ::1. Each group of four bytes is little-endian. */
 const LOOPBACK = /^(?:0{16}FFFF0000)?\w{6}7F$|^0{24}01000000$/;
+/** From here on, ports are mostly picked by the kernel, and differ at each start. */
+const EPHEMERAL_PORT_MIN = 32_768;
 
-interface TcpSocket {
+/** A TCP socket, with its local port. */
+export interface TcpSocket {
   readonly port: number;
   readonly state: string;
   readonly isLoopback: boolean;
+  readonly inode: number;
+}
+
+/** Tells whether a program has probably chosen a port itself. */
+export function isFixedPort(port: number): boolean {
+  return port < EPHEMERAL_PORT_MIN;
 }
 
 /** Counts the connections that were accepted so far. */
@@ -41,18 +50,23 @@ export async function listeningPorts(
   pid: number,
   { withLoopback = false }: { readonly withLoopback?: boolean } = {},
 ): Promise<number[]> {
-  const listeners = (await socketsOf(pid)).filter(
-    ({ state, isLoopback }) => state === LISTEN && (withLoopback || !isLoopback),
-  );
+  const all = await listenersOf(pid);
+  const listeners = all.filter(({ isLoopback }) => withLoopback || !isLoopback);
   return [...new Set(listeners.map(({ port }) => port))].sort((a, b) => a - b);
+}
+
+/** Returns the listening sockets. */
+export async function listenersOf(pid: number): Promise<TcpSocket[]> {
+  return (await socketsOf(pid)).filter(({ state }) => state === LISTEN);
 }
 
 async function socketsOf(pid: number): Promise<TcpSocket[]> {
   const text = `${await read(pid, "tcp")}${await read(pid, "tcp6")}`;
-  return [...text.matchAll(SOCKET)].map(([, address = "", port = "", state = ""]) => ({
+  return [...text.matchAll(SOCKET)].map(([, address = "", port = "", state = "", inode]) => ({
     port: Number.parseInt(port, 16),
     state,
     isLoopback: LOOPBACK.test(address),
+    inode: Number(inode),
   }));
 }
 
