@@ -82,6 +82,8 @@ export interface Pause {
   readonly containers?: readonly string[] | undefined;
   /** When it ends by itself, in milliseconds since 1970. It is rounded up to a second. */
   readonly untilMs: number;
+  /** How long each connection waits at most, from its first packet. By default, until the pause ends. */
+  readonly waitMs?: number | undefined;
 }
 
 /** The desired network of one host. */
@@ -174,11 +176,12 @@ export function checkState(state: HostState): void {
   state.pauses?.forEach(checkPause);
 }
 
-function checkPause({ addresses, ports, containers = [], untilMs }: Pause): void {
+function checkPause({ addresses, ports, containers = [], untilMs, waitMs = 1 }: Pause): void {
   [...addresses, ...containers].forEach(parseAddress);
   ports.forEach(checkPorts);
   for (const { ip = "::" } of ports) check(isIP(ip) !== 0 && !ip.includes("%"), ip, "an address");
   check(Number.isFinite(untilMs) && untilMs > 0, untilMs, "a time");
+  check(Number.isFinite(waitMs) && waitMs > 0, waitMs, "a duration");
 }
 
 /** Throws `invalid-argument` unless the numbers and the protocol are valid. */

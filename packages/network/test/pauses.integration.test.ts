@@ -71,6 +71,21 @@ describe.skipIf(!canRun)("a pause", () => {
     expect(await askEveryWay()).toEqual(Array(4).fill("refused"));
   });
 
+  it("gives each connection its own deadline", async () => {
+    await removeDatabase();
+    site.pauses = [{ addresses: [SERVICE], ports: PORTS, untilMs: 4e12, waitMs: 2_000 }];
+    await site.apply();
+    expect(await askEveryWay()).toEqual(Array(4).fill("refused"));
+    expect(await askEveryWay(BRIEFLY)).toEqual(Array(4).fill("silence"));
+
+    site.pauses = [{ addresses: [SERVICE], ports: PORTS, untilMs: 4e12, waitMs: 600_000 }];
+    await site.apply();
+    const patient = askEveryWay();
+    expect(await askEveryWay(BRIEFLY)).toEqual(Array(4).fill("silence"));
+    await startDatabase("next", "10.210.0.5");
+    expect(await patient).toEqual(Array(4).fill(expect.stringMatching(/^next /)));
+  });
+
   it("applies to a port only on the addresses that publish it", async () => {
     const on = (ip, host) => ({ ip, host, container: 80, count: 1, protocol: "tcp" });
     await pause(600_000, [on("127.0.0.1", 9000), on("::", 9001), on("::1", 9002)]);

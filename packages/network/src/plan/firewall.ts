@@ -18,7 +18,7 @@ import {
   serviceRangeOf,
 } from "../state.js";
 import { addressMap, baseChain, chain, type Entry, hashOf, set, verdictMap } from "./objects.js";
-import { pauseChain, TO_PAUSES } from "./pauses.js";
+import { pauseObjects, TO_PAUSES } from "./pauses.js";
 import { sourceObjects } from "./sources.js";
 import { planUpdate, type Table, withTable } from "./table.js";
 
@@ -58,7 +58,7 @@ export function planTable(state: HostState): Table {
     ...containerSets(facts),
     ...networkObjects(facts),
     ...serviceObjects(facts),
-    pauseChain(state),
+    ...pauseObjects(state),
     ...sourceObjects(state, facts.local),
     ...publishObjects(facts),
     ...subnetObjects(facts),

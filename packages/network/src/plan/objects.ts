@@ -18,6 +18,11 @@ export function set(name: string, type: string, keys: readonly string[]): Entry 
   return [`set ${name}`, { kind: "set", type, elements: new Map(keys.map((key) => [key, ""])) }];
 }
 
+/** Returns a set that rules fill with values of the expression `key`. */
+export function dynamicSet(name: string, key: string, size: number): Entry {
+  return [`set ${name}`, { kind: "set", type: key, elements: new Map(), dynamicSize: size }];
+}
+
 export function verdictMap(
   name: string,
   type: string,

@@ -13,6 +13,8 @@ export interface NamedSet {
   readonly kind: "set" | "map";
   readonly type: string;
   readonly elements: ReadonlyMap<string, string>;
+  /** Rules add up to this many elements, which expire. `type` is then the expression of their key. */
+  readonly dynamicSize?: number;
 }
 
 /** The contents of the nftables table, by `KIND NAME`, such as `chain input`. */
@@ -52,7 +54,8 @@ export function planUpdate(before: KnownTable, after: Table): TableUpdate {
         : changeElements(id, known as NamedSet | undefined, wanted);
     if (known === undefined) {
       phases.declare.push([`add ${object}${declaration(wanted)}`]);
-      if (before.has(id)) phases.clear.push([`flush ${object}`]);
+      const isFilledByRules = wanted.kind !== "chain" && wanted.dynamicSize !== undefined;
+      if (before.has(id) && !isFilledByRules) phases.clear.push([`flush ${object}`]);
     } else if (clear.length + fill.length === 0) continue;
     phases.clear.push(clear);
     phases.fill.push(fill);
@@ -108,8 +111,11 @@ function changeElements(id: string, known: NamedSet | undefined, { elements }: N
 }
 
 function declaration(object: Chain | NamedSet): string {
-  if (object.kind !== "chain") return ` { type ${object.type}; }`;
-  return object.hook === undefined ? "" : ` { type ${object.hook}; policy accept; }`;
+  if (object.kind === "chain") {
+    return object.hook === undefined ? "" : ` { type ${object.hook}; policy accept; }`;
+  }
+  if (object.dynamicSize === undefined) return ` { type ${object.type}; }`;
+  return ` { typeof ${object.type}; flags dynamic, timeout; size ${object.dynamicSize}; }`;
 }
 
 function qualified(id: string): string {

@@ -7,13 +7,14 @@ import { finishRequests } from "../traffic/requests-in-progress.js";
 import { serverOf } from "../traffic/unit-server.js";
 import type { UnitTraffic } from "../traffic/unit-traffic.js";
 import { DependantsFirst } from "./dependants-first.js";
+import { LingeringStreams } from "./lingering-streams.js";
 import { type PlannedStop, Replacements, type ReplacementsOptions } from "./replacements.js";
 import { workersHaveStopped } from "./workers-first.js";
 
 /** The dependencies of {@link UnitStops}. */
 export interface UnitStopsOptions extends ReplacementsOptions {
   readonly pods: Pick<PodMonitor, "podOf" | "containersOf">;
-  readonly traffic: Pick<UnitTraffic, "whileWithdrawn" | "pause">;
+  readonly traffic: Pick<UnitTraffic, "whileWithdrawn" | "pause" | "serving">;
   /** Returns the hash of the file that a unit was loaded with. */
   readonly loadedHash: (name: string) => string | undefined;
   /** Saves the view on disk. */
@@ -27,10 +28,12 @@ export interface UnitStopsOptions extends ReplacementsOptions {
  * 2. A `start-first` service gets an extra instance.
  * 3. Dependants that leave the machine with it go first.
  * 4. The unit is taken out of traffic, and requests in progress finish.
+ * 5. If the unit then does not stop by itself, its remaining streams are closed.
  */
 export class UnitStops implements Disposable {
   readonly #options: UnitStopsOptions;
   readonly #replacements: Replacements;
+  readonly #streams: LingeringStreams;
   readonly #order = new DependantsFirst();
   /** The restarts that have not stopped their unit yet. */
   readonly #restarts = new Map<string, Promise<JobResult>>();
@@ -38,6 +41,10 @@ export class UnitStops implements Disposable {
   constructor(options: UnitStopsOptions) {
     this.#options = options;
     this.#replacements = new Replacements(options);
+    this.#streams = new LingeringStreams({
+      ...options,
+      serving: options.traffic.serving,
+    });
   }
 
   /**
@@ -65,6 +72,7 @@ export class UnitStops implements Disposable {
 
   [Symbol.dispose](): void {
     this.#replacements[Symbol.dispose]();
+    this.#streams[Symbol.dispose]();
   }
 
   async #restart(name: string, mayStartFirst: boolean): Promise<JobResult> {

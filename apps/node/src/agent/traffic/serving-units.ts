@@ -28,6 +28,7 @@ export class ServingUnits implements Disposable {
   #sink: ServingSink | undefined;
   #pause: ((unit: string) => Promise<void>) | undefined;
   #hasOtherReplica: (unit: string) => boolean = () => true;
+  #listAddresses: () => readonly string[] = () => [];
 
   constructor(options: ServingUnitsOptions) {
     this.#options = options;
@@ -50,6 +51,16 @@ export class ServingUnits implements Disposable {
     this.#pause = pause;
   }
 
+  /** Supplies the answer of {@link containerAddresses}. */
+  listAddressesWith(list: () => readonly string[]): void {
+    this.#listAddresses = list;
+  }
+
+  /** Returns the addresses of the containers that can reach those of this machine. */
+  containerAddresses(): ReadonlySet<string> {
+    return new Set(this.#listAddresses());
+  }
+
   /** Resolves once the new connections of a withdrawn unit wait for its successor. */
   async pause(unit: string): Promise<void> {
     // A container with published ports but no name was not withdrawn.
@@ -59,6 +70,11 @@ export class ServingUnits implements Disposable {
 
   isServing(unit: string): boolean {
     return this.#running.has(unit) && !this.isWithdrawn(unit) && this.#options.isReady(unit);
+  }
+
+  /** Tells whether another container serves one of a unit's service addresses. */
+  hasOtherReplica(unit: string): boolean {
+    return this.#hasOtherReplica(unit);
   }
 
   isWithdrawn(unit: string): boolean {

@@ -84,3 +84,11 @@ export function networkRevision(view: Pick<ClusterView, "versionOf" | "machinesV
 function subnetPrefix(view: NetworkView, machine: string): string | undefined {
   return view.records.subnet.get(machine)?.value.subnet.replace(/\d+\/\d+$/, "");
 }
+
+/** Returns all addresses of the containers in a view, also those in their networks' own subnets. */
+export function containerAddresses(view: NetworkView): string[] {
+  return [...view.records.attachment.values()].flatMap(({ value }) => [
+    value.address,
+    ...value.networks.flatMap(({ own }) => own?.address ?? []),
+  ]);
+}

@@ -8,6 +8,7 @@ import { isConfined } from "../../state/capabilities/confined.js";
 import { isInCopy } from "../../state/units/copy-pin.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
+import { containerAddresses } from "./attachments.js";
 import { acquireHost } from "./availability.js";
 import { NetworkController } from "./controller/network-controller.js";
 import { clusterFindings, errorFinding, machineFindings } from "./findings.js";
@@ -104,6 +105,7 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
       }
       network?.onChange(() => advertise(context, parts, network));
       parts.units.serving.pauseWith(async (unit) => network?.pause(unit));
+      parts.units.serving.listAddressesWith(() => containerAddresses(context.view));
       parts.units.successorPorts.onStillUnhealthy((unit) => network?.admitClients(unit));
       network?.up({ apiPort: parts.api.address.port, isUp: (unit) => isUp(parts, unit) });
     },

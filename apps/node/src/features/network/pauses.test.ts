@@ -27,7 +27,14 @@ function on(machine: string) {
 
 it("pauses from the withdrawal until the successor is healthy", () => {
   const { plan } = on("m1");
-  const paused = [{ addresses: [SERVICE], ports: expect.arrayContaining([PORT]), untilMs: 35_000 }];
+  const paused = [
+    {
+      addresses: [SERVICE],
+      ports: expect.arrayContaining([PORT]),
+      untilMs: 335_000,
+      waitMs: 30_000,
+    },
+  ];
   const successor = { address: "10.210.0.3" };
   expect(plan([container({ healthy: true })])).toEqual([]);
   expect(plan([container()], { nowMs: 5_000 })).toMatchObject(paused);
@@ -43,10 +50,11 @@ it("pauses nothing for a container that has stopped or crashed", () => {
 it("ends at the time limit, and begins again only for another replacement", () => {
   const { plan } = on("m2");
   expect(plan([])).toHaveLength(1);
-  expect(plan([], { nowMs: 30_000 })).toEqual([]);
-  expect(plan([], { nowMs: 31_000 })).toEqual([]);
+  expect(plan([], { nowMs: 329_000 })).toHaveLength(1);
+  expect(plan([], { nowMs: 330_000 })).toEqual([]);
+  expect(plan([], { nowMs: 331_000 })).toEqual([]);
   plan([], { replacements: [] });
-  expect(plan([], { nowMs: 40_000 })).toMatchObject([{ untilMs: 70_000 }]);
+  expect(plan([], { nowMs: 400_000 })).toMatchObject([{ untilMs: 730_000 }]);
 });
 
 it("pauses only the container's own ports while another replica serves", () => {

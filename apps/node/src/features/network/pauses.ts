@@ -1,4 +1,5 @@
 import type { Pause } from "@flotilla/network";
+import { START_TIMEOUT_MS } from "../../state/placement/arrivals.js";
 import type { Replacement } from "../../state/rollouts/replacements.js";
 import type { Attachment, NetworkView } from "./attachments.js";
 import { collide, type HostPorts } from "./host-ports.js";
@@ -22,11 +23,15 @@ export interface PauseFacts {
   readonly nowMs: number;
 }
 
-type Targets = Omit<Pause, "untilMs">;
+type Targets = Omit<Pause, "untilMs" | "waitMs">;
+
+/** How long a pause lasts beyond one connection's wait. No record ends while the cluster has no leader. */
+const PAUSE_MS_MAX = START_TIMEOUT_MS;
 
 /** Decides at which of this machine's addresses and ports new connections wait for a replacement. */
 export class Pauses {
   readonly #machineId: string;
+  readonly #waitMs: number;
   readonly #deadlines: WaitDeadlines;
   /** The old container of each replacement, by `UNIT/MACHINE`. Its record is deleted when it stops. */
   #former = new Map<string, Attachment | undefined>();
@@ -35,7 +40,8 @@ export class Pauses {
 
   constructor(machineId: string, waitMs: number) {
     this.#machineId = machineId;
-    this.#deadlines = new WaitDeadlines(waitMs);
+    this.#waitMs = waitMs;
+    this.#deadlines = new WaitDeadlines(PAUSE_MS_MAX + waitMs);
   }
 
   /**
@@ -50,6 +56,7 @@ export class Pauses {
   /** Returns the present pauses. */
   plan(facts: PauseFacts): Pause[] {
     const { attachments, nowMs } = facts;
+    const waitMs = this.#waitMs;
     const replacements = facts.replacements.map(({ unit, machine, record }) => ({
       unit: record.pod ?? unit,
       machine,
@@ -65,7 +72,7 @@ export class Pauses {
     }
 
     const deadlines = this.#deadlines.update(wanted.keys(), nowMs);
-    return [...deadlines].map(([key, untilMs]) => ({ ...wanted.get(key)!, untilMs }));
+    return [...deadlines].map(([key, untilMs]) => ({ ...wanted.get(key)!, untilMs, waitMs }));
   }
 
   #rememberContainers(replacements: readonly Replaced[], attachments: readonly Attachment[]): void {

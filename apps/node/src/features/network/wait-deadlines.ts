@@ -1,5 +1,5 @@
 /**
- * Limits how long clients wait for each replacement. It uses only this machine's clock, because no
+ * Limits how long each replacement affects its clients. It uses only this machine's clock, because no
  * record ends while the cluster has no leader.
  */
 export class WaitDeadlines {

@@ -83,7 +83,7 @@ export function afterWaiting({ gates }: Forwarding, folder: string, routes: obje
     transport: {
       protocol: "http",
       keep_alive: { enabled: false },
-      // This ends the wait if the daemon hangs.
+      // The request's own deadline. The gate stays for as long as the replacement takes.
       response_header_timeout: `${gates.waitMs}ms`,
     },
   };

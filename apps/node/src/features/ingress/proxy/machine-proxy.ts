@@ -13,7 +13,6 @@ import { PassLoop } from "../../../pass-loop.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
-import { WaitDeadlines } from "../../network/index.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { ACCESS_LOG } from "../logs/log-files.js";
 import { loggerNames } from "../logs/serving-projects.js";
@@ -106,7 +105,6 @@ export class MachineProxy {
   readonly #paths: ProxyPaths;
   readonly #files: BackendFiles;
   readonly #gates: RequestGates;
-  readonly #deadlines: WaitDeadlines;
   readonly #outgoing = new OutgoingBackends();
   readonly #keyCache: KeyCache;
   readonly #logins: LoginCache;
@@ -128,7 +126,6 @@ export class MachineProxy {
     const offset = Number.parseInt(options.machineId.slice(0, 6), 16) || 0;
     this.#files = new BackendFiles(this.#paths.backends, offset);
     this.#gates = new RequestGates(this.#paths.gates);
-    this.#deadlines = new WaitDeadlines(options.waitMs);
     this.#keyCache = new KeyCache((id) => options.fetchKey(id, this.#closing.signal));
     this.#logins = new LoginCache((id) => options.fetchKey(id, this.#closing.signal));
     this.hook = {
@@ -228,7 +225,7 @@ export class MachineProxy {
       served: this.#problem ? undefined : this.#session?.served,
     });
     const nowMs = performance.now();
-    const gated = new Set(this.#deadlines.update(plan.awaited, nowMs).keys());
+    const gated = plan.awaited;
     if (gated.size > 0 && this.#session?.withoutGates) {
       this.#session.withoutGates = false;
       this.#loops[1]?.wake();
