@@ -34,6 +34,14 @@ export function keepStates(step: Step, { results }: Recording): Imitation {
   return { before, after };
 }
 
+/** Stops and starts the containers that run, as a move does. */
+export function restartAll(step: Step, { results }: Recording): Imitation {
+  if (step.kind !== "move") return {};
+  const containers = Object.entries(results.at(-1)?.containers ?? {});
+  const running = containers.filter(([, { process }]) => process).map(([name]) => name);
+  return { after: running.length > 0 ? [`docker restart ${running.join(" ")}`] : [] };
+}
+
 /** Whether a container runs, and its mounted configuration was written after its start. */
 function hasEditedConfig(target: Target, { history, results }: Recording): boolean {
   if (!history.projects[target.project]?.services[target.service]?.config) return false;

@@ -3,8 +3,10 @@ import { dockerUnavailable } from "@flotilla/test-support";
 import { flotilla } from "../bench/docker/sides.js";
 import { findRelease } from "../bench/release.js";
 import { REPOSITORY } from "../cluster/executables.js";
+import { besideDocker } from "./both-engines.js";
 import { generate } from "./history/generate.js";
 import type { History } from "./history/history.js";
+import { withMoves } from "./history/moves.js";
 import { scriptOf } from "./history/script.js";
 import { shrink } from "./history/shrink.js";
 import { type Options, parseOptions, USAGE } from "./options.js";
@@ -46,14 +48,16 @@ async function printShrunk(
 
 /** Compares one seed, prints the result, and returns whether the sides agree. */
 async function compareSeed(pair: Pair, seed: number, options: Options): Promise<boolean> {
-  const { history, findings } = await pair.compare(generate(seed), options);
+  const planned = options.moves ? withMoves(generate(seed), seed) : generate(seed);
+  const { history, findings } = await pair.compare(planned, options);
   if (findings.length === 0) {
     console.log(`Seed ${seed}: no unlisted difference in ${history.steps.length} steps`);
     return true;
   }
 
-  for (const finding of findings) {
-    console.log(`Seed ${seed}: ${describe(finding)}\n${indent(finding.output)}`);
+  for (const [index, finding] of findings.entries()) {
+    console.log(`Seed ${seed}: ${describe(finding)}`);
+    if (finding.steps !== findings[index + 1]?.steps) console.log(indent(finding.output));
   }
   if (!options.shrinks) {
     console.log(scriptOf({ ...history, steps: history.steps.slice(0, findings.at(-1)!.steps) }));
@@ -72,7 +76,8 @@ async function main(options: Options): Promise<number> {
   const problem = dockerUnavailable();
   if (problem !== undefined) throw new Error(problem);
   const root = options.release ? await findRelease(options.release) : REPOSITORY;
-  const side = flotilla({ name: "Flotilla", root, node: process.execPath });
+  const alone = flotilla({ name: "Flotilla", root, node: process.execPath });
+  const side = options.moves ? besideDocker(alone) : alone;
   const pairs = Array.from({ length: options.jobs }, () => new Pair(side));
   const waiting = [...options.seeds];
   let agreeing = 0;

@@ -10,6 +10,7 @@ Runs generated histories under Docker Compose and under Flotilla. It needs root.
   --seeds N         number of seeds if none is named, from SEED or a random one (default: 4)
   --jobs N          number of seeds to run concurrently (default: 4)
   --time SECONDS    begin no further seed after this time (default: no limit)
+  --move            begin under Docker, move to Flotilla at a random step, and go back later
   --release COMMIT  compare an earlier release, or the built checkout in a directory
   --aspects REGEX   compare only the aspects that match, and what runs
   --settle SECONDS  time that Flotilla may be idle before it has Docker's state (default: 20)
@@ -21,6 +22,7 @@ export interface Options extends ReplayOptions {
   readonly jobs: number;
   readonly timeMs: number;
   readonly release: string | undefined;
+  readonly moves: boolean;
   readonly shrinks: boolean;
 }
 
@@ -38,6 +40,7 @@ export function parseOptions(args: string[]): Options {
       seeds: { type: "string", default: "4" },
       jobs: { type: "string", default: "4" },
       time: { type: "string" },
+      move: { type: "boolean", default: false },
       release: { type: "string" },
       aspects: { type: "string", default: "" },
       settle: { type: "string", default: "20" },
@@ -53,6 +56,7 @@ export function parseOptions(args: string[]): Options {
     release: values.release,
     aspects: new RegExp(values.aspects),
     settleMs: positive("--settle", values.settle) * 1_000,
+    moves: values.move,
     shrinks: !values["no-shrink"],
   };
 }

@@ -1,6 +1,7 @@
 import { DOCKER, type Side } from "../bench/docker/sides.js";
 import { cached } from "./cache.js";
 import type { History } from "./history/history.js";
+import { engineAfter } from "./history/moves.js";
 import { cleanupScript, setupScript } from "./history/script.js";
 import { record } from "./record.js";
 import { type Finding, type ReplayOptions, replay } from "./replay.js";
@@ -37,6 +38,9 @@ export class Pair implements AsyncDisposable {
     const findings = await this.#use(this.#flotilla, planned, (server) =>
       replay(server, recording, options),
     );
+    // A history that has ended early, or in Flotilla, leaves projects that Docker cannot remove.
+    const isStranded = findings.length > 0 || engineAfter(recording.history.steps) !== "Docker";
+    if (this.#flotilla.hasDocker && isStranded) await this.#discard(this.#flotilla);
     return { history: recording.history, findings };
   }
 

@@ -3,7 +3,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { waitFor } from "@flotilla/test-support";
 import { containerOf, type History, type Step, targetsOf } from "./history/history.js";
-import type { Imitation } from "./imitations.js";
+import { engineAfter } from "./history/moves.js";
+import { type Imitation, restartAll } from "./imitations.js";
 import { INTENDED } from "./intended.js";
 import type { Facts } from "./observe/facts.js";
 import { Observer } from "./observe/observer.js";
@@ -48,7 +49,7 @@ function settle(observer: Observer): Promise<Facts> {
 
 /** Whether all services of a project run, and an `up` has applied its last edit. */
 function isDeployed(project: string, { history, results }: Recording): boolean {
-  const steps = history.steps.filter((step) => step.kind !== "reboot" && step.project === project);
+  const steps = history.steps.filter((step) => "project" in step && step.project === project);
   const edited = steps.findLastIndex((step) => step.kind === "edit" || step.kind === "write");
   const applied = steps.findLastIndex(
     (step) => step.kind === "compose" && step.command === "up -d" && !step.service,
@@ -60,6 +61,11 @@ function isDeployed(project: string, { history, results }: Recording): boolean {
   );
 }
 
+function isDown(project: string, { history, results }: Recording): boolean {
+  const own = targetsOf(history.projects).filter((target) => target.project === project);
+  return own.every((target) => results.at(-1)?.containers[containerOf(target)] === undefined);
+}
+
 /** Whether a step is possible now. */
 function applies(step: Step, soFar: Recording): boolean {
   switch (step.kind) {
@@ -67,6 +73,10 @@ function applies(step: Step, soFar: Recording): boolean {
       return soFar.results.at(-1)?.containers[containerOf(step)]?.["process"] !== undefined;
     case "failed update":
       return isDeployed(step.project, soFar);
+    case "compose":
+      return step.command !== "create" || isDown(step.project, soFar);
+    case "move":
+      return step.to !== engineAfter(soFar.history.steps);
     default:
       return true;
   }
@@ -74,6 +84,7 @@ function applies(step: Step, soFar: Recording): boolean {
 
 function imitationOf(step: Step, soFar: Recording): Required<Imitation> {
   const all = INTENDED.flatMap(({ imitate }) => imitate?.(step, soFar) ?? []);
+  all.push(restartAll(step, soFar));
   return {
     before: all.flatMap(({ before }) => before ?? []),
     after: all.flatMap(({ after }) => after ?? []),

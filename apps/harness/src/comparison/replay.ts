@@ -1,12 +1,13 @@
 // Runs a recorded history under Flotilla, and compares each step's result with Docker's.
 import { setTimeout as sleep } from "node:timers/promises";
-import { projectsAfter } from "./history/history.js";
+import { type History, projectsAfter } from "./history/history.js";
 import { INTENDED } from "./intended.js";
-import { type Difference, differencesOf } from "./observe/facts.js";
+import { type Difference, differencesOf, type Facts } from "./observe/facts.js";
 import { Observer } from "./observe/observer.js";
 import { isBusy } from "./observe/processes.js";
-import type { Recording } from "./record.js";
-import type { Server } from "./server.js";
+import type { Recorded, Recording } from "./record.js";
+import type { Outcome, Server } from "./server.js";
+import { sinceMove } from "./since-move.js";
 
 /** A container that must stay stopped gets this long to start. A later start shows in the next step. */
 const QUIET_MS = 1_000;
@@ -57,6 +58,26 @@ async function lasting(
   return compare();
 }
 
+/** Carries out a step. Until a move and after the way back, Docker runs the imitations here too. */
+async function perform(
+  server: Server,
+  history: History,
+  index: number,
+  { imitation }: Recorded,
+): Promise<Outcome> {
+  const imitates = server.engine === "Docker" && history.steps[index]!.kind !== "move";
+  for (const command of imitates ? imitation.before : []) await server.run(command);
+  const outcome = await server.perform(history, index);
+  for (const command of imitates ? imitation.after : []) await server.run(command);
+  return outcome;
+}
+
+/** Returns the comparable part of the last observation. There is one for each step so far. */
+function comparable({ steps }: History, observations: readonly Facts[]): Facts {
+  const move = steps.slice(0, observations.length).findLastIndex(({ kind }) => kind === "move");
+  return move < 0 ? observations.at(-1)! : sinceMove(observations.slice(move));
+}
+
 /** Returns the first unintended difference in each aspect. It stops once the two sides have diverged. */
 export async function replay(
   server: Server,
@@ -68,10 +89,12 @@ export async function replay(
   const isWanted = ({ aspect }: Difference): boolean =>
     (DIVERGING.includes(aspect) || aspects.test(aspect)) &&
     !findings.some((found) => found.aspect === aspect);
+  const recorded = results.map(({ containers }) => containers);
+  const observed: Facts[] = [];
   let printed = "";
 
   for (const [index, docker] of results.entries()) {
-    const flotilla = await server.perform(history, index);
+    const flotilla = await perform(server, history, index, docker);
     printed += flotilla.output;
     const context = {
       step: history.steps[index]!,
@@ -79,8 +102,9 @@ export async function replay(
       output: flotilla.output,
       printed,
     };
+    const intended = server.engine === "Flotilla" ? INTENDED : [];
     const isUnlisted = (difference: Difference): boolean =>
-      isWanted(difference) && !INTENDED.some(({ explains }) => explains?.(difference, context));
+      isWanted(difference) && !intended.some(({ explains }) => explains?.(difference, context));
     const output = `Docker printed:\n${docker.output}Flotilla printed:\n${flotilla.output}`;
     const report = (difference: Difference): void => {
       if (isUnlisted(difference)) findings.push({ ...difference, steps: index + 1, output });
@@ -91,18 +115,23 @@ export async function replay(
       { command: { status: flotilla.status } },
     ).forEach(report);
 
+    if (context.step.kind === "move" && flotilla.status === "failure") break;
+
     await sleep(QUIET_MS);
-    const containers = await lasting(
-      server,
-      async () => differencesOf(docker.containers, await observer.containers()).filter(isUnlisted),
-      settleMs,
-    );
+    const expected = comparable(history, recorded.slice(0, index + 1));
+    const compareContainers = async (): Promise<Difference[]> => {
+      observed[index] = await observer.containers();
+      return differencesOf(expected, comparable(history, observed)).filter(isUnlisted);
+    };
+    const containers = await lasting(server, compareContainers, settleMs);
     const divergence = containers.find(({ aspect }) => DIVERGING.includes(aspect));
     if (divergence) {
       report(divergence);
       break;
     }
     containers.forEach(report);
+    // A project that has stayed behind would get the other engine's commands.
+    if (context.step.kind === "move" && containers.length > 0) break;
 
     const answers = await lasting(
       server,

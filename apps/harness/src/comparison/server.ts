@@ -7,7 +7,7 @@ import { Machine } from "../bench/docker/machine.js";
 import { DOCKER, type Side } from "../bench/docker/sides.js";
 import { REPOSITORY } from "../cluster/executables.js";
 import { IMAGE, TAKEN_PORT } from "./history/compose-file.js";
-import { containerOf, type History } from "./history/history.js";
+import { containerOf, type Engine, type History } from "./history/history.js";
 import { stepScript } from "./history/script.js";
 import { CLIENT_IPV6, MACHINE_IPV6 } from "./observe/addresses.js";
 import { runningOn } from "./observe/processes.js";
@@ -21,14 +21,16 @@ export interface Outcome {
   readonly output: string;
 }
 
-/** A machine with Docker or Flotilla, on its own network without an uplink. */
+/** A machine with Docker, Flotilla or both, on its own network without an uplink. */
 export class Server implements AsyncDisposable {
   readonly network: TestNetwork;
   readonly machine: Machine;
   readonly #side: Side;
+  #engine: Engine;
 
   private constructor(side: Side, network: TestNetwork, machine: Machine) {
     this.#side = side;
+    this.#engine = side === DOCKER || side.hasDocker ? "Docker" : "Flotilla";
     this.network = network;
     this.machine = machine;
   }
@@ -52,17 +54,23 @@ export class Server implements AsyncDisposable {
     }
   }
 
-  /** The path of the machine's Docker socket. */
+  /** The engine that has the projects now. */
+  get engine(): Engine {
+    return this.#engine;
+  }
+
+  /** The path of that engine's Docker socket. */
   get socket(): string {
-    if (this.#side === DOCKER) return this.machine.pathOf("/run/docker.sock");
+    if (this.#engine === "Docker") return this.machine.pathOf("/run/docker.sock");
     return join(this.machine.directory, "data/docker.sock");
   }
 
-  /** Runs shell commands, in which `docker` is this side's CLI, until one fails. */
+  /** Runs shell commands, in which `docker` is the present engine's CLI, until one fails. */
   async attempt(script: string): Promise<Outcome> {
-    const words = this.#side === DOCKER ? DOCKER.cli : [...this.#side.cli, "docker"];
-    const cli = words.map((word) => `'${word}'`).join(" ");
-    const program = `exec 2>&1; docker() { command ${cli} "$@"; }\n${script}`;
+    const cli = this.#side.cli.map((word) => `'${word}'`).join(" ");
+    const lines = ["exec 2>&1", `flotilla() { ${cli} "$@"; }`];
+    if (this.#engine === "Flotilla") lines.push('docker() { flotilla docker "$@"; }');
+    const program = [...lines, script].join("\n");
     try {
       const output = await this.machine.run(["sh", "-ec", program], this.machine.directory);
       return { status: "success", output };
@@ -78,12 +86,13 @@ export class Server implements AsyncDisposable {
   async run(script: string): Promise<void> {
     const { status, output } = await this.attempt(script);
     if (status === "failure")
-      throw new Error(`${this.#side.name} failed to run:\n${script}\n${output}`);
+      throw new Error(`${this.#engine} failed to run:\n${script}\n${output}`);
   }
 
   /** Carries out the step with this index. */
   async perform(history: History, index: number): Promise<Outcome> {
     const step = history.steps[index]!;
+    if (step.kind === "move") return this.#move(step.to, stepScript(history, index));
     if (step.kind === "reboot") await this.#reboot(step.isPowerCut);
     else if (step.kind === "exit") await this.#end(containerOf(step), step.signal);
     else return this.attempt(stepScript(history, index));
@@ -94,6 +103,14 @@ export class Server implements AsyncDisposable {
     await this.machine[Symbol.asyncDispose]();
     await this.network[Symbol.asyncDispose]();
     rmSync(this.machine.directory, { recursive: true, force: true, maxRetries: 10 });
+  }
+
+  /** Without a second engine, the projects stay where they are. */
+  async #move(destination: Engine, script: string): Promise<Outcome> {
+    if (!this.#side.hasDocker) return { status: "success", output: "" };
+    const outcome = await this.attempt(script);
+    this.#engine = destination;
+    return outcome;
   }
 
   async #end(container: string, signal: string): Promise<void> {
@@ -110,7 +127,7 @@ export class Server implements AsyncDisposable {
     await this.machine.reboot();
     await this.#prepareBoot();
     await this.#side.resume(this.machine);
-    await waitFor(`${this.#side.name}'s socket`, () => inspectAll(this.socket), {
+    await waitFor(`${this.#engine}'s socket`, () => inspectAll(this.socket), {
       intervalMs: 250,
     });
   }
@@ -134,6 +151,12 @@ export class Server implements AsyncDisposable {
     cpSync("/bin/busybox", join(context, "busybox"));
     for (const release of [1, 2]) {
       await this.run(`docker build --build-arg RELEASE=${release} -t ${IMAGE}:${release} image`);
+    }
+    // An update under Flotilla would pull an image that no container has used before the move.
+    if (this.#side.hasDocker) {
+      await this.run(
+        `docker save -o images.tar ${IMAGE}:1 ${IMAGE}:2; flotilla image load images.tar`,
+      );
     }
   }
 }

@@ -22,8 +22,10 @@ export class Machine implements AsyncDisposable {
   readonly environment: Record<string, string>;
   /** The name of the daemon's control group, below `flotilla`. */
   cgroup: string | undefined;
+  /** The control groups of further daemons. */
+  readonly otherCgroups: Set<string> = new Set();
   #boot: Boot;
-  #daemon: RealProcess | undefined;
+  #daemons: RealProcess[] = [];
   /** The processes that hold the machine's namespaces. */
   #holders: readonly string[];
 
@@ -57,16 +59,20 @@ export class Machine implements AsyncDisposable {
     const [command = "", ...enter] = this.#boot.enter;
     const variables = Object.entries(this.environment).map((pair) => pair.join("="));
     const args = [...enter, "env", "-i", ...variables, ...argv];
-    this.#daemon = new RealProcess({ command, args, log: join(this.directory, "daemon.log") });
-    return this.#daemon;
+    const daemon = new RealProcess({ command, args, log: join(this.directory, "daemon.log") });
+    this.#daemons = [...this.#daemons.filter(({ running }) => running), daemon];
+    return daemon;
   }
 
-  /** Stops the daemon as a shutdown does, and waits for at most 30 s. */
+  /** Stops each daemon as a shutdown does, and waits for at most 30 s. */
   async stopDaemon(): Promise<void> {
-    const pid = this.#daemon?.running ? childOf(this.#daemon.pid) : undefined;
-    if (pid === undefined) return;
-    process.kill(pid, "SIGTERM");
-    await Promise.race([this.#daemon?.exited, sleep(SHUTDOWN_MS, undefined, { ref: false })]);
+    const exits = this.#daemons.map((daemon) => {
+      const pid = daemon.running ? childOf(daemon.pid) : undefined;
+      if (pid === undefined) return undefined;
+      process.kill(pid, "SIGTERM");
+      return daemon.exited;
+    });
+    await Promise.race([Promise.all(exits), sleep(SHUTDOWN_MS, undefined, { ref: false })]);
   }
 
   /** Lists the processes, each with its directory in /proc as the caller sees it. */
@@ -128,6 +134,7 @@ export class Machine implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.powerOff();
     if (this.cgroup !== undefined) await removeCgroups(this.cgroup);
+    for (const cgroup of this.otherCgroups) await removeCgroups(cgroup);
   }
 
   /** The machine has no route to the host's resolver. */

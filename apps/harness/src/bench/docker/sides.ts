@@ -13,6 +13,8 @@ import { REGISTRY } from "./registry.js";
 export interface Side {
   readonly name: string;
   readonly cli: readonly string[];
+  /** Docker runs beside this Flotilla, and has the projects until they move. */
+  readonly hasDocker?: boolean;
   /** Starts the daemons, as one cluster if there are several. */
   start(machines: readonly Machine[]): Promise<void>;
   /** Starts the daemon of a single machine after a reboot. It does not wait for the daemon. */

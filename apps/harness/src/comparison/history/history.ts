@@ -43,6 +43,9 @@ export interface Target {
   readonly service: string;
 }
 
+/** The program that runs the projects. */
+export type Engine = "Docker" | "Flotilla";
+
 /** Something that a user does, or that happens to the machine. */
 export type Step =
   | { kind: "compose"; project: string; command: string; service?: string }
@@ -50,7 +53,8 @@ export type Step =
   | (Target & { kind: "write"; text: string; byRename: boolean })
   | (Target & { kind: "failed update"; fault: Fault })
   | (Target & { kind: "exit"; signal: "USR1" | "USR2" | "KILL" })
-  | { kind: "reboot"; isPowerCut: boolean };
+  | { kind: "reboot"; isPowerCut: boolean }
+  | { kind: "move"; to: Engine };
 
 /** Some projects on one machine, and what happens to them. */
 export interface History {

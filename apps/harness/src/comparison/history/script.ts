@@ -39,6 +39,9 @@ export function stepScript(history: History, index: number): string {
   if (step.kind === "reboot") {
     return step.isPowerCut ? "# Cut the power, and boot again." : "# Reboot the machine.";
   }
+  if (step.kind === "move") {
+    return `flotilla migrate ${step.to === "Docker" ? "to-docker" : "from-docker"} --yes`;
+  }
 
   const project = projectsAfter(history, index)[step.project]!;
   switch (step.kind) {

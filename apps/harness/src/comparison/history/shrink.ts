@@ -12,7 +12,7 @@ function* simplerSetups(history: History): Generator<History> {
     yield {
       ...history,
       projects: without(projects, name),
-      steps: steps.filter((step) => step.kind === "reboot" || step.project !== name),
+      steps: steps.filter((step) => !("project" in step) || step.project !== name),
     };
   }
 
@@ -23,7 +23,7 @@ function* simplerSetups(history: History): Generator<History> {
       ...history,
       projects: { ...projects, [project]: { ...projects[project], services } },
       steps: steps.filter(
-        (step) => step.kind === "reboot" || step.project !== project || step.service !== service,
+        (step) => !("project" in step) || step.project !== project || step.service !== service,
       ),
     };
   }
