@@ -1,3 +1,4 @@
+import { sampleOf } from "@flotilla/test-support/campaign";
 import { describe, expect, it } from "vitest";
 import { untilFinished } from "../support.js";
 import { canRunLightServer, LightServer } from "./light-server.js";
@@ -6,6 +7,7 @@ import { DIRECTIONS, dockerState, LONG, migrate, notes, runningNotes } from "./s
 import { startSmallProjects } from "./small-projects.js";
 import { siteAt, Writers } from "./writers.js";
 
+const STEPS = ["copy", "copy-changes", "start"];
 const MIB = 2 ** 20;
 const NO_SPACE = /no space left|not enough disk space|disk is full/i;
 
@@ -30,7 +32,7 @@ describe.runIf(canRunLightServer)("a full disk", LONG, () => {
     await expectMoved("from-docker");
   });
 
-  it.each(["copy", "copy-changes", "start"])("loses nothing in the step %s", async (step) => {
+  it.each(sampleOf(STEPS, 0))("loses nothing in the step %s", async (step) => {
     const server = untilFinished(await LightServer.start());
     const { overlaps, expectMoved } = await startSmallProjects(server);
 
@@ -76,7 +78,7 @@ describe.runIf(canRunLightServer)("a failed verification", LONG, () => {
   });
 
   // Each fault comes from a file that only the layer of Docker's container has.
-  it.each([
+  const faults = [
     {
       fault: "a container is unhealthy",
       keys: { healthcheck: { test: "test -e /site/index.html", interval: "2s", retries: 5 } },
@@ -93,36 +95,41 @@ describe.runIf(canRunLightServer)("a failed verification", LONG, () => {
       report: /:81.*404/,
       port: 80,
     },
-  ])("returns to Docker with the new writes if $fault", async ({ keys, report, port = 8001 }) => {
-    const server = untilFinished(await LightServer.start());
-    const start =
-      "echo start | tee -a /data/starts >>/named/starts; mkdir -p /site; httpd -p 81 -h /site";
-    const web = notes("shop", {
-      command: ["sh", "-c", `${start}; exec serve shop`],
-      environment: { STORES: "/data /named" },
-      volumes: ["named:/named"],
-      ports: ["8001:80"],
-      ...keys,
-    });
-    await server.dockerUp("shop", { services: { web }, volumes: { named: {} } });
-    const writers = untilFinished(new Writers(server, [siteAt(server, "shop", port)]));
-    await writers.untilServed();
-    await server.sh(
-      "cd shop; docker compose exec web touch /site/index.html; docker compose up --wait",
-    );
-    const before = await dockerState(server);
+  ];
 
-    const output = await server.fails(migrate("from-docker"));
+  it.each(sampleOf(faults, 0))(
+    "returns to Docker with the new writes if $fault",
+    async ({ keys, report, port = 8001 }) => {
+      const server = untilFinished(await LightServer.start());
+      const start =
+        "echo start | tee -a /data/starts >>/named/starts; mkdir -p /site; httpd -p 81 -h /site";
+      const web = notes("shop", {
+        command: ["sh", "-c", `${start}; exec serve shop`],
+        environment: { STORES: "/data /named" },
+        volumes: ["named:/named"],
+        ports: ["8001:80"],
+        ...keys,
+      });
+      await server.dockerUp("shop", { services: { web }, volumes: { named: {} } });
+      const writers = untilFinished(new Writers(server, [siteAt(server, "shop", port)]));
+      await writers.untilServed();
+      await server.sh(
+        "cd shop; docker compose exec web touch /site/index.html; docker compose up --wait",
+      );
+      const before = await dockerState(server);
 
-    expect(output).toContain("/site");
-    expect(output).toMatch(report);
-    expect(await dockerState(server)).toBe(before);
-    await writers.expectNoLoss();
-    expect(runningNotes(server)).toEqual(["shop"]);
-    // The second of the three starts was Flotilla's.
-    const starts = await server.sh(
-      "docker exec shop-web-1 grep -c start /data/starts /named/starts",
-    );
-    expect(starts).toBe("/data/starts:3\n/named/starts:3");
-  });
+      const output = await server.fails(migrate("from-docker"));
+
+      expect(output).toContain("/site");
+      expect(output).toMatch(report);
+      expect(await dockerState(server)).toBe(before);
+      await writers.expectNoLoss();
+      expect(runningNotes(server)).toEqual(["shop"]);
+      // The second of the three starts was Flotilla's.
+      const starts = await server.sh(
+        "docker exec shop-web-1 grep -c start /data/starts /named/starts",
+      );
+      expect(starts).toBe("/data/starts:3\n/named/starts:3");
+    },
+  );
 });

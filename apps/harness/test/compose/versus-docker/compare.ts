@@ -6,7 +6,10 @@ import { DIFFERENCES } from "./differences.js";
 import { Reboots } from "./reboots.js";
 import type { Observations, Place, Target } from "./targets.js";
 
-const SCRIPTS = readdirSync(join(import.meta.dirname, "scripts")).map((file) => file.slice(0, -3));
+/** The names of the files in scripts/. */
+export const SCRIPTS = readdirSync(join(import.meta.dirname, "scripts")).map((file) =>
+  file.slice(0, -3),
+);
 const TIMEOUT = { timeout: 1_200_000 };
 
 const underDocker = (script: string): Observations =>
