@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs the Debian programs of the integration and cluster tiers, where that can be done: as root, with apt-get.
 # Elsewhere the tests that need them say so and are skipped. --list only prints the missing packages.
-# --full adds the programs of `npm run test:full`: a Debian server, OpenStack, Patroni, kube-apiserver
+# --full adds the programs of `npm run test:full`: a Debian server, Debian 12's Docker, OpenStack, Patroni, kube-apiserver
 # and the images of real applications.
 # --check only prints the missing programs that root on Debian can install. Elsewhere it prints nothing.
 # tested-programs.mjs has the programs that come from other sources, with their versions.
@@ -94,7 +94,9 @@ if [ "$mode" = check ]; then
   [ -n "$full" ] || exit 0
   command -v patroni >/dev/null 2>&1 || offered patroni
   ls /usr/lib/*/faketime >/dev/null 2>&1 || offered libfaketime
-  for tree in debian-server application-images nova; do [ -e "$repository/.cache/$tree" ] || echo $tree; done
+  for tree in debian-server docker-root-debian-12 application-images nova; do
+    [ -e "$repository/.cache/$tree" ] || echo $tree
+  done
   exit 0
 fi
 
@@ -118,6 +120,7 @@ sh "$repository/scripts/unpack-docker.sh" || skipped Docker
 [ -n "$full" ] || exit 0
 command -v patroni >/dev/null 2>&1 || apt_install patroni python3-etcd || skipped Patroni
 sh "$repository/scripts/unpack-debian-server.sh" || skipped "a Debian server"
+sh "$repository/scripts/unpack-docker.sh" --debian-12 || skipped "Debian 12's Docker"
 sh "$repository/scripts/application-images/build.sh" || skipped "the images of real applications"
 sh "$repository/apps/harness/test/openstack/install.sh" || skipped OpenStack
 ls /usr/lib/*/faketime >/dev/null 2>&1 || apt_install libfaketime || skipped libfaketime

@@ -2,9 +2,16 @@
 # Makes a Debian forky tree with Docker, BuildKit, Compose and etcd in .cache/docker-root, for tests that start their own
 # engine. Installing the packages would enable their services and replace the machine's docker command.
 # It needs root. If DOCKER_ROOT names an existing tree, the tests use that one.
+# `unpack-docker.sh --debian-12` makes .cache/docker-root-debian-12 instead, with Docker 20.10 and docker-compose 1.29.
 set -eu
 scripts=$(cd "$(dirname "$0")" && pwd)
-target=${DOCKER_ROOT:-$(dirname "$scripts")/.cache/docker-root}
+cache=$(dirname "$scripts")/.cache
+if [ "${1:-}" = --debian-12 ]; then
+  suite=bookworm packages=docker.io,docker-compose target=$cache/docker-root-debian-12
+else
+  suite=forky packages=docker.io,docker-cli,docker-buildx,docker-compose,etcd-server
+  target=${DOCKER_ROOT:-$cache/docker-root}
+fi
 [ ! -x "$target/usr/sbin/dockerd" ] || exit 0
 if [ -e "$target" ]; then
   echo "$target exists but has no usr/sbin/dockerd; remove it, or correct DOCKER_ROOT" >&2
@@ -24,6 +31,6 @@ chmod 755 "$work"
 timeout 900 unshare --mount mmdebstrap --quiet --variant=minbase --keyring="$keyring" \
   --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr --dpkgopt=force-unsafe-io \
   --aptopt='Acquire::Check-Valid-Until "false"' --aptopt='Acquire::Check-Date "false"' \
-  --include=docker.io,docker-cli,docker-buildx,docker-compose,etcd-server,iptables,iproute2,procps,ca-certificates \
-  forky "$work/root" "deb $mirror forky main" >/dev/null
+  --include="$packages,iptables,iproute2,procps,ca-certificates" \
+  "$suite" "$work/root" "deb $mirror $suite main" >/dev/null
 mv "$work/root" "$target"
