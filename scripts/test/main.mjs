@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { hasRelease, RELEASES, releasedBuild } from "../releases.mjs";
 import { root } from "../run.mjs";
 import { failedSteps, step, turbo } from "../steps.mjs";
+import { cleanUpWhenInterrupted } from "./interruption.mjs";
 import { takeOptions } from "./options.mjs";
 import { planRun } from "./plan.mjs";
 import { describeProgress, progressOf } from "./progress.mjs";
@@ -101,6 +102,7 @@ async function runInVitest(vitestArgs, needsReleases) {
   }
   const reporter = `./scripts/test/${isRecorded ? "recorder" : "reporter"}.mjs`;
   const reporters = ["--reporter=default", `--reporter=${reporter}`];
+  cleanUpWhenInterrupted();
   await step("tests", ["vitest", "run", `--mode=${mode}`, ...reporters, ...vitestArgs]);
 }
 

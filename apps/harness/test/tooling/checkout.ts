@@ -56,7 +56,7 @@ export class Checkout {
     this.git("commit", "--message=Change");
   }
 
-  /** Starts a test command. `kill` ends all its processes without a warning. */
+  /** Starts a test command. `kill` signals its process group, as a terminal does. */
   start(...args: string[]) {
     const child = spawn(process.execPath, ["scripts/test/main.mjs", ...args], {
       cwd: this.directory,
@@ -64,10 +64,10 @@ export class Checkout {
       stdio: ["ignore", "pipe", "pipe"],
       detached: true,
     });
-    const kill = () => {
-      if (child.exitCode === null && child.signalCode === null) process.kill(-child.pid, "SIGKILL");
+    const kill = (signal: NodeJS.Signals = "SIGKILL") => {
+      if (child.exitCode === null && child.signalCode === null) process.kill(-child.pid, signal);
     };
-    onTestFinished(kill);
+    onTestFinished(() => kill());
     const ended = Promise.all([once(child, "exit"), text(child.stdout), text(child.stderr)]).then(
       ([[code], stdout, stderr]) => ({ code, output: stdout + stderr }),
     );

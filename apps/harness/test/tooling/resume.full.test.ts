@@ -1,6 +1,6 @@
 import { appendFileSync, cpSync, existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { waitFor } from "@flotilla/test-support";
+import { isAlive, waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { RECORD } from "../../../../scripts/test/record.mjs";
 import { Checkout } from "./checkout.js";
@@ -74,6 +74,29 @@ it("a killed run resumes on another machine, until every file has passed", async
     expect(output).toContain("Every file has passed on this source: 5 of 5");
     expect([code, takeRuns(second)]).toEqual([0, expected]);
   }
+});
+
+it("Ctrl-C also ends a server that a test has started in its own session", async () => {
+  const checkout = Checkout.withScripts({
+    "packages/a/test/server.full.test.ts": testFile(
+      "server",
+      `import { spawn } from "node:child_process";
+      it("serves", () => {
+        const server = spawn("sleep", ["600"], { detached: true, stdio: "ignore" });
+        appendFileSync("../../server", server.pid + "\\n");
+        return new Promise(() => {});
+      });`,
+    ),
+  });
+  const { kill, ended } = checkout.start("full");
+  const file = join(checkout.directory, "server");
+  const pid = await waitFor("the server", () => Number(readFileSync(file, "utf8")) || undefined);
+  expect(isAlive(pid)).toBe(true);
+
+  kill("SIGINT");
+  const { code, output } = await ended;
+  expect(code, output).toBe(130);
+  await waitFor("the server's end", () => !isAlive(pid));
 });
 
 it("a file has not passed if it ran in part, or left an unhandled error", async () => {
