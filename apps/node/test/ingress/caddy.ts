@@ -66,7 +66,7 @@ export async function startCaddy(program: string) {
 
   /**
    * Each line is `Ingress=` without the port, or its words. `projects` has the project of each line.
-   * Only the secret `users` exists.
+   * `held` has the lines of new routes that only a hold keeps. Only the secret `users` exists.
    */
   async function serve(
     lines,
@@ -75,21 +75,25 @@ export async function startCaddy(program: string) {
       backends = [usual],
       auth = [],
       projects = [],
+      held = [],
       waitMs = 600_000,
       dashboard,
     } = {},
   ) {
-    const rules = lines.map((line) => {
+    const readRule = (line) => {
       const [address, ...options] = typeof line === "string" ? line.split(" ") : line;
       const rule = readIngressRule([address, "1", "tls=off", ...options]);
       if ("message" in rule) throw new Error(rule.message);
       return rule;
-    });
+    };
+    const declared = lines.map(readRule);
+    const holds = held.map((line) => ({ project: projects[0], rule: readRule(line), isNew: true }));
     const login = { id: "secret:users/1", accounts: readHtpasswd(Buffer.from(HTPASSWD)) };
-    const claims = rules.flatMap((rule, index) =>
+    const claims = declared.flatMap((rule, index) =>
       claimsOf("a.service", [rule], { compose: { project: projects[index] } }),
     );
-    ({ routes } = buildRoutes(claims));
+    ({ routes } = buildRoutes(claims, holds));
+    const rules = routes.map(({ rule }) => rule);
     const config = caddyConfig({
       paths,
       traits,
@@ -100,7 +104,7 @@ export async function startCaddy(program: string) {
       certificates: new Map(),
       http: `127.0.0.1:${port}`,
       https: `127.0.0.1:${securePort}`,
-      rules: routes.map(({ rule }) => rule),
+      rules,
       loggers: loggerNames(routes),
       logins: new Map(
         rules.filter((rule) => rule.basicAuth === "users").map((rule) => [routeName(rule), login]),

@@ -77,6 +77,7 @@ export class ClusterRoutes {
         project,
         rule,
         copyOf: value.copyOf,
+        isNew: value.newRoutes?.includes(routeName(rule)) === true,
       })),
     );
   }
@@ -108,7 +109,8 @@ export class ClusterRoutes {
   /** The instances of a route that are loaded on a live machine. */
   backends(route: Route): IngressBackend[] {
     if (this.isDashboard(route)) return dashboardBackends(this.#view, route.rule);
-    const name = routeName(route.rule);
+    // A held route may have the claims of a wider one.
+    const name = routeName(route.claims[0]?.rule ?? route.rule);
     return this.#backends(this.unitsOf(route), (model) => {
       const rule = model?.flotilla.ingress?.find((each) => routeName(each) === name);
       return rule?.redirect === undefined ? rule?.port : undefined;

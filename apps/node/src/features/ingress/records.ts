@@ -67,6 +67,8 @@ const schemas = {
     copyOf: v.exactOptional(v.string()),
     /** The rules that a failed deployment or `rm` has left. They outlast this deployment. */
     earlier: v.exactOptional(heldRules),
+    /** The names of the held routes whose requests a wider route had before. See `Hold.isNew`. */
+    newRoutes: v.exactOptional(v.array(v.string())),
   }),
   claims: fields({ claims: v.array(claim) }),
   signer: fields({

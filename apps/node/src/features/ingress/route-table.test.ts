@@ -1,6 +1,7 @@
 import { readIngressRule } from "@flotilla/units";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { claimsOf } from "./claims.js";
+import { protectionOf } from "./protection.js";
 import { buildRoutes, routeName } from "./route-table.js";
 
 /** Each line is a unit's name followed by its rule. */
@@ -93,4 +94,54 @@ it.each([
   const { routes, conflicts } = table(first, second);
   expect(conflicts).toMatchObject([{ message: `x.test ${message}` }]);
   expect(routes.filter(({ closed }) => closed === undefined)).toHaveLength(1);
+});
+
+describe("the hold of a new route", () => {
+  /** Each claim is `PROJECT SERVICE RULE`. The holds are those of project shop. */
+  function routesWith(claimLines: string[], holdLines: string[]) {
+    const claims = claimLines.flatMap((line) => {
+      const [project, service, ...words] = line.split(" ");
+      return claimsOf(service, [readIngressRule(words)], { compose: { project, service } });
+    });
+    const holds = holdLines.map((line) => {
+      return { project: "shop", rule: readIngressRule(line.split(" ")), isNew: true };
+    });
+    return buildRoutes(claims, holds).routes;
+  }
+  const summary = ({ rule, claims, closed }) =>
+    [routeName(rule), closed ? "closed" : claims[0].owner, ...protectionOf(rule)].join(" ");
+
+  it("leaves each path of a wildcard its service and its protection", () => {
+    const routes = routesWith(
+      ["shop web *.x.test 1", "shop api *.x.test/api 1 allow=::1", "blog wp *.x.test/blog 1"],
+      ["a.x.test 1 basic-auth=users"],
+    );
+    expect(routes.slice(0, 3).map(summary)).toEqual([
+      "a.x.test/blog closed basic-auth",
+      "a.x.test/api api allow basic-auth",
+      "a.x.test web basic-auth",
+    ]);
+  });
+
+  it("gives another project no passwords", () => {
+    const [held] = routesWith(["blog wp x.test 1"], ["x.test/admin 1 basic-auth=users"]);
+    expect(summary(held)).toBe("x.test/admin closed basic-auth");
+  });
+
+  it("opens no path that a wider hold protects, in either order", () => {
+    const holds = ["a.x.test 1 basic-auth=users", "*.x.test/admin 1 allow=::1"];
+    for (const ordered of [holds, holds.toReversed()]) {
+      const [first] = routesWith(["shop web *.x.test 1"], ordered);
+      expect(summary(first)).toBe("a.x.test/admin web allow basic-auth");
+    }
+  });
+
+  it("keeps the options of the wider route, and admits only the clients of both", () => {
+    const [{ rule }] = routesWith(
+      ["shop web x.test/app 1 tls=off strip=yes protocol=h2c allow=10.0.0.0/8,::1"],
+      ["x.test/app/admin 2 allow=10.1.0.0/16,192.0.2.1"],
+    );
+    expect(rule).toMatchObject({ tls: "off", protocol: "h2c", stripPath: "/app" });
+    expect(rule.allow).toEqual(["10.1.0.0/16"]);
+  });
 });

@@ -2,17 +2,23 @@ import type { IngressRule } from "@flotilla/units";
 import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import { byMatchingOrder, type Place, routeFor } from "../../state/units/route-matching.js";
 import { type Claim, ownerText } from "./claims.js";
-import { hostsOverlap, lostProtection, optionsOf, stricter } from "./protection.js";
+import { covers, hostsOverlap, lostProtection, optionsOf, stricter } from "./protection.js";
 
 export { byMatchingOrder, type Place, routeFor };
+
+/** The rule of a {@link Route}. */
+export interface RouteRule extends IngressRule {
+  /** The prefix that `strip` removes, if that is a wider route's path. */
+  readonly stripPath?: string;
+}
 
 /**
  * A host name and path prefix, with the accepted claims. `rule` is that of the oldest, with the
  * protections of all.
  */
 export interface Route {
-  readonly rule: IngressRule;
-  /** Empty if only a {@link Hold} keeps the route. */
+  readonly rule: RouteRule;
+  /** If only a {@link Hold} keeps the route, they are those of the wider route that serves it, or none. */
   readonly claims: readonly Claim[];
   readonly project?: string | undefined;
   /** The reason why it may have no backends. It exists so that no other route gets its requests. */
@@ -23,12 +29,14 @@ export interface Route {
 
 /**
  * A protected route that a deployment adds, removes or moves, or whose service `rm` has removed. It stays
- * closed while no unit serves it.
+ * protected while no unit declares it.
  */
 export interface Hold {
   readonly project: string;
   readonly rule: IngressRule;
   readonly copyOf?: string | undefined;
+  /** The route is new, so the wider routes that had its requests go on serving them. Otherwise it is closed. */
+  readonly isNew?: boolean;
 }
 
 /** A problem and its fix. */
@@ -93,25 +101,54 @@ export function buildRoutes(claims: readonly Claim[], holds: readonly Hold[] = [
       routes.set(name, { ...route, rule: stricter(route.rule, claim.rule) });
     }
   }
-  for (const hold of holds) {
-    const { project, rule } = hold;
+  // The wider holds come first, so that a route within one of them inherits its protection.
+  for (const hold of holds.toSorted((a, b) => byMatchingOrder(b, a))) {
     if (copyConflict(hold, claims) !== undefined) continue;
-    const current = routeFor([...routes.values()].sort(byMatchingOrder), rule);
-    if (current === undefined || !exposes(rule, current)) continue;
-    const route = routes.get(routeName(rule));
-    const held = route ? stricter(route.rule, rule) : onHost(rule);
-    // The project's own service goes on serving the route, with the protection added.
-    const isServed = route?.project === project && route.claims.length > 0;
-    routes.set(routeName(rule), {
-      claims: [],
-      project,
-      ...route,
-      rule: held,
-      ...(!isServed && { closed: heldBy(project) }),
-    });
+    const present = [...routes.values()].sort(byMatchingOrder);
+    for (const route of heldRoutes(hold, present, onHost)) routes.set(routeName(route.rule), route);
   }
   const all = [...routes.values()].map((route) => withHeldUsers(route, holds));
   return { routes: all.sort(byMatchingOrder), conflicts };
+}
+
+/** Returns the routes that a hold adds or replaces. `onHost` gives a rule the TLS options of its host. */
+function heldRoutes(
+  hold: Hold,
+  present: readonly Route[],
+  onHost: (rule: IngressRule) => IngressRule,
+): Route[] {
+  const { project, rule, isNew } = hold;
+  const current = routeFor(present, rule);
+  if (current === undefined || !exposes(rule, current)) return [];
+
+  const closed = heldBy(project);
+  const isOwn = (route: Route): boolean => route.project === project && route.claims.length > 0;
+  if (routeName(current.rule) === routeName(rule)) {
+    const held = { ...current, rule: stricter(current.rule, rule) };
+    return [isOwn(current) ? held : { ...held, closed }];
+  }
+
+  // Another project's service must not get the passwords of this one's users.
+  if (!isNew || !isOwn(current)) return [{ claims: [], project, rule: onHost(rule), closed }];
+
+  // A host name takes the requests of all of a wildcard's paths, each with its own service and protection.
+  const below = present.filter((route) => {
+    const moved = { ...route.rule, host: rule.host };
+    return (
+      covers(rule, moved) && route.rule.host !== rule.host && routeFor(present, moved) === route
+    );
+  });
+  const narrow = (wider: Route, path: string): Route => {
+    const held = onHost(stricter(narrowed(wider.rule, { host: rule.host, path }), rule));
+    return isOwn(wider) ? { ...wider, rule: held } : { claims: [], project, rule: held, closed };
+  };
+  return [narrow(current, rule.path), ...below.map((route) => narrow(route, route.rule.path))];
+}
+
+/** Returns a rule for a part of another's requests, which passes them on in the same way. */
+function narrowed(wider: RouteRule, place: Place): RouteRule {
+  if (!wider.strip) return { ...wider, ...place };
+  return { ...wider, ...place, stripPath: wider.stripPath ?? wider.path };
 }
 
 /** Gives a route the users of its last hold, because a failed update returns its units to the earlier ones. */

@@ -15,7 +15,7 @@ export interface Candidate {
   readonly program: Program;
   readonly caller: Caller;
   readonly copy?: CopyChange;
-  /** The protected routes that must stay closed while it runs. Absent if it cannot change routes. */
+  /** The protected routes that must stay protected while it runs. Absent if it cannot change routes. */
   readonly held?: HeldRules;
   /** The facts that an `up` or a rollback declares besides its files. */
   readonly statement?: Statement;

@@ -10,7 +10,7 @@ import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord } from "../../../state/records.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
-import type { Hold } from "../../ingress/index.js";
+import { type Hold, routeName } from "../../ingress/index.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
 import type { Candidate } from "./candidate.js";
 
@@ -20,11 +20,14 @@ const NO_DEPLOYMENT = "";
 /** Returns the holds of all projects, without those that the controller is about to end. */
 export function activeHolds(view: ClusterView, deployments: DeploymentLog): Hold[] {
   return [...view.records.ingressHold].flatMap(([project, { value }]) => {
-    const { deployment, rules, earlier = [], copyOf } = value;
+    const { deployment, rules, earlier = [], newRoutes = [], copyOf } = value;
     const active = hasSucceeded(deployments, project, deployment)
       ? earlier
       : [...rules, ...earlier];
-    return active.map((rule) => ({ project, rule, copyOf }));
+    return active.map((rule) => {
+      const isNew = newRoutes.includes(routeName(rule));
+      return { project, rule, copyOf, isNew };
+    });
   });
 }
 
@@ -40,6 +43,7 @@ export function holdWrites({ id, state, held, copy }: Candidate, keys: RegistryK
     deployment: id,
     rules: [...held.rules],
     earlier: [...held.earlier],
+    ...(held.newRoutes.length > 0 && { newRoutes: [...held.newRoutes] }),
     ...(copyOf && { copyOf }),
   };
   return [putOp(key, encodeRecord("ingressHold", record))];

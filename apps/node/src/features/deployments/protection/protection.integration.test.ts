@@ -290,6 +290,54 @@ describe("a protected path", () => {
   });
 });
 
+describe("a new protected route whose release fails", () => {
+  const WEB = "shop-web@.service";
+  const ATTACHMENT = { address: "10.0.0.2", healthy: true, networks: [], names: [], links: [], ports: [] };
+
+  it.each([
+    ["path", "a.test", "a.test/admin", "basic-auth=users", "basic-auth"],
+    ["path with an allow-list", "a.test", "a.test/admin", "allow=::1", "allow"],
+    ["host name", "*.a.test", "b.a.test", "basic-auth=users", "basic-auth"],
+    ["wildcard's path", "*.a.test", "*.a.test/admin", "allow=::1", "allow"],
+    ["forward-auth", "a.test", "a.test/admin", "forward-auth=sso.service:80/", "forward-auth"],
+  ])("is served as before, with its protection: %s", async (_, wider, place, option, kind) => {
+    const world = await start();
+    await world.up([serving("web", [`${wider} 80`])]);
+    const services = [serving("web", [`${wider} 80`, `${place} 81 ${option}`], { act: "fail" })];
+    const served = `${WEB} ${kind}`;
+
+    const first = await world.watch(place, { action: "up", services });
+    expect([first.phase, first.answers]).toEqual(["failed", [WEB, served]]);
+    const later = [
+      { action: "up", services },
+      { action: "rollback" },
+      { action: "up", services: [service("db")], partial: true },
+    ];
+    for (const request of later) {
+      expect((await world.watch(place, request)).answers).toEqual([served]);
+    }
+    expect(world.view.records.ingressHold.size).toBe(1);
+  });
+
+  it("is served as before if it was meant for another service", async () => {
+    const world = await start();
+    await world.up([web, service("office")]);
+    const services = [web, serving("office", [ADMIN_PATH], { act: "fail" })];
+    const { phase } = await world.watch("a.test/admin", { action: "up", services });
+    expect([phase, world.answer("a.test/admin")]).toEqual(["failed", `${WEB} basic-auth`]);
+  });
+
+  it("has the backends of the wider route", async () => {
+    const world = await start();
+    await world.up([web]);
+    await world.put("attachment", "shop-web@1.service/m1", ATTACHMENT);
+    await world.up([serving("web", ["a.test 80", "a.test/admin 81 allow=::1"], { act: "fail" })]);
+    const [held, wider] = world.routes.table().routes.map((route) => world.routes.backends(route));
+    expect(held).toMatchObject([{ address: expect.stringMatching(/:80$/), healthy: true }]);
+    expect(held).toEqual(wider);
+  });
+});
+
 describe.each([
   ["adds a password", "a.test 80", undefined],
   ["changes the users", "a.test 80 basic-auth=users", "users"],

@@ -12,6 +12,7 @@ import {
   newProtectedRules,
   type Route,
   riskyChanges,
+  routeFor,
   routeName,
   rulesToHold,
   withoutSuperseded,
@@ -44,6 +45,8 @@ export interface HeldRules {
   readonly rules: readonly IngressRule[];
   /** An earlier deployment has failed to deploy these, or `rm` removes their service. They outlast this one. */
   readonly earlier: readonly IngressRule[];
+  /** The names of those whose requests a wider route has had so far. It serves them while no unit does. */
+  readonly newRoutes: readonly string[];
 }
 
 /** The facts about a request that its program does not show. */
@@ -98,11 +101,26 @@ export function reviewRoutes(
   const leaving = rulesToHold(compareRoutes(project, present.routes, after), destroyed);
   const routesOfUnits = buildRoutes(present.claims).routes;
   const added = newProtectedRules(project, routesOfUnits, after);
-  const lasting = holdsAfter.filter((hold) => hold.project === project).map(({ rule }) => rule);
-  const held = { rules: distinct([...leaving, ...added]), earlier: distinct(lasting) };
+  const lasting = holdsAfter.filter((hold) => hold.project === project);
+
+  const newRules = [
+    ...added.filter((rule) => isServedByWiderRoute(rule, present.routes)),
+    ...lasting.filter(({ isNew }) => isNew).map(({ rule }) => rule),
+  ];
+  const held = {
+    rules: distinct([...leaving, ...added]),
+    earlier: distinct(lasting.map(({ rule }) => rule)),
+    newRoutes: [...new Set(newRules.map(routeName))],
+  };
 
   const before = [...present.former, ...present.routes].sort(byMatchingOrder);
   return { changes: riskyChanges(compareRoutes(project, before, after)), held };
+}
+
+/** Tells whether a rule's requests go to a service that declares a shorter path or a wildcard. */
+function isServedByWiderRoute(rule: IngressRule, routes: readonly Route[]): boolean {
+  const [claim] = routeFor(routes, rule)?.claims ?? [];
+  return claim !== undefined && routeName(claim.rule) !== routeName(rule);
 }
 
 /** Returns the claims in a program's files. These do not yet say whether their project is a copy. */

@@ -8,7 +8,7 @@ import { deleteOp, putOp, unitHash } from "../../../state/writes/registry.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { olderMachines } from "../older-machines.js";
 import { covers, isProtected } from "../protection.js";
-import { type Route, tlsText } from "../route-table.js";
+import { type Route, routeName, tlsText } from "../route-table.js";
 
 interface GuardUnitOptions extends CommitContext {
   readonly view: ClusterView;
@@ -49,12 +49,16 @@ function mayHaveOlder(view: ClusterView): boolean {
 }
 
 function exposedRules(routes: readonly Route[]): IngressRule[] {
-  const isExposed = ({ rule, claims }: Route): boolean =>
-    isProtected(rule) &&
-    routes.some(
+  const isExposed = ({ rule, claims }: Route): boolean => {
+    if (!isProtected(rule)) return false;
+
+    // A held route may have the claims of a wider one, whose unit an older proxy does not ignore.
+    const declaring = claims.find((claim) => routeName(claim.rule) === routeName(rule));
+    return routes.some(
       (other) =>
-        covers(other.rule, rule) && other.claims.some(({ owner }) => owner !== claims[0]?.owner),
+        covers(other.rule, rule) && other.claims.some(({ owner }) => owner !== declaring?.owner),
     );
+  };
   return routes.filter(isExposed).map(({ rule }) => rule);
 }
 

@@ -1,6 +1,6 @@
 import type { IngressForwardAuth, IngressRule } from "@flotilla/units";
 import { hostCovers } from "../protection.js";
-import { routeName } from "../route-table.js";
+import { type RouteRule, routeName } from "../route-table.js";
 import { authFolder, routeFolder } from "./backend-files.js";
 import {
   afterWaiting,
@@ -43,10 +43,11 @@ const COMPRESSIBLE = [
  * Returns the handlers of a route. They answer the request, or leave it to the `forward` routes that
  * follow all others. A route without options has one handler.
  */
-export function routeHandlers(rule: IngressRule, context: RouteContext): object[] {
+export function routeHandlers(rule: RouteRule, context: RouteContext): object[] {
   if (context.suspended?.has(routeName(rule))) return [respond(503, "This route is closed.\n")];
 
-  const { redirect, path } = rule;
+  const { redirect } = rule;
+  const path = rule.stripPath ?? rule.path;
   const strip = rule.strip && path !== "/" ? [{ handler: "rewrite", strip_path_prefix: path }] : [];
   const select = [{ handler: "vars", route: routeFolder(rule) }, ...strip];
   const before = [
