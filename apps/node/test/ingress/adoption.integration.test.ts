@@ -18,7 +18,7 @@ const key = { id: "key", sealedWith: "cluster" };
 const issued = { source: "acme", origin: "", chain: "chain", key, notBefore: 0, notAfter: 1 };
 
 it.runIf(canWriteToRun)(
-  "leaves the configuration of 0.4.0 as it is, until a certificate cannot be obtained",
+  "leaves the configurations of 0.4.0 and 0.6.0 as they are, until it has a reason to reload",
   async () => {
     const state = await startImageState("m1");
     await state.put("unit", "a.service", { content: UNIT, hash: "a" });
@@ -72,5 +72,14 @@ it.runIf(canWriteToRun)(
     const failure = { attempt: "acme", count: 1, retryAt: 0, error: "404" };
     await state.put("ingressCertificate", "a.example.com", { issued, failure });
     expect(await nextLoad()).toEqual(current);
+
+    const withoutLimit = (key: string, value) => (key === "retry_match" ? undefined : value);
+    running = JSON.parse(JSON.stringify({ apps: current.apps, ...others }, withoutLimit));
+    await startDaemon();
+    expect(await nextLoad()).toEqual(running);
+
+    const content = `${UNIT}Ingress=a.example.com/b 1\n`;
+    await state.put("unit", "a.service", { content, hash: "b" });
+    expect(JSON.stringify(await nextLoad())).toContain("retry_match");
   },
 );

@@ -101,7 +101,8 @@ describe("the hold of a new route", () => {
   function routesWith(claimLines: string[], holdLines: string[]) {
     const claims = claimLines.flatMap((line) => {
       const [project, service, ...words] = line.split(" ");
-      return claimsOf(service, [readIngressRule(words)], { compose: { project, service } });
+      const compose = { project, service };
+      return claimsOf(`${service}.service`, [readIngressRule(words)], { compose });
     });
     const holds = holdLines.map((line) => {
       return { project: "shop", rule: readIngressRule(line.split(" ")), isNew: true };
@@ -109,7 +110,9 @@ describe("the hold of a new route", () => {
     return buildRoutes(claims, holds).routes;
   }
   const summary = ({ rule, claims, closed }) =>
-    [routeName(rule), closed ? "closed" : claims[0].owner, ...protectionOf(rule)].join(" ");
+    [routeName(rule), closed ? "closed" : claims[0].compose.service, ...protectionOf(rule)].join(
+      " ",
+    );
 
   it("leaves each path of a wildcard its service and its protection", () => {
     const routes = routesWith(

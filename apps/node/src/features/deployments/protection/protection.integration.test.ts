@@ -292,7 +292,14 @@ describe("a protected path", () => {
 
 describe("a new protected route whose release fails", () => {
   const WEB = "shop-web@.service";
-  const ATTACHMENT = { address: "10.0.0.2", healthy: true, networks: [], names: [], links: [], ports: [] };
+  const ATTACHMENT = {
+    address: "10.0.0.2",
+    healthy: true,
+    networks: [],
+    names: [],
+    links: [],
+    ports: [],
+  };
 
   it.each([
     ["path", "a.test", "a.test/admin", "basic-auth=users", "basic-auth"],

@@ -27,6 +27,8 @@ export interface CaddyInput {
   readonly onlyHttpChallenges: boolean;
   /** How long a request waits at a gate. If undefined, none waits; see {@link lacksGates}. */
   readonly waitMs: number | undefined;
+  /** See {@link lacksResendLimit}. */
+  readonly withoutResendLimit?: boolean;
   /** By route name. */
   readonly logins: ReadonlyMap<string, Login>;
   /** The names of the routes that answer 503 because their protection is unknown. */
@@ -81,6 +83,7 @@ export function caddyConfig(input: CaddyInput): CaddyConfig {
     gates: waitMs === undefined ? undefined : { directory: paths.gates, waitMs },
     client: clientAddress(settings, traits.knowsProxies),
     keepsStreams: traits.keepsStreams,
+    limitsResends: !input.withoutResendLimit,
     verified: dashboard && { route: dashboard.route, tls: verifiedTls(dashboard.ca, traits) },
     guarded: rules.filter(isProtected),
     wholeHosts: new Set(hostsOf(rules.filter(({ path }) => path === "/"))),
@@ -147,6 +150,11 @@ export function hasOnlyHttpChallenges({ apps }: CaddyConfig): boolean {
 /** Tells whether a configuration serves routes but lets no request wait, as up to 0.5.0. */
 export function lacksGates({ apps }: CaddyConfig, { gates }: ProxyPaths): boolean {
   return apps?.http !== undefined && !JSON.stringify(apps.http).includes(gates);
+}
+
+/** Tells whether a configuration serves routes and sends a GET up to 16 times, as up to 0.6.0. */
+export function lacksResendLimit({ apps }: CaddyConfig): boolean {
+  return apps?.http !== undefined && !JSON.stringify(apps.http).includes('"retry_match"');
 }
 
 /** Only the first matching route of a group runs. Its handlers answer, or name the backends' folder. */

@@ -12,6 +12,8 @@ export interface Forwarding {
   readonly client: ClientAddress;
   /** Caddy is 2.7 or newer, and can keep WebSockets open across a reload. */
   readonly keepsStreams: boolean;
+  /** If false, a GET may reach its backends as often as a connection is attempted. */
+  readonly limitsResends: boolean;
   /** The name of the route whose backends' certificates are verified, and the settings that do so. */
   readonly verified: { readonly route: string; readonly tls: object } | undefined;
 }
@@ -25,6 +27,9 @@ interface ProxyOptions {
 
 /** The most requests that wait in one proxy for the backends of all routes. */
 const WAITING_MAX = 4_096;
+
+/** How often a GET is sent again after a backend has accepted it and not answered. It may be the cause. */
+const RESENDS_MAX = 2;
 
 /**
  * Older versions close the body after a failed dial, so the retry fails. This placeholder replaces it
@@ -116,7 +121,7 @@ export function found(variable: string): object {
 
 /** Returns a `reverse_proxy` handler for the backends in a variable. */
 export function proxy(
-  { client, keepsStreams }: Forwarding,
+  { client, keepsStreams, limitsResends }: Forwarding,
   variable: string,
   { transport, set, remove = [] }: ProxyOptions,
 ): object {
@@ -124,12 +129,14 @@ export function proxy(
   return {
     handler: "reverse_proxy",
     upstreams: slots.map((slot) => ({ dial: `{http.regexp.${variable}.${slot}}` })),
-    // Caddy retries every request whose connection failed, and a GET after any transport error.
+    // Caddy retries every request whose connection failed. The round robin is shared with other
+    // requests, so one of them may pick a dead backend many times.
     load_balancing: {
       selection_policy: { policy: "round_robin" },
       retries: 15,
       try_duration: "10s",
       try_interval: "50ms",
+      ...(limitsResends && { retry_match: resendMatchers(variable) }),
     },
     transport: {
       protocol: "http",
@@ -150,6 +157,22 @@ export function proxy(
     ...client.proxy,
     ...(keepsStreams && { stream_close_delay: "24h" }),
   };
+}
+
+/**
+ * Returns matchers that hold the first {@link RESENDS_MAX} times that a GET's backend fails to answer.
+ *
+ * `retries` counts failed connections too, but Caddy evaluates `retry_match` only after other errors.
+ * So each matcher can be used once: it leaves a capture of `variable`, and fails if that exists. `not`
+ * gives the two steps an order. An expression would not do, because Caddy 2.11 also tests it on responses.
+ */
+function resendMatchers(variable: string): object[] {
+  return Array.from({ length: RESENDS_MAX }, (_, index) => {
+    const name = `resend_${variable}_${index}`;
+    const isUsed = { vars: { [variable]: [`{http.regexp.${name}.1}`] } };
+    const markAsUsed = { vars_regexp: { [variable]: { name, pattern: "^(.+)$" } } };
+    return { method: ["GET"], not: [isUsed, { not: [markAsUsed] }] };
+  });
 }
 
 function protocolOf({ verified }: Forwarding, rule: IngressRule | undefined): ProxyOptions {

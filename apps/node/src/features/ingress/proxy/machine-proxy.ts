@@ -24,7 +24,13 @@ import { routesDigest } from "../routes-digest.js";
 import { BackendFiles, makeReadable } from "./backend-files.js";
 import { narrowedFolders, planBackends } from "./backend-plan.js";
 import { type CaddyTraits, loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
-import { bootstrapConfig, caddyConfig, hasOnlyHttpChallenges, lacksGates } from "./caddy-config.js";
+import {
+  bootstrapConfig,
+  caddyConfig,
+  hasOnlyHttpChallenges,
+  lacksGates,
+  lacksResendLimit,
+} from "./caddy-config.js";
 import { type ProxyPaths, proxyPaths } from "./caddy-unit.js";
 import { enableListenerHandover } from "./closing-listeners.js";
 import { drainCaddy } from "./drain-caddy.js";
@@ -85,6 +91,8 @@ interface Session extends CaddyTraits {
   onlyHttpChallenges: boolean;
   /** For the same reason, this stays until a route changes or its backend is replaced. */
   withoutGates: boolean;
+  /** For the same reason, this stays until a route changes. */
+  withoutResendLimit: boolean;
   /** The `performance.now()` since which requests can wait. Infinity while its configuration lacks gates. */
   gatedSinceMs: number;
 }
@@ -289,7 +297,9 @@ export class MachineProxy {
     session.onlyHttpChallenges &&= secure.every(
       ([host]) => view.records.ingressCertificate.get(host)?.value.failure === undefined,
     );
-    session.withoutGates &&= digest === (session.routes ?? digest);
+    const hasSameRoutes = digest === (session.routes ?? digest);
+    session.withoutGates &&= hasSameRoutes;
+    session.withoutResendLimit &&= hasSameRoutes;
     // A replacement may begin during the load.
     const hasGates = !session.withoutGates;
     const dashboard = all.find((route) => routes.isDashboard(route));
@@ -306,6 +316,7 @@ export class MachineProxy {
       thumbprint,
       onlyHttpChallenges: session.onlyHttpChallenges,
       waitMs: hasGates ? this.#options.waitMs : undefined,
+      withoutResendLimit: session.withoutResendLimit,
       logins: new Map(
         ids.flatMap(([name, id = ""]) => (logins.has(id) ? [[name, logins.get(id)!]] : [])),
       ),
@@ -359,6 +370,7 @@ export class MachineProxy {
       loaded: JSON.stringify(running),
       onlyHttpChallenges: hasOnlyHttpChallenges(running),
       withoutGates,
+      withoutResendLimit: lacksResendLimit(running),
       gatedSinceMs: withoutGates ? Infinity : -Infinity,
     };
   }
