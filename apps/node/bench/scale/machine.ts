@@ -4,6 +4,7 @@ import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { publishMachineName } from "../../src/agent/discovery/machine-name.js";
 import type { MachineUnits } from "../../src/agent/machine-units.js";
+import { adaptiveTtl } from "../../src/agent/presence/adaptive-ttl.js";
 import { MachinePresence } from "../../src/agent/presence/machine-presence.js";
 import { startMachineUnits } from "../../src/agent/start-machine-units.js";
 import type { FeedClient } from "../../src/api/feed/feed-client.js";
@@ -13,7 +14,6 @@ import type { DataDirectory } from "../../src/config/data-directory.js";
 import { loadConfig } from "../../src/config/load-config.js";
 import { CONSTRAINTS, FEATURE_KINDS } from "../../src/daemon/features.js";
 import { registryKeys } from "../../src/state/keys.js";
-import { clusterSize } from "../../src/state/membership/cluster-size.js";
 import { ClusterPlanner } from "../../src/state/placement/cluster-planner.js";
 import { UnitModels } from "../../src/state/units/unit-models.js";
 import { ClusterView } from "../../src/state/view/cluster-view.js";
@@ -90,11 +90,7 @@ export async function startMachine(
     store,
     keys,
     ttlSeconds: config["machine-ttl"],
-    adaptive: {
-      maxSeconds: config["machine-ttl-max"],
-      leases,
-      clusterSize: () => clusterSize(view),
-    },
+    adaptive: adaptiveTtl(config["machine-ttl-max"], leases, view),
     log,
     record: {
       id: machineId,

@@ -2,6 +2,7 @@ import type { Health, KnownFinding } from "@flotilla/client";
 import type { MachineUnits } from "../agent/machine-units.js";
 import { LastStateWriter } from "../agent/offline/last-state.js";
 import { offlineFindings } from "../agent/offline/offline-findings.js";
+import { adaptiveTtl } from "../agent/presence/adaptive-ttl.js";
 import { MachinePresence } from "../agent/presence/machine-presence.js";
 import { machineRecord } from "../agent/presence/machine-record.js";
 import { startMachineUnits } from "../agent/start-machine-units.js";
@@ -12,7 +13,6 @@ import { checkReach } from "../config/check-reach.js";
 import type { Engine } from "../engine/engine.js";
 import { startEngine } from "../engine/start-engine.js";
 import type { Feature, FeatureContext, RunningParts } from "../features/feature.js";
-import { clusterSize } from "../state/membership/cluster-size.js";
 import type { MachineRecord } from "../state/records.js";
 import { hasAdaptiveTtl } from "../store/lease-ttl.js";
 import { TaskFailures } from "../task-failures.js";
@@ -143,7 +143,7 @@ function createPresence(
     store,
     keys,
     ttlSeconds: config["machine-ttl"],
-    adaptive: adapts ? { maxSeconds, leases, clusterSize: () => clusterSize(view) } : undefined,
+    adaptive: adapts ? adaptiveTtl(maxSeconds, leases, view) : undefined,
     log,
     follows: (signal) => nodeStore.follows(signal),
     isOnlyMember: () => nodeStore.member?.status().members.length === 1,

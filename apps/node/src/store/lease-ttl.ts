@@ -1,4 +1,5 @@
 import type { Config } from "../config/options.js";
+import type { ClusterCalm } from "./cluster-calm.js";
 
 /** The range of a lease's TTL. If the two are equal, the TTL is fixed. */
 export interface TtlBounds {
@@ -15,50 +16,88 @@ const SIZES = [7, 15, 100, 300];
 /** A renewal may be late by one part in this many of the TTL. */
 const TTL_PER_DELAY = 4;
 
-/** A TTL is kept for this long after it was last needed, in milliseconds. */
-const SHRINK_DELAY_MS = 30_000;
+/** A lease shrinks after a calm of this many TTLs, and at least this many milliseconds. */
+const CALM_TTLS = 4;
+const CALM_MS_MIN = 60_000;
 
-/** Chooses a lease's TTL from the cluster's size and the delays of recent renewals. It does no I/O. */
+/** A late renewal within this many milliseconds of a shrink brings the former TTL back. */
+const RELAPSE_MS = 120_000;
+
+/** Returns the delay in milliseconds above which a renewal makes a lease with this TTL grow. */
+export function toleratedDelayMs(ttlSeconds: number): number {
+  return (ttlSeconds * 1_000) / TTL_PER_DELAY;
+}
+
+/**
+ * Chooses a lease's TTL. It grows at once with the cluster's size and with a late renewal, and shrinks
+ * only when the cluster is calm. It does no I/O.
+ */
 export class LeaseTtl {
   readonly #bounds: TtlBounds;
+  readonly #calm: ClusterCalm;
   readonly #now: () => number;
-  /** By TTL in seconds, when it was last needed. */
-  readonly #neededAt = new Map<number, number>();
+  /** The TTL for the cluster's size. */
+  #sizeSeconds: number;
+  /** The longest TTL that was asked for since the last shrink. */
+  #requiredSeconds = 0;
+  #requiredAt = Number.NEGATIVE_INFINITY;
+  /** The TTL before the latest series of shrinks. */
+  #formerSeconds = 0;
+  #shrunkAt = Number.NEGATIVE_INFINITY;
 
-  constructor(bounds: TtlBounds, now: () => number) {
+  constructor(bounds: TtlBounds, calm: ClusterCalm, now: () => number) {
     this.#bounds = bounds;
+    this.#calm = calm;
     this.#now = now;
+    this.#sizeSeconds = bounds.minSeconds;
   }
 
   /** Notes the number of machines in the cluster. */
   noteSize(machines: number): void {
     const doublings = SIZES.filter((size) => machines > size).length;
-    this.require(STEP_SECONDS * 2 ** doublings);
+    const seconds = this.#roundUp(STEP_SECONDS * 2 ** doublings);
+    if (seconds < this.#sizeSeconds) this.require(this.#sizeSeconds);
+    this.#sizeSeconds = seconds;
   }
 
   /**
-   * Notes how long after its due time a renewal ended. One delay at most doubles the TTL, because it may
-   * be a partition that is over.
+   * Notes how late a renewal is, whether or not it has ended. `ttlSeconds` is the TTL at its due time.
+   * One delay at most doubles that, because it may be a partition that is over. After a recent shrink,
+   * the overload is probably back, and leaves no time for several changes.
    */
-  noteDelay(delayMs: number, currentSeconds: number): void {
-    this.require(Math.min((delayMs * TTL_PER_DELAY) / 1_000, 2 * currentSeconds));
-  }
-
-  /** Asks for at least this TTL for a while. */
-  require(seconds: number): void {
-    this.#neededAt.set(this.#roundUp(seconds), this.#now());
-  }
-
-  /**
-   * Returns the TTL that the lease should have. It falls by half at most, so that the next renewal at the
-   * present pace is still in time.
-   */
-  wantedSeconds(currentSeconds = 0): number {
-    let wanted = this.#roundUp(currentSeconds / 2);
-    for (const [seconds, neededAt] of this.#neededAt) {
-      if (this.#now() - neededAt < SHRINK_DELAY_MS) wanted = Math.max(wanted, seconds);
+  noteDelay(delayMs: number, ttlSeconds: number): void {
+    this.#calm.noteDelay(delayMs);
+    if (delayMs > toleratedDelayMs(ttlSeconds)) {
+      this.require(Math.max(2 * ttlSeconds, this.#relapseSeconds));
     }
-    return wanted;
+  }
+
+  /** Asks for at least this TTL, until the cluster has been calm from now on. */
+  require(seconds: number): void {
+    this.#requiredSeconds = Math.max(this.#requiredSeconds, this.#roundUp(seconds));
+    this.#requiredAt = this.#now();
+  }
+
+  /**
+   * Decides which TTL a lease should get, given the one that it has or had last. It falls by half at
+   * most, so that the next renewal at the present pace is still in time.
+   */
+  choose(currentSeconds: number): number {
+    const kept = Math.max(currentSeconds, this.#requiredSeconds, this.#sizeSeconds);
+    const shorter = Math.max(this.#roundUp(kept / 2), this.#sizeSeconds);
+    const calmMs = Math.min(this.#calm.calmMs(shorter), this.#now() - this.#requiredAt);
+    const isCalm = calmMs >= Math.max(CALM_MS_MIN, CALM_TTLS * kept * 1_000);
+    if (shorter === kept || !isCalm) return kept;
+
+    this.#requiredSeconds = 0;
+    this.#formerSeconds = Math.max(kept, this.#relapseSeconds);
+    this.#shrunkAt = this.#now();
+    return shorter;
+  }
+
+  /** The TTL before a recent shrink, or 0. */
+  get #relapseSeconds(): number {
+    return this.#now() - this.#shrunkAt < RELAPSE_MS ? this.#formerSeconds : 0;
   }
 
   #roundUp(seconds: number): number {

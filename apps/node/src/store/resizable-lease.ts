@@ -38,18 +38,28 @@ export class ResizableLease {
   #next: Grant | undefined;
   /** Was replaced, and may still have keys. */
   #previous: Grant | undefined;
+  /** Settles when the writes that may add a key to the previous lease have ended. */
+  #previousWrites: Promise<unknown> = Promise.resolve();
   #validUntil: number;
+  /** When the last answer arrived that showed the keys to exist. */
+  #answeredAt: number;
 
   constructor(backend: LeaseBackend, grant: Grant) {
     this.id = grant.id;
     this.#backend = backend;
     this.#current = grant;
     this.#validUntil = grant.expiresAt;
+    this.#answeredAt = backend.now();
   }
 
   /** The time that a renewal gains. During a change, it is the shorter of the two TTLs. */
   get ttlSeconds(): number {
     return Math.min(...this.#grants.map(({ ttlSeconds }) => ttlSeconds));
+  }
+
+  /** The TTL that writes get. During a change, it is the old one until the switch. */
+  get writeTtlSeconds(): number {
+    return this.#current.ttlSeconds;
   }
 
   /** Milliseconds for which all keys remain, even if no further renewal succeeds. */
@@ -67,6 +77,7 @@ export class ResizableLease {
     // The TTL counts from when the store receives the request, which may be right after this.
     const sent = this.#backend.now();
     await Promise.all(this.#grants.map((grant) => this.#renew(grant, sent, options)));
+    this.#answeredAt = this.#backend.now();
     this.#extendValidity();
   }
 
@@ -81,8 +92,11 @@ export class ResizableLease {
 
     this.#next ??= await this.#backend.grant(ttlSeconds, signal);
     if (this.#next.expiresAt < this.#validUntil) return;
+    // After a partition, a write must not bring an expired key back under the new lease.
+    if (this.#backend.now() - this.#answeredAt > this.#current.ttlSeconds * 1_000) return;
 
     this.#previous = this.#current;
+    this.#previousWrites = Promise.allSettled(this.#writes);
     this.#current = this.#next;
     this.#next = undefined;
     onSwitch?.();
@@ -133,8 +147,12 @@ export class ResizableLease {
     this.#extendValidity();
   }
 
+  /** A longer lease without keys limits nothing: one renewal makes it outlast all promises. */
   #extendValidity(): void {
-    const earliest = Math.min(...this.#grants.map(({ expiresAt }) => expiresAt));
+    const limiting = this.#grants.filter(
+      (grant) => grant !== this.#next || grant.ttlSeconds < this.#current.ttlSeconds,
+    );
+    const earliest = Math.min(...limiting.map(({ expiresAt }) => expiresAt));
     this.#validUntil = Math.max(this.#validUntil, earliest);
   }
 
@@ -142,7 +160,7 @@ export class ResizableLease {
     const previous = this.#previous;
     if (previous === undefined) return;
 
-    await abortable(Promise.allSettled(this.#writes), signal);
+    await abortable(this.#previousWrites, signal);
     await this.#backend.moveKeys(previous.id, this.#current.id, signal);
     this.#previous = undefined;
     this.#extendValidity();

@@ -5,6 +5,7 @@ import {
   type RequestOp,
   type StoreMember,
 } from "@flotilla/kv";
+import { ClusterCalm } from "./cluster-calm.js";
 import { overriding } from "./observed-store.js";
 import { type Grant, type LeaseBackend, ResizableLease } from "./resizable-lease.js";
 import { TXN_OPS_MAX } from "./txn-limit.js";
@@ -23,6 +24,8 @@ export interface ResizableLeasesOptions {
 export class ResizableLeases {
   /** All writes with the ID of a {@link ResizableLease} must use this store. */
   readonly store: KeyValue;
+  /** Says when a lease may shrink. It learns the delay of each write to {@link store}, and of each grant. */
+  readonly calm: ClusterCalm;
   readonly #options: ResizableLeasesOptions;
   readonly #backend: LeaseBackend;
   readonly #leases = new Map<bigint | undefined, ResizableLease>();
@@ -30,9 +33,10 @@ export class ResizableLeases {
   constructor(options: ResizableLeasesOptions) {
     const { store, now = () => performance.now() } = options;
     this.#options = options;
+    this.calm = new ClusterCalm(now);
     this.store = overriding(store, {
-      put: (...args) => this.#put(...args),
-      txn: (...args) => this.#txn(...args),
+      put: (...args) => this.#timed(this.#put(...args)),
+      txn: (...args) => this.#timed(this.#txn(...args)),
     });
     this.#backend = {
       store,
@@ -52,8 +56,14 @@ export class ResizableLeases {
 
   async #grant(ttlSeconds: number, signal: AbortSignal): Promise<Grant> {
     const sent = this.#backend.now();
-    const { id } = await this.#options.store.leaseGrant(ttlSeconds, { signal });
+    const { id } = await this.#timed(this.#options.store.leaseGrant(ttlSeconds, { signal }));
     return { id, ttlSeconds, expiresAt: sent + ttlSeconds * 1_000 };
+  }
+
+  #timed<T>(write: Promise<T>): Promise<T> {
+    const end = this.calm.beginWrite();
+    write.then(end, end);
+    return write;
   }
 
   #put(...[key, value, options]: Parameters<KeyValue["put"]>): ReturnType<KeyValue["put"]> {

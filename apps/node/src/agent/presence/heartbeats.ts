@@ -3,6 +3,7 @@ import type { Logger } from "pino";
 import { withLimit } from "../../limited.js";
 import { RetryDelay } from "../../retry-delay.js";
 import { isDuplicate } from "./duplicate-machine.js";
+import type { Due } from "./lease-sizing.js";
 import { isLeaseLost, RETRY_MS } from "./machine-lease.js";
 import type { PresenceParts, Registration } from "./registration.js";
 
@@ -59,35 +60,39 @@ export class Heartbeats {
       const dueAt = performance.now() + pauseMs;
       await sleep(pauseMs, signal);
 
+      const due = { at: dueAt, ttlSeconds: lease.ttlSeconds };
       const retry = new RetryDelay(RETRY_MS);
-      while (!signal.aborted && !(await this.#tryBeat(dueAt, signal))) {
+      while (!signal.aborted && !(await this.#tryBeat(due, signal))) {
         await sleep(retry.next(lease.intervalMs / 2), signal);
       }
     }
   }
 
   /** Renews the lease, or registers again if it has expired. Returns whether that succeeded. */
-  async #tryBeat(dueAt: number, signal: AbortSignal): Promise<boolean> {
+  async #tryBeat(due: Due, signal: AbortSignal): Promise<boolean> {
     const { record, lease, sizing } = this.#parts;
     const { current } = lease;
     try {
       if (current === undefined) {
-        sizing.measure(dueAt);
+        // Each lease that was granted in vain doubles the next one.
+        sizing.measure({ at: due.at, ttlSeconds: lease.ttlSeconds });
         await this.#registration.registerAgain(signal);
         return true;
       }
 
-      await withLimit(signal, lease.ttlSeconds * 1_000, async (attempt) => {
+      const timeoutMs = Math.ceil(sizing.heartbeatMs(due));
+      await withLimit(signal, timeoutMs, async (attempt) => {
         await this.#options.follows?.(attempt);
         const sent = performance.now();
         // Each further member that is tried gets the same work.
-        const patience = { attemptMs: lease.intervalMs / 2, timeoutMs: lease.ttlSeconds * 1_000 };
-        await current.renew({ signal: attempt, ...(lease.hasGrown && patience) });
+        const patience = { attemptMs: lease.intervalMs / 2, timeoutMs };
+        const ended = sizing.growIfLate(current, due, signal);
+        await current.renew({ signal: attempt, ...(lease.hasGrown && patience) }).finally(ended);
         lease.noteContact(sent);
       });
 
       // Writes are not awaited, so that they cannot delay the next heartbeat.
-      sizing.measure(dueAt);
+      sizing.measure(due);
       sizing.startResize(current, signal);
       record.startPublish(lease, signal);
       return true;

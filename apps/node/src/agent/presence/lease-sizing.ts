@@ -1,11 +1,15 @@
 import type { Logger } from "pino";
 import { backgroundTask } from "../../background-task.js";
 import { withLimit } from "../../limited.js";
-import { LeaseTtl } from "../../store/lease-ttl.js";
+import { ClusterCalm, type MachineTtls } from "../../store/cluster-calm.js";
+import { LeaseTtl, toleratedDelayMs } from "../../store/lease-ttl.js";
 import type { ResizableLease } from "../../store/resizable-lease.js";
 import type { ResizableLeases } from "../../store/resizable-leases.js";
 import type { MachineLease } from "./machine-lease.js";
 import type { OwnRecord } from "./own-record.js";
+
+/** A timer may fire a little early. */
+const TIMER_SLACK_MS = 10;
 
 /** The inputs of a TTL that adapts. */
 export interface AdaptiveTtl {
@@ -13,6 +17,15 @@ export interface AdaptiveTtl {
   /** The leases of the presence's store. */
   readonly leases: ResizableLeases;
   readonly clusterSize: () => number;
+  readonly machines: () => MachineTtls;
+  /** Returns the host's load average, divided by its cores. */
+  readonly loadPerCore: () => number;
+}
+
+/** When a heartbeat was due, and the lease's TTL at that time. */
+export interface Due {
+  readonly at: number;
+  readonly ttlSeconds: number;
 }
 
 /** The settings of {@link LeaseSizing}. */
@@ -36,7 +49,9 @@ export class LeaseSizing {
   constructor(options: LeaseSizingOptions, record: OwnRecord, lease: MachineLease) {
     const { ttlSeconds: minSeconds, adaptive } = options;
     const maxSeconds = adaptive?.maxSeconds ?? minSeconds;
-    this.ttl = new LeaseTtl({ minSeconds, maxSeconds }, () => performance.now());
+    const now = (): number => performance.now();
+    const calm = adaptive?.leases.calm ?? new ClusterCalm(now);
+    this.ttl = new LeaseTtl({ minSeconds, maxSeconds }, calm, now);
     this.#options = options;
     this.#record = record;
     this.#lease = lease;
@@ -47,16 +62,48 @@ export class LeaseSizing {
     return this.#resizing;
   }
 
-  /** Notes a heartbeat's delay, which includes the time in which this process did not get to send it. */
-  measure(dueAt: number): void {
-    this.ttl.noteDelay(performance.now() - dueAt, this.#lease.ttlSeconds);
-    this.ttl.noteSize(this.#options.adaptive?.clusterSize() ?? 0);
+  /**
+   * Notes a heartbeat's delay, which includes the time in which this process did not get to send it,
+   * and the state of the cluster and the host.
+   */
+  measure(due: Due): void {
+    const { adaptive } = this.#options;
+    if (adaptive === undefined) return;
+    this.ttl.noteDelay(performance.now() - due.at, due.ttlSeconds);
+    this.ttl.noteSize(adaptive.clusterSize());
+    adaptive.leases.calm.noteMachines(adaptive.machines());
+    adaptive.leases.calm.noteLoad(adaptive.loadPerCore());
+  }
+
+  /**
+   * Returns the time limit of a heartbeat's next attempt. It grows with the delay: if all answers take
+   * longer than the TTL, the machine must still get one, to learn that it needs a longer lease.
+   */
+  heartbeatMs(due: Due): number {
+    const ttlMs = this.#lease.ttlSeconds * 1_000;
+    if (this.#options.adaptive === undefined) return ttlMs;
+    const lateMs = performance.now() - due.at;
+    return Math.min(Math.max(ttlMs, lateMs), this.#lease.writeMs);
+  }
+
+  /**
+   * Makes the lease grow as soon as a heartbeat is late, because its answer may come after the lease's
+   * end. Returns the function to call when the heartbeat has ended.
+   */
+  growIfLate(lease: ResizableLease, due: Due, signal: AbortSignal): () => void {
+    const lateAt = due.at + toleratedDelayMs(due.ttlSeconds) + TIMER_SLACK_MS;
+    const grow = (): void => {
+      this.measure(due);
+      this.startResize(lease, signal);
+    };
+    const timer = setTimeout(grow, Math.max(0, lateAt - performance.now()));
+    return () => clearTimeout(timer);
   }
 
   /** Gives a lease the wanted TTL in the background, unless it has that or a change is in progress. */
   startResize(lease: ResizableLease, signal: AbortSignal): void {
     const { log } = this.#options;
-    const ttlSeconds = this.ttl.wantedSeconds(this.#record.value.ttlSeconds);
+    const ttlSeconds = this.ttl.choose(lease.writeTtlSeconds);
     const task = backgroundTask(log, "change the machine's TTL");
     if (this.#resizing !== undefined) return;
     if (lease.isSettledAt(ttlSeconds)) {
@@ -75,7 +122,9 @@ export class LeaseSizing {
       this.#lease.notify();
     };
 
-    this.#resizing = task.watch(withLimit(signal, this.#lease.writeMs, resize)).finally(() => {
+    // A lease that has just shrunk must not shorten the time for its own return.
+    const limitMs = Math.max(this.#lease.writeMs, ttlSeconds * 1_000);
+    this.#resizing = task.watch(withLimit(signal, limitMs, resize)).finally(() => {
       this.#resizing = undefined;
     });
   }

@@ -76,7 +76,7 @@ export class Registration {
         const waitedMs = performance.now() - began;
         const duplicateWaitMs = Math.max(ttlSeconds, this.#foundTtlSeconds) * 2_000;
         if (isDuplicate(error) && waitedMs > duplicateWaitMs) throw error;
-        if (isLeaseLost(error)) sizing.measure(began);
+        if (isLeaseLost(error)) sizing.measure({ at: began, ttlSeconds: lease.ttlSeconds });
 
         log.warn({ reason: messageOf(error) }, "cannot register the machine; retrying");
         await sleep(retry.next(lease.intervalMs / 2), signal);
@@ -127,7 +127,11 @@ export class Registration {
     }
 
     const sent = performance.now();
-    const granted = await this.#writeRecord(known?.modRevision ?? 0, attempt);
+    // The time limit grows with each granted TTL, so slow reads must leave time for the grant.
+    const granted = await this.#writeRecord(
+      known?.modRevision ?? 0,
+      limited(signal, lease.writeMs),
+    );
     if (known !== null && known.lease !== 0n) this.#predecessor = known.lease;
     // On the first time, this process has yet to adopt its units.
     if (isFirst) this.#replaced = other;
@@ -143,8 +147,9 @@ export class Registration {
   async #writeRecord(modRevision: number, signal: AbortSignal): Promise<ResizableLease> {
     const { store, keys } = this.#options;
     const { record: own, sizing } = this.#parts;
-    const lease = await this.#leases.grant(sizing.ttl.wantedSeconds(), signal);
-    const record = own.change({ ttlSeconds: lease.ttlSeconds });
+    const ttlSeconds = sizing.ttl.choose(own.value.ttlSeconds ?? 0);
+    const lease = await this.#leases.grant(ttlSeconds, signal);
+    const record = own.change({ ttlSeconds });
     const key = keys.machine(record.id);
 
     try {

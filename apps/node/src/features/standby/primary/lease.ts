@@ -44,6 +44,8 @@ export class VolumeLease implements AsyncDisposable {
   #granted = new Map<string, Progress>();
   readonly #ttl: LeaseTtl;
   #lease: ResizableLease | undefined;
+  /** The TTL of the newest lease that the store has granted, which may have expired. */
+  #ttlSeconds: number;
   #resizing: Promise<void> | undefined;
   /** How long after its due time the last renewal ended, in milliseconds. */
   #delayMs = 0;
@@ -54,7 +56,8 @@ export class VolumeLease implements AsyncDisposable {
   constructor(context: StandbyContext, options: VolumeLeaseOptions) {
     this.#context = context;
     this.#options = options;
-    this.#ttl = new LeaseTtl(options, steadyNow);
+    this.#ttl = new LeaseTtl(options, options.leases.calm, steadyNow);
+    this.#ttlSeconds = options.minSeconds;
   }
 
   start(): void {
@@ -128,12 +131,14 @@ export class VolumeLease implements AsyncDisposable {
     while (!signal.aborted) {
       this.#isDue = false;
       dueAt = Math.min(dueAt, steadyNow());
+      const ttlSeconds = this.#lease?.ttlSeconds ?? this.#ttlSeconds;
       let pauseMs: number;
       try {
         const lateMs = Math.max(this.#delayMs, steadyNow() - dueAt);
         const attemptMs = Math.min(ATTEMPT_MS + 2 * lateMs, ATTEMPT_MS_MAX);
         await withLimit(signal, attemptMs, (attempt) => this.#renew(attempt));
-        this.#adapt(steadyNow() - dueAt, signal);
+        if (this.#lease !== undefined) this.#delayMs = steadyNow() - dueAt;
+        this.#adapt(steadyNow() - dueAt, ttlSeconds, signal);
 
         const left = [...this.#granted.values()].map((one) => one.writesUntil - steadyNow());
         pauseMs = Math.max(RETRY_MS, Math.min(RENEW_MS, ...left.map((ms) => ms / 4)));
@@ -148,6 +153,8 @@ export class VolumeLease implements AsyncDisposable {
         pauseMs = retry.next();
         this.#isDue = false;
         if ((error as { code?: unknown }).code === "lease-not-found") this.#dropLease();
+        // If the TTL is too short for the store's delays, no renewal succeeds before it has grown.
+        this.#adapt(steadyNow() - dueAt, ttlSeconds, signal);
       }
       if (this.#isDue || signal.aborted) continue;
       await new Promise<void>((resolve) => {
@@ -162,17 +169,16 @@ export class VolumeLease implements AsyncDisposable {
   }
 
   /** Fits the lease's TTL to the delay of a renewal. The next renewal does not wait for that. */
-  #adapt(delayMs: number, signal: AbortSignal): void {
+  #adapt(delayMs: number, renewedSeconds: number, signal: AbortSignal): void {
     const lease = this.#lease;
+    this.#ttl.noteDelay(delayMs, renewedSeconds);
     if (lease === undefined) return;
-    this.#delayMs = delayMs;
-    this.#ttl.noteDelay(delayMs, lease.ttlSeconds);
 
-    const ttlSeconds = this.#ttl.wantedSeconds();
+    this.#ttlSeconds = lease.writeTtlSeconds;
+    const ttlSeconds = this.#ttl.choose(this.#ttlSeconds);
     if (this.#resizing !== undefined || lease.isSettledAt(ttlSeconds)) return;
-    this.#resizing = withLimit(signal, ATTEMPT_MS_MAX, (attempt) =>
-      lease.resize(ttlSeconds, attempt),
-    )
+    const limitMs = Math.max(ATTEMPT_MS_MAX, ttlSeconds * 1_000);
+    this.#resizing = withLimit(signal, limitMs, (attempt) => lease.resize(ttlSeconds, attempt))
       .catch((error: unknown) =>
         this.#context.log.debug(
           { reason: messageOf(error) },
@@ -202,7 +208,8 @@ export class VolumeLease implements AsyncDisposable {
       }
     }
 
-    const lease = await this.#options.leases.grant(this.#ttl.wantedSeconds(), signal);
+    const lease = await this.#options.leases.grant(this.#ttl.choose(this.#ttlSeconds), signal);
+    this.#ttlSeconds = lease.ttlSeconds;
     try {
       const value = encodeRecord("volumeLease", {});
       const put = await store.put(keys.of("volumeLease", running), value, {
