@@ -1,6 +1,7 @@
 /**
  * `npm run bench:planned -w @flotilla/harness`, as root: counts the requests that planned operations fail.
- * `SIDE=` and `ONLY=` list sides and operations, with commas. `ROUNDS=` defaults to 3.
+ * `SIDE=`, `SERVER=`, `CHECK=` and `ONLY=` list sides, application servers, health checks and operations,
+ * with commas. `ROUNDS=` defaults to 3.
  * `RELEASE=` measures an earlier release instead: its commit, or the directory of a built checkout.
  * `KEEP=1` keeps the machines' files, with their daemons' logs.
  */
@@ -14,9 +15,10 @@ import { installLaptopTools } from "../docker/distance.js";
 import type { Cleanup } from "../docker/trial.js";
 import { findRelease } from "../release.js";
 import { RELEASE, ROUNDS } from "../table.js";
+import { APP_SERVERS, type Cell, CHECKS, isMainCell } from "./cells.js";
 import { OPERATIONS, type Operation } from "./operations.js";
-import { formatResult, formatTable } from "./report.js";
-import { type Result, runRound } from "./round.js";
+import { formatResult, formatTables, type Run, seconds } from "./report.js";
+import { firstUp, ownRestartMs, runOperations } from "./round.js";
 import { SIDES, type Side } from "./sides.js";
 import { type Site, siteUnavailable, startSite } from "./site.js";
 
@@ -33,17 +35,22 @@ function select<T extends { readonly name: string }>(variable: string, all: read
 
 const sides = select("SIDE", SIDES);
 const operations = select("ONLY", OPERATIONS);
+const checks = select("CHECK", CHECKS);
+const cells = select("SERVER", APP_SERVERS).flatMap((server) =>
+  checks.map((check) => ({ server, check })),
+);
 const needsDocker = sides.some(({ engine }) => engine === "docker");
 const problem = siteUnavailable() ?? (needsDocker ? dockerUnavailable() : undefined);
 if (problem !== undefined) throw new Error(`cannot run the benchmark: ${problem}`);
 if (sides.some(({ roundTripMs }) => roundTripMs !== undefined)) installLaptopTools();
 const { KEEP } = process.env;
 const release = realpathSync(RELEASE ? await findRelease(RELEASE) : REPOSITORY);
-const results: Result[] = [];
+const runs: Run[] = [];
 const cleanups: Cleanup[] = [];
 
-function operationsOf(side: Side): Operation[] {
-  return operations.filter(({ name }) => side.operations?.includes(name) ?? true);
+function operationsOf(side: Side, cell: Cell): Operation[] {
+  const ofSide = operations.filter(({ name }) => side.operations?.includes(name) ?? true);
+  return ofSide.filter(({ isCrossed }) => isMainCell(cell) || (isCrossed && side.isCrossed));
 }
 
 function start(side: Side): Promise<Site> {
@@ -54,18 +61,35 @@ function start(side: Side): Promise<Site> {
   return startSite(side, { directory, release, cleanups });
 }
 
+/** Deploys a cell, runs its operations, and removes it. */
+async function measureCell(site: Site, cell: Cell, round: number): Promise<void> {
+  const wanted = operationsOf(site.side, cell);
+  if (wanted.length === 0) return;
+  const labels = [site.side.name, cell.server.name, cell.check.name];
+  const print = (text: string): void =>
+    console.error(`Round ${round}, ${labels.join(", ")}, ${text}`);
+
+  const { shop, upMs } = await firstUp(site, cell);
+  const run: Run = { labels, upMs, ownRestartMs: await ownRestartMs(shop), results: [] };
+  runs.push(run);
+  print(`first up ${seconds(upMs)}, own stop and start ${seconds(run.ownRestartMs)}`);
+
+  for await (const result of runOperations(shop, wanted)) {
+    run.results.push(result);
+    print(formatResult(result));
+  }
+  await site.cli("compose", "down", "--volumes");
+}
+
 /** The sides take turns, so that a change in the host's load affects all of them. */
 async function measure(): Promise<void> {
   const sites: Site[] = [];
   for (const side of sides) {
-    if (operationsOf(side).length > 0) sites.push(await start(side));
+    if (cells.some((cell) => operationsOf(side, cell).length > 0)) sites.push(await start(side));
   }
   for (let round = 1; round <= ROUNDS; round++) {
-    for (const site of sites) {
-      for await (const result of runRound(site, operationsOf(site.side))) {
-        results.push(result);
-        console.error(`Round ${round}, ${formatResult(result)}`);
-      }
+    for (const cell of cells) {
+      for (const site of sites) await measureCell(site, cell, round);
     }
   }
 }
@@ -75,7 +99,7 @@ const signal = await Promise.race([measure(), interrupted]).catch((error: unknow
   console.error(error);
   process.exitCode = 1;
 });
-console.log(formatTable(results));
+console.log(formatTables(runs));
 for (let undo = cleanups.pop(); undo; undo = cleanups.pop()) {
   await Promise.resolve().then(undo).catch(console.error);
 }

@@ -12,6 +12,12 @@ export interface Shop extends Site {
 /** Planned work, as an operator does it. */
 export interface Operation {
   readonly name: string;
+  /** It runs in every cell, and not only in the main one. */
+  readonly isCrossed?: boolean;
+  /** No long connection is open during it. */
+  readonly isQuiet?: boolean;
+  /** In a cluster, the database must have a standby first. */
+  readonly needsStandby?: boolean;
   /** Runs before the traffic begins. */
   prepare?(shop: Shop): Promise<unknown>;
   run(shop: Shop): Promise<unknown>;
@@ -19,18 +25,19 @@ export interface Operation {
 
 const SLOWLY = { intervalMs: 2_000, timeoutMs: 120_000 * PATIENCE };
 
-/** A round runs them in this order. The standby comes first, because the others need it. */
+/** A round runs them in this order. */
 export const OPERATIONS: readonly Operation[] = [
-  { name: "standby", run: addStandby },
-  { name: "update", run: updateApplication },
+  { name: "quiet-update", isCrossed: true, isQuiet: true, run: updateApplication },
+  { name: "update", isCrossed: true, run: updateApplication },
   { name: "restart", run: ({ cli }) => cli("compose", "restart", "web") },
   { name: "rollback", prepare: updateApplication, run: rollBack },
   { name: "secret", run: changeSecret },
   { name: "route", run: (shop) => deploy(shop, { hasSecondRoute: true }) },
-  { name: "db-restart", run: ({ cli }) => cli("compose", "restart", "db") },
-  { name: "db-update", run: (shop) => deploy(shop, { databaseTag: 2 }) },
-  { name: "move", run: moveEachVolume },
-  { name: "reboot", run: rebootEachServer },
+  { name: "standby", run: addStandby },
+  { name: "db-restart", needsStandby: true, run: ({ cli }) => cli("compose", "restart", "db") },
+  { name: "db-update", needsStandby: true, run: (shop) => deploy(shop, { databaseTag: 2 }) },
+  { name: "move", needsStandby: true, run: moveEachVolume },
+  { name: "reboot", needsStandby: true, run: rebootEachServer },
 ];
 
 /** Changes the project's files, and runs `up` with these further arguments. */
@@ -49,17 +56,13 @@ async function addStandby(shop: Shop): Promise<void> {
   await untilProtected(shop);
 }
 
-function otherWebTag({ settings }: Shop): number {
-  return settings.webTag === 1 ? 2 : 1;
-}
-
 function updateApplication(shop: Shop): Promise<void> {
-  return deploy(shop, { webTag: otherWebTag(shop) });
+  return deploy(shop, { version: shop.settings.version + 1 }, "--build");
 }
 
 async function rollBack(shop: Shop): Promise<void> {
   await shop.cli("compose", "rollback");
-  shop.settings = { ...shop.settings, webTag: otherWebTag(shop) };
+  shop.settings = { ...shop.settings, version: shop.settings.version - 1 };
   writeSettings(shop.project, shop.settings);
 }
 

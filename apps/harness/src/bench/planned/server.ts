@@ -1,13 +1,9 @@
 import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { PATIENCE, type TestHost, type TestNetwork } from "@flotilla/test-support";
+import type { TestHost, TestNetwork } from "@flotilla/test-support";
 import { ownPaths, SystemdHost } from "../../cluster/systemd-host.js";
 import { moveAway } from "../docker/distance.js";
 import PREPARE from "./prepare-server.sh?raw";
-
-/** On a busy host, default timings would turn a planned operation into a failover. */
-const TIMINGS =
-  PATIENCE > 1 ? [`--machine-ttl=${10 * PATIENCE}`, `--election-timeout=${1_000 * PATIENCE}`] : [];
 
 /** Options of a {@link Server}. */
 export interface ServerOptions {
@@ -40,7 +36,7 @@ export class Server implements AsyncDisposable {
   async install(registryCertificate: string, args: readonly string[]): Promise<string> {
     const system = await this.#boot();
     await system.sh(PREPARE, readFileSync(registryCertificate, "utf8"));
-    return this.run("flotillad", ...args, ...TIMINGS);
+    return this.run("flotillad", ...args);
   }
 
   /** Runs a program of the release. */

@@ -34,6 +34,8 @@ export interface SiteOptions {
   readonly directory: string;
   /** The root of a built checkout. */
   readonly release: string;
+  /** Further options of each flotillad. The benchmark gives none. */
+  readonly daemonFlags?: readonly string[];
   /** Gets the steps that remove the site, even if its start fails. */
   readonly cleanups: Cleanup[];
 }
@@ -47,7 +49,7 @@ interface Base extends SiteOptions, Pick<Site, "side" | "project" | "client"> {
 
 /** Returns the reason why no site can start here, if there is one. */
 export function siteUnavailable(): string | undefined {
-  const hasImages = ["postgres", "redis", "python"].every((name) =>
+  const hasImages = ["postgres", "redis", "python", "wordpress"].every((name) =>
     existsSync(join(IMAGES, "docker/registry/v2/repositories", name, "_manifests/tags/2")),
   );
   if (!hasImages) return "needs npm run conformance:fetch and scripts/install-test-tools.sh --full";
@@ -81,7 +83,7 @@ async function startDocker(base: Base): Promise<Site> {
 }
 
 async function startFlotilla(base: Base): Promise<Site> {
-  const { side, project, client, network, directory, release, cleanups } = base;
+  const { side, project, client, network, directory, release, daemonFlags = [], cleanups } = base;
   const servers: Server[] = [];
   let token: string | undefined;
   for (let number = 1; number <= side.machines; number++) {
@@ -90,7 +92,8 @@ async function startFlotilla(base: Base): Promise<Site> {
     const server = new Server(await network.addHost(`m${number}`), options);
     cleanups.push(() => server[Symbol.asyncDispose]());
     servers.push(server);
-    const printed = await server.install(base.certificate, token ? ["join", token] : ["init"]);
+    const setUp = token ? ["join", token] : ["init"];
+    const printed = await server.install(base.certificate, [...setUp, ...daemonFlags]);
     token ??= /flj1_[\w-]+/.exec(printed)![0];
   }
 

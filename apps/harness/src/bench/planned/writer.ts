@@ -1,17 +1,23 @@
 // Sends ten writes a second to the addresses in its arguments, in turn, until its input ends.
 // It prints each outcome as a line of JSON. No write waits for another, and none is sent twice.
+// With --long, it also keeps the long connections open, and prints their events.
 import { randomBytes, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { connect, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
+import { parseArgs } from "node:util";
+import { keepOpen, LONG_KINDS } from "./long-connections.js";
 import { HOST_NAME, UPLOAD_BYTES, type Write } from "./writes.js";
 
 const INTERVAL_MS = 100;
 const CONNECT_MS = 1_000;
 const RESPONSE_MS = 60_000;
 
-const servers = process.argv.slice(2);
+const { values, positionals: servers } = parseArgs({
+  options: { long: { type: "boolean" } },
+  allowPositionals: true,
+});
 
 async function tryConnect(server: string): Promise<Socket | undefined> {
   const socket = connect(80, server);
@@ -59,5 +65,14 @@ async function writeOnce(): Promise<void> {
   console.log(JSON.stringify(write));
 }
 
-const timer = setInterval(writeOnce, INTERVAL_MS);
-process.stdin.resume().on("end", () => clearInterval(timer));
+for (const kind of values.long ? LONG_KINDS : []) {
+  keepOpen(kind, [...servers], (event) => console.log(JSON.stringify(event)));
+}
+
+const writes: Promise<void>[] = [];
+const timer = setInterval(() => writes.push(writeOnce()), INTERVAL_MS);
+await once(process.stdin.resume(), "end");
+clearInterval(timer);
+await Promise.all(writes);
+// The long connections would keep the process alive.
+process.stdout.write("", () => process.exit());

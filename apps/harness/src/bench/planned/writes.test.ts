@@ -30,3 +30,8 @@ it.each([{ rows: ["a", "a"] }, { items: ["a", "a"] }, { uploads: { a: 2 * UPLOAD
   "finds a doubled write in %j, even if it failed",
   (damage) => expect(tally([write("a", "502")], { ...once, ...damage }).doubled).toBe(1),
 );
+
+it("expects only the file from an application without databases", () => {
+  const writes = [write("a"), write("b")];
+  expect(tally(writes, { uploads: once.uploads }).lost).toBe(1);
+});

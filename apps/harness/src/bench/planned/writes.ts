@@ -15,8 +15,10 @@ export interface Write {
 
 /** The application's answer to `GET /orders`. */
 export interface Stored {
-  readonly rows: readonly string[];
-  readonly items: readonly string[];
+  readonly version: number;
+  /** Only an application that uses the databases has rows and items. */
+  readonly rows?: readonly string[];
+  readonly items?: readonly string[];
   /** Sizes in bytes, by ID. A repeated upload is appended. */
   readonly uploads: Readonly<Record<string, number>>;
 }
@@ -36,10 +38,9 @@ export interface Tally {
 
 /** Compares the client's view with what the application has stored. */
 export function tally(writes: readonly Write[], stored: Stored): Tally {
-  const [rows, items] = [countEach(stored.rows), countEach(stored.items)];
+  const databases = [stored.rows, stored.items].filter((ids) => ids !== undefined).map(countEach);
   const copies = ({ id }: Write): number[] => [
-    rows.get(id) ?? 0,
-    items.get(id) ?? 0,
+    ...databases.map((counts) => counts.get(id) ?? 0),
     (stored.uploads[id] ?? 0) / UPLOAD_BYTES,
   ];
   const acknowledged = writes.filter(({ failure }) => failure === undefined);

@@ -1,0 +1,3 @@
+#!/bin/sh
+php /app/socket.php &
+exec apache2-foreground
