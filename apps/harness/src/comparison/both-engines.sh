@@ -10,6 +10,7 @@ for d in /var/lib /opt; do
   mkdir -p "$2$d"
   mount --bind "$2$d" $d
 done
+[ ! -d /root/.docker ] || mount -t tmpfs tmpfs /root/.docker
 # The overlay hides the machine's resolver.
 rm -f /etc/resolv.conf
 cp "$2/../resolv.conf" /etc/resolv.conf
