@@ -12,7 +12,7 @@ import type {
   PutAvailability,
   Rebalancing,
 } from "./api/machines.js";
-import type { NetworkInfo, NetworkSubnet } from "./api/network.js";
+import type { KeptIdentity, NetworkInfo, NetworkSubnet } from "./api/network.js";
 import type { PlanRequest, PlanResult } from "./api/plan.js";
 import type { Reports } from "./api/reports.js";
 import type { PutRollingRestart, RollingRestartInfo } from "./api/restarts.js";
@@ -463,6 +463,18 @@ export class Client {
   /** Removes a network that {@link createNetwork} has made. Rejects with `not-found` for any other. */
   async removeNetwork(name: string, options?: CallOptions): Promise<void> {
     await this.#call("DELETE /flotilla/v1/networks/:name", { ...options, parameters: { name } });
+  }
+
+  /** Gives a unit's container the name and addresses that it had in another engine. */
+  async keepIdentity(name: string, body: KeptIdentity, options?: CallOptions): Promise<void> {
+    const request = { ...options, parameters: { name }, body };
+    await this.#call("PUT /flotilla/v1/kept-identities/:name", request);
+  }
+
+  /** Undoes {@link keepIdentity}. A running container keeps its addresses. */
+  async forgetIdentity(name: string, options?: CallOptions): Promise<void> {
+    const request = { ...options, parameters: { name } };
+    await this.#call("DELETE /flotilla/v1/kept-identities/:name", request);
   }
 
   /** Lists the valid API tokens, without their secrets. */

@@ -10,6 +10,7 @@ import type {
   MoveResult,
   OwnPaths,
   PathIdentity,
+  PostDockerVolumes,
   PostDockerWriters,
   PostImport,
   PostMove,
@@ -83,6 +84,11 @@ export class VolumeClient {
   /** Identifies a file or directory of a machine. */
   identify(body: MachinePath, options: CallOptions = {}): Promise<PathIdentity> {
     return call(this.#connection, "POST /flotilla/v1/path-identity", { ...options, body });
+  }
+
+  /** Returns those of these volumes that a machine's Docker has. */
+  inDocker(body: PostDockerVolumes, options: CallOptions = {}): Promise<string[]> {
+    return call(this.#connection, "POST /flotilla/v1/docker-volumes", { ...options, body });
   }
 
   /** Lists the project's containers in a machine's Docker that write to these paths. */

@@ -55,6 +55,8 @@ export const CAPABILITIES = {
   "docker-engine": "nothing",
   /** Applies an admin's grants of access to Docker's API. */
   "docker-grants": "records",
+  /** Can tell which volumes its Docker has. */
+  "docker-volumes": "nothing",
   /** Can ask its Docker which paths its containers write to. */
   "docker-writers": "nothing",
   /** Has cgroup v2, whose freezer pauses containers. */
@@ -71,6 +73,8 @@ export const CAPABILITIES = {
   ingress: "units",
   /** Knows the options of routes, and keeps an access log. */
   "ingress-options": "records",
+  /** Gives containers the names and addresses that they had before a move from Docker. */
+  "kept-identities": "nothing",
   /** Knows the data requests `estimate`, `precopy` and `stop-workers`, and the backup method `freeze`. */
   "live-capture": "records",
   /** Copies a volume for its conversion while its units still run. */

@@ -21,6 +21,8 @@ export interface MoveRequest {
   readonly direction: Direction;
   /** The projects to move. None means all that can. */
   readonly names: readonly string[];
+  /** The projects that stay in Docker. */
+  readonly except?: readonly string[];
   readonly dryRun: boolean;
   readonly showPlan: (rows: readonly Row[]) => Promise<void>;
   /** Called before the first change. Throws to refuse it. */
@@ -63,7 +65,10 @@ export async function moveProjects(
   const unfinished = await unfinishedSwitch(session, dryRun);
   if (unfinished) return await resume(session, unfinished, request);
   return direction === "from-docker"
-    ? await planAndRun(session, request, { plan: planArrival, run: runArrival })
+    ? await planAndRun(session, request, {
+        plan: (one, names) => planArrival(one, names, request.except),
+        run: runArrival,
+      })
     : await planAndRun(session, request, { plan: planDeparture, run: runDeparture });
 }
 
@@ -117,14 +122,15 @@ async function unfinishedSwitch(session: Session, dryRun: boolean): Promise<Move
 async function resume(
   session: Session,
   move: Move,
-  { direction, names, dryRun, requireConsent }: MoveRequest,
+  { direction, names, except = [], dryRun, requireConsent }: MoveRequest,
 ): Promise<MoveResult> {
   const projects = move.projects.map(({ name }) => name);
   const state = `migrate ${move.direction} of ${projects.join(", ")} was interrupted at the step ${move.step}`;
   const isOpposed =
     direction === "from-docker" && move.direction === "to-docker" && !move.undoes?.failure;
   const isOfOthers = names.length > 0 && !names.some((name) => projects.includes(name));
-  if (isOpposed || isOfOthers)
+  const isExcepted = except.some((name) => projects.includes(name));
+  if (isOpposed || isOfOthers || isExcepted)
     throw new CliError(state, { hint: `first finish it with flotilla migrate ${move.direction}` });
 
   const turnsAround = direction === "to-docker" && move.direction === "from-docker";

@@ -275,13 +275,14 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
 
   ...refused(`GET /metrics, GET /members, GET /alerts, GET /pools, GET /updates, GET /trust,
     POST /units/:name/move, POST /units/:name/commit, POST /path-identity, POST /volumes/:name/link,
-    POST /volumes/:name/relocate, POST /docker-writers,
+    POST /volumes/:name/relocate, POST /docker-writers, POST /docker-volumes,
     POST /volumes/:name/move, POST /volumes/:name/promote, POST /volumes/:name/snapshots,
     GET /volume-snapshots, POST /volume-snapshots/:id/restore, DELETE /volume-snapshots/:id,
     GET /backups, POST /backups, POST /backups/verify, POST /backups/restore,
     GET /backup-dumps/:name, GET /backup-files, GET /backup-files/:name, POST /own-paths/check,
     GET /local-paths/:name/:machine, PUT /local-paths/:name/:machine, POST /upload-writes,
     PUT /networks/:name, DELETE /networks/:name,
+    PUT /kept-identities/:name, DELETE /kept-identities/:name,
     POST /images/push, POST /images/load, POST /images/prune,
     GET /image-archive, GET /aci, POST /aci, POST /signatures, POST /signatures/target`),
 };

@@ -108,12 +108,12 @@ WantedBy=multi-user.target
 `;
 
 it.runIf(canRunSystemdServer)(
-  "a boot reserves a moved subnet before Docker starts",
+  "a boot reserves a moved subnet before Docker starts, and keeps the gateway without Docker",
   LONG,
   async () => {
     const server = untilFinished(await SystemdServer.start());
     await server.installFlotilla();
-    await server.dockerUp("shop", { services: { web: notes("shop") } });
+    await server.dockerUp("shop", { services: { web: notes("shop", { ports: ["8001:80"] }) } });
     expect(await subnetOf(server, "shop_default")).toBe("172.18.0.0/16");
     await server.sh(migrate("from-docker"));
 
@@ -122,6 +122,17 @@ it.runIf(canRunSystemdServer)(
     await server.reboot();
     expect(await subnetOf(server, "early")).toBe("172.19.0.0/16");
     await waitFor("the project to run", () => runningNotes(server).includes("shop"));
+    expect(await subnetOf(server, "bridge")).toBe("172.17.0.0/16");
+
+    await server.sh("systemctl disable early; systemctl mask docker.service docker.socket");
+    await server.reboot();
+    const request = "timeout 5 wget -qO- 172.17.0.1:8001";
+    await waitFor("the gateway to answer", async () => {
+      const { output } = await server.attempt(`flotilla docker exec shop-web-1 ${request}`);
+      return output === "ok";
+    });
+    await server.sh("systemctl unmask docker.service docker.socket; systemctl start docker");
+    expect(await server.sh(`docker run --rm ${NOTES} ${request}`)).toBe("ok");
 
     await server.sh(migrate("to-docker"));
     expect(await server.sh("find /etc/systemd/system -name 'flotilla-subnets*'")).toBe("");

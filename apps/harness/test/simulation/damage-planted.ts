@@ -119,6 +119,7 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
   poolStatus: { name: "pool" },
   alertState: { name: "ops" },
   networkAddress: { name: "spare/sticky.service" },
+  keptIdentity: { name: "sticky.service" },
   localPaths: { name: `shop/${MACHINE}` },
   dataPlaces: { name: MACHINE },
   dockerGrant: { name: "shop/web" },

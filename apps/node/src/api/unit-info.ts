@@ -30,7 +30,10 @@ export class UnitReader {
   info(name: string): UnitInfo | undefined {
     const unit = this.#view.units.get(name)?.value;
     if (unit === undefined) return undefined;
-    const { model, compose, folder, containerName, oneOff, sites } = this.#models.get(name, unit);
+    const parsed = this.#models.get(name, unit);
+    const { model, compose, folder, oneOff, sites } = parsed;
+    const containerName =
+      parsed.containerName ?? this.#view.records.keptIdentity.get(name)?.value.name;
     const desired = this.#view.desired.get(name)?.value.state ?? "inactive";
     const target = this.#targetOf(name);
     const unplaced = desired === "inactive" ? undefined : this.#unplaced.reason(name);

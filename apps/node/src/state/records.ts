@@ -2,6 +2,7 @@ import * as v from "valibot";
 import { withFacts, withoutFacts } from "./capabilities/machine-facts.js";
 import { CORE_KINDS } from "./kinds/core.js";
 import { HISTORY_KINDS } from "./kinds/history.js";
+import { IDENTITY_KINDS } from "./kinds/identities.js";
 import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
 import { REPLACEMENT_KINDS } from "./kinds/replacements.js";
@@ -13,6 +14,7 @@ export type { Availability, Desired } from "./kinds/core.js";
 export const BASE_KINDS = {
   ...CORE_KINDS,
   ...HISTORY_KINDS,
+  ...IDENTITY_KINDS,
   ...MEMBERSHIP_KINDS,
   ...REPLACEMENT_KINDS,
   ...TRIAL_KINDS,

@@ -116,6 +116,14 @@ export interface NetworkInfo {
   readonly networks?: readonly NamedNetwork[];
 }
 
+/** The name and addresses by which others know a container that has come from another engine. */
+export interface KeptIdentity {
+  /** It applies unless the service has a `container_name`. */
+  readonly name?: string;
+  /** IPv4 addresses, by network. Each applies if it is free in that network's subnet, and none is fixed. */
+  readonly addresses: Readonly<Record<string, string>>;
+}
+
 /** Routes for container networks. */
 export interface NetworkRoutes {
   /** Returns the tunnel, the machines' subnets, the containers' addresses and ports, and the service addresses. */
@@ -124,4 +132,8 @@ export interface NetworkRoutes {
   "PUT /flotilla/v1/networks/:name": { role: "deploy"; takes: NetworkSubnet; gives: null };
   /** Removes a network that was created with a subnet. Units that have joined it keep their addresses. */
   "DELETE /flotilla/v1/networks/:name": { role: "deploy"; gives: null };
+  /** Sets the identity of a unit's container, before that starts. It outlasts the unit. */
+  "PUT /flotilla/v1/kept-identities/:name": { role: "deploy"; takes: KeptIdentity; gives: null };
+  /** Removes the identity of a unit's container, if it has one. */
+  "DELETE /flotilla/v1/kept-identities/:name": { role: "deploy"; gives: null };
 }

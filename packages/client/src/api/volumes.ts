@@ -206,6 +206,13 @@ export interface DockerWriter {
   readonly path: string;
 }
 
+/** The names of volumes to look for in a machine's Docker. */
+export interface PostDockerVolumes {
+  /** The machine's ID. */
+  readonly machine: string;
+  readonly names: readonly string[];
+}
+
 /** The writable uploads to search on one machine. */
 export interface PostUploadWrites {
   /** The machine's ID. */
@@ -331,6 +338,8 @@ export interface VolumeRoutes {
   "GET /flotilla/v1/projects/:name/paths": { role: "deploy"; gives: ProjectPaths };
   /** Identifies a path of a machine that has the capability `volume-links`. It changes nothing. */
   "POST /flotilla/v1/path-identity": { role: "deploy"; takes: MachinePath; gives: PathIdentity };
+  /** Returns those of these volumes that a machine's Docker has. It changes nothing. */
+  "POST /flotilla/v1/docker-volumes": { role: "deploy"; takes: PostDockerVolumes; gives: string[] };
   /** Lists the project's containers in a machine's Docker that write to these paths. It changes nothing. */
   "POST /flotilla/v1/docker-writers": {
     role: "deploy";

@@ -30,7 +30,7 @@ export async function refuseDockerWriters(
 }
 
 /** An older manager lacks the route, a limited caller may not use it, and a machine may have gone down. */
-function ifUnknown(error: unknown): [] {
+export function ifUnknown(error: unknown): [] {
   if (ClientError.is(error)) return [];
   throw error;
 }

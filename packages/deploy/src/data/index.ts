@@ -2,12 +2,14 @@ import type { PathMount } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import { type Conversion, type ConvertedService, hostPathsOf } from "@flotilla/compose/convert";
 import { allUpHave } from "@flotilla/internal";
+import { projectOfBindVolume } from "@flotilla/internal/compose";
 import type { DeployContext } from "../context.js";
 import { DeployError } from "../errors.js";
 import type { StoredFiles } from "../project/stored-files.js";
 import { problemOf, splitPathWarning } from "./check.js";
 import type { ClusterConversion } from "./cluster-conversion.js";
 import { type ClusterState, convertForCluster } from "./convert.js";
+import { dockerVolumeWarnings } from "./docker-volumes.js";
 import { refuseDockerWriters } from "./docker-writers.js";
 import { fetchEligibility, placementUnitsOf } from "./eligibility.js";
 import { failoverWarnings } from "./failover-warnings.js";
@@ -111,6 +113,19 @@ export class ProjectData extends PathData<Conversion> {
       );
       return [...hostPaths, ...inPlace, ...copied];
     });
+  }
+
+  /** Warns about the new volumes of these services whose data is still in Docker. */
+  async warnOfDockerVolumes(services: readonly ConvertedService[]): Promise<void> {
+    const { facts, local } = this.#cluster;
+    const named = new Set(services.flatMap(({ volumes }) => volumes));
+    const created = [...named].filter(
+      (name) => !this.hasVolume(name) && projectOfBindVolume(name) === undefined,
+    );
+    const others = facts.machines.filter(({ id }) => id !== local?.id);
+    const machines = local ? [local, ...others] : others;
+    const warnings = await dockerVolumeWarnings(this.context.api, facts.project, machines, created);
+    for (const warning of warnings) this.warnOnce(warning);
   }
 
   /**

@@ -51,6 +51,20 @@ export function readFolderRecord(path: string): Remembered[] {
   }
 }
 
+/** Tells whether a project has moved from the Docker of this computer. */
+export function hasMoved(
+  environment: Environment,
+  { name, directory }: Pick<Remembered, "name" | "directory">,
+): boolean {
+  const path = folderRecordPath(environment, realPathOf(directory));
+  try {
+    return readFolderRecord(path).some((project) => project.name === name);
+  } catch {
+    // `--project-directory` is the way around a damaged record.
+    return false;
+  }
+}
+
 /** Returns the options that a move from Docker has remembered, as far as the caller gives none. */
 export function rememberedOptions(given: LoadOptions): Partial<LoadOptions> {
   const { environment = {}, files = [] } = given;

@@ -1,6 +1,7 @@
-import type { DeployContext } from "../context.js";
+import type { DeployContext, UpContext } from "../context.js";
 import { digestOf } from "../images/plan-images.js";
 import { type Deployment, deploymentsOf } from "../project/pods.js";
+import { hasMoved } from "../project/remembered.js";
 import { warnOfUnknownNetworks } from "./networks.js";
 import type { PlannedUp } from "./plan.js";
 import { checkCluster } from "./preflight.js";
@@ -10,7 +11,7 @@ import type { UpSettings } from "./settings.js";
 
 /** Throws if the cluster cannot run a plan, and reports its notices and warnings. It changes nothing. */
 export async function checkPlan(
-  context: DeployContext,
+  context: DeployContext & Partial<Pick<UpContext, "environment">>,
   { read, plan }: PlannedUp,
   settings: UpSettings,
 ): Promise<void> {
@@ -30,6 +31,8 @@ export async function checkPlan(
   if (settings.start !== false) await data.refuseDockerWriters(changing, read.binds);
 
   await data.warnOfAnonymousVolumes(services, (image) => digestOf(image, images) !== undefined);
+  // Docker keeps the outdated volumes of a project that has moved.
+  if (!hasMoved(context.environment ?? {}, project)) await data.warnOfDockerVolumes(services);
   await data.warnOfSplitPaths(services);
   data.warnOfUnsentPaths(plan.binds);
   const names = services.map(({ service }) => service);

@@ -9,6 +9,8 @@ import type { Invocation } from "../../projects/invocation.js";
 export interface MigrateOptions {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
+  /** Only `from-docker` has it. */
+  readonly except?: readonly string[];
 }
 
 /** `flotilla migrate from-docker`. */
@@ -36,10 +38,11 @@ async function migrate(
   options: MigrateOptions,
 ): Promise<void> {
   const { output } = invocation.context;
-  const { dryRun = false } = options;
+  const { dryRun = false, except = [] } = options;
   const { projects, rows } = await moveProjects(invocation, {
     direction,
     names,
+    except,
     dryRun,
     showPlan: (planned) => output.say(`Plan:\n${rowsText(planned)}`),
     requireConsent: () => requireConsent(options),

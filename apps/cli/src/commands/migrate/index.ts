@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import type { ContextOf } from "../../command-context.js";
 import type { Environment } from "../../options/global-options.js";
+import { collect } from "../../options/repeatable-options.js";
 import { formatOption } from "../../output/format-option.js";
 import { verbAction } from "../../projects/verb-action.js";
 
@@ -18,9 +19,9 @@ export function addMigrate(program: Command, context: ContextOf, environment: En
       .option("-y, --yes", "do not ask for confirmation")
       .addOption(formatOption());
 
-  add("from-docker", "move projects from Docker, with their images and data (default: all)").action(
-    action(async () => (await import("./actions.js")).fromDocker),
-  );
+  add("from-docker", "move projects from Docker, with their images and data (default: all)")
+    .option("--except <project>", "leave a project in Docker; repeatable", collect)
+    .action(action(async () => (await import("./actions.js")).fromDocker));
   add("to-docker", "hand projects back with their present data (default: all that moved)").action(
     action(async () => (await import("./actions.js")).toDocker),
   );

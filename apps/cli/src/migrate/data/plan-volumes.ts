@@ -24,12 +24,16 @@ type Refusal = Pick<Remark, "message" | "hint">;
 /** The source of a volume's data, or the reason why it cannot move. Undefined if it has none to move. */
 type Source = { readonly directory: string } | { readonly link: string } | Refusal | undefined;
 
-/** Decides which volumes move, and measures them. It changes nothing. */
+/**
+ * Decides which volumes move, and measures them. It changes nothing. `arrived` names the volumes of earlier
+ * moves from Docker, whose copies there are outdated.
+ */
 export async function planVolumes(
   sides: Sides,
   direction: Direction,
   pairs: readonly Pair[],
   projects: readonly Pick<Project, "name" | "volumes">[],
+  arrived: readonly string[] = [],
 ): Promise<{ volumes: VolumeMove[]; remarks: Remark[] }> {
   const mounted = pairs
     .flatMap(mountedVolumes)
@@ -48,6 +52,10 @@ export async function planVolumes(
 
   for (const use of uses) {
     if (volumes.some(({ name }) => name === use.name)) continue;
+    if (arrived.includes(use.name) && copyInEffect(copies, use.name, sides.machine)) {
+      remarks.push(arrivedRemark(use));
+      continue;
+    }
     const inDocker = await sides.docker.volume(use.dockerName);
     const source =
       direction === "from-docker"
@@ -215,6 +223,15 @@ function writerByPath(
   return {
     message: `${nameOf(writer)} writes to volume ${dockerName} by its path, which would not move`,
     hint: "mount the volume by name instead",
+  };
+}
+
+function arrivedRemark({ project, name }: VolumeUse): Remark {
+  return {
+    project,
+    message: `volume ${name} has moved already, so it gets Flotilla's data`,
+    hint: "what Docker's containers have written to it since stays in Docker",
+    refuses: false,
   };
 }
 

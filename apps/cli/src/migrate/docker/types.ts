@@ -53,6 +53,7 @@ export interface DockerMount {
 export interface DockerEndpoint {
   readonly NetworkID: string;
   readonly IPAddress: string;
+  readonly GlobalIPv6Address?: string;
   /** It is null for a dynamic address. */
   readonly IPAMConfig: { readonly IPv4Address?: string; readonly IPv6Address?: string } | null;
   readonly Aliases: readonly string[] | null;

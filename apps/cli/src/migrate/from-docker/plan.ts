@@ -2,14 +2,17 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Project } from "@flotilla/compose";
+import { allUpHave } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import { projectOfUnit } from "../cluster/projects.js";
 import { planSpace, planVolumes, type VolumeMove } from "../data/index.js";
 import { nameOf, projectOf } from "../docker/labels.js";
-import type { DockerContainer } from "../docker/types.js";
+import type { DockerContainer, DockerNetwork } from "../docker/types.js";
 import { type ImageMove, planImages } from "../images/index.js";
+import type { JournalState } from "../journal/records.js";
 import { refuseCompanions, withCompanions } from "../plan/groups.js";
 import { hostJobRows } from "../plan/host-jobs.js";
+import { type Identities, identityNote, planIdentities } from "../plan/identities.js";
 import { type Inventory, stateRefusals, takeInventory } from "../plan/inventory.js";
 import type { SavedNetwork } from "../plan/networks.js";
 import { planNetworks } from "../plan/networks.js";
@@ -22,29 +25,39 @@ import {
   rowOfRemark,
   spaceRow,
 } from "../plan/rows.js";
+import { stayingRows } from "../plan/staying.js";
 import type { Session } from "../session.js";
 import { describe } from "./describe.js";
 import { type Candidate, examine } from "./examine.js";
+import { selectProjects } from "./selection.js";
 
 /** A move from Docker that has not begun. */
 export interface ArrivalPlan extends Plan {
   readonly candidates: readonly Candidate[];
   readonly networks: readonly SavedNetwork[];
+  /** Docker's networks that only have the names of moved ones. */
+  readonly standIns: readonly DockerNetwork[];
+  /** The names and addresses to keep, by project. */
+  readonly identities: ReadonlyMap<string, Identities>;
   readonly volumes: readonly VolumeMove[];
   readonly images: readonly ImageMove[];
   readonly managers: readonly DockerContainer[];
 }
 
-/** Plans the move of the named projects, or of all. It changes nothing. */
+/** Plans the move of the named projects, or of all, without those in `except`. It changes nothing. */
 export async function planArrival(
   session: Session,
   names: readonly string[],
+  except: readonly string[] = [],
 ): Promise<ArrivalPlan> {
   const { api, docker } = session;
   const containers = await docker.containers();
   const moved = await movedProjects(session, containers);
   const inventory = takeInventory(containers, moved);
-  const selection = withCompanions(selectProjects(names, inventory, moved), inventory.ties);
+  const dockerVolumes = await docker.volumes();
+  const selected = selectProjects({ names, except }, inventory, moved, dockerVolumes);
+  const selection = withCompanions(selected, inventory.ties, except);
+  const arrived = arrivedWith(session.journal.state, moved);
 
   // Examine each project, and then the resources that they share.
   const examined = await examineAll(session, selection.projects, inventory);
@@ -55,12 +68,14 @@ export async function planArrival(
     networks: await docker.networks(),
     containers: inventory.all,
     cluster: await api.network(),
+    moved: arrived.networks,
   };
   const data = await planVolumes(
     session,
     "from-docker",
     pairs,
     examined.candidates.map((candidate) => candidate.moved),
+    arrived.volumes,
   );
   const software = await planImages(session, pairs);
   const findings = [
@@ -69,15 +84,25 @@ export async function planArrival(
     ...planNetworks(projectsOf(examined.candidates), facts).rows,
     ...[...data.remarks, ...software.remarks].map(rowOfRemark),
   ];
-  findings.push(...refuseCompanions(selection.projects, refusedIn(findings), inventory.ties));
+  const staying = new Set([...refusedIn(findings), ...except]);
+  findings.push(...refuseCompanions(selection.projects, staying, inventory.ties));
 
   // Keep the projects that nothing has refused.
   const refused = refusedIn(findings);
   const candidates = examined.candidates.filter(({ moved }) => !refused.has(moved.name));
   const volumes = data.volumes.filter(({ project }) => !refused.has(project));
   const images = software.images.filter(({ project }) => !refused.has(project));
-  const { networks } = planNetworks(projectsOf(candidates), facts);
+  const { networks, standIns } = planNetworks(projectsOf(candidates), facts);
   const space = await planSpace(session, "from-docker", volumes, images);
+
+  const isSupported = allUpHave(await api.machines(), "kept-identities");
+  const identities = new Map<string, Identities>();
+  for (const { read, pairs: own } of candidates) {
+    const planned = planIdentities(read.project, own, { networks, isSupported });
+    identities.set(read.project.name, planned.identities);
+    findings.push(...planned.rows);
+  }
+  if (candidates.length > 0) findings.push(identityNote(networks));
 
   const { managers } = inventory;
   const rows = [
@@ -91,7 +116,39 @@ export async function planArrival(
     rows.push(...managers.map(managerRow), ...(await hostJobRows()), spaceRow(space));
 
   const projects = candidates.map(({ moved }) => moved.name);
-  return { projects, rows, space, candidates, networks, volumes, images, managers };
+  const moving = {
+    projects,
+    containers: candidates.flatMap((candidate) => candidate.pairs.map((pair) => pair.container)),
+    volumes,
+    networks: [...networks.map(({ network }) => network), ...standIns].map(({ Name }) => Name),
+  };
+  const holdings = { inventory, volumes: dockerVolumes, networks: facts.networks, moved, moving };
+  rows.push(...stayingRows(holdings, rows));
+  return {
+    projects,
+    rows,
+    space,
+    candidates,
+    networks,
+    standIns,
+    identities,
+    volumes,
+    images,
+    managers,
+  };
+}
+
+/** Returns the networks and the names of the volumes that Flotilla has taken over with these projects. */
+function arrivedWith(
+  state: JournalState,
+  names: readonly string[],
+): { networks: SavedNetwork[]; volumes: string[] } {
+  const projects = state.projects.filter(({ name }) => names.includes(name));
+  const used = projects.flatMap((one) => [...one.definedNetworks, ...one.externalNetworks]);
+  return {
+    networks: state.networks.filter(({ network }) => used.includes(network.Name)),
+    volumes: projects.flatMap(({ volumes }) => Object.values(volumes).map(({ name }) => name)),
+  };
 }
 
 /** Returns the projects that have moved, without those that the user has taken back to Docker by hand. */
@@ -104,26 +161,6 @@ export async function movedProjects(
   return journal.state.projects
     .map(({ name }) => name)
     .filter((name) => inFlotilla.includes(name) || !inDocker.includes(name));
-}
-
-function selectProjects(
-  names: readonly string[],
-  { projects }: Inventory,
-  moved: readonly string[],
-): string[] {
-  const known = [...projects.keys()].sort();
-  if (names.length === 0) return known;
-
-  const wanted = names.filter((name) => !moved.includes(name));
-  const unknown = wanted.find((name) => !projects.has(name));
-  if (unknown === undefined) return wanted;
-  throw new CliError(`Docker has no project ${unknown} that could move`, {
-    code: "not-found",
-    hint:
-      known.length > 0
-        ? `its projects are ${known.join(", ")}`
-        : "a project needs containers; docker compose create makes them",
-  });
 }
 
 async function examineAll(

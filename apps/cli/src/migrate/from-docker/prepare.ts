@@ -32,6 +32,8 @@ export async function newArrival(
     projects.push({ ...moved, remembered });
   }
 
+  for (const project of projects) project.identities = plan.identities.get(project.name) ?? {};
+
   const own = projects.flatMap(({ containers }) => containers.map(({ id }) => id));
   return {
     direction: "from-docker",
@@ -74,7 +76,7 @@ export async function prepareArrival(
     .flatMap(({ pairs }) => pairs)
     .filter(({ container }) => !isManager(container));
   move.baseline = await recordBaseline(session, "from-docker", pairs, move.networks);
-  await reserveAtBoot([...session.journal.state.networks, ...move.networks]);
+  await reserveAtBoot([...session.journal.state.networks, ...move.networks], true);
   return plans;
 }
 

@@ -26,6 +26,9 @@ import { requireNoRival, requireRoomToUndo } from "./way-back.js";
 export async function runArrival(session: Session, plan: ArrivalPlan): Promise<void> {
   const move = await newArrival(session, plan);
   await complete(session, move, (transfer) => prepareArrival(session, plan, move, transfer));
+  // One that another container still uses stays, and the way back names it.
+  for (const { Id } of plan.standIns)
+    await session.docker.call("DELETE", `/networks/${Id}`).catch(() => undefined);
 }
 
 /** Continues a switch that was interrupted. */
@@ -68,6 +71,8 @@ export async function undoArrival(
 ): Promise<void> {
   await requireRoomToUndo(session, move, failure);
   await requireNoRival(session, move, failure);
+  // The networks of earlier moves stay in Flotilla.
+  const ownNetworks = move.networks.map(({ network }) => network.Name);
   const projects: LeavingProject[] = [];
   for (const {
     name,
@@ -84,7 +89,9 @@ export async function undoArrival(
       name,
       running: [],
       volumes: {},
-      networks: [...definedNetworks, ...externalNetworks],
+      networks: [...definedNetworks, ...externalNetworks].filter((one) =>
+        ownNetworks.includes(one),
+      ),
       images,
       containers,
     });
@@ -117,7 +124,8 @@ async function complete(
     if (!isSwitching(move)) {
       await journal.endMove();
       // A reservation that stays is harmless, and must not hide the error.
-      await reserveAtBoot(journal.state.networks).catch(() => undefined);
+      const { networks, projects } = journal.state;
+      await reserveAtBoot(networks, projects.length > 0).catch(() => undefined);
       throw error;
     }
     const failure = failureLines(error);

@@ -7,6 +7,7 @@
  */
 import { CliError } from "../../errors.js";
 import { allSettled, bothSettled, forProjects } from "../all-settled.js";
+import { keepIdentities } from "../cluster/identities.js";
 import { createNetworks, releaseSubnets } from "../cluster/networks.js";
 import { createProject, signatureOf, startProject, stopProject } from "../cluster/projects.js";
 import type { VolumeTransfer } from "../data/index.js";
@@ -20,7 +21,7 @@ import { creationRounds } from "../plan/creation-order.js";
 import { isOneOff } from "../plan/inventory.js";
 import { isManager } from "../plan/roles.js";
 import { beginStep, type Session } from "../session.js";
-import { verifyMove } from "../verify/index.js";
+import { differingAddresses, verifyMove } from "../verify/index.js";
 import { deployableOf } from "./examine.js";
 import type { EarlyPlans } from "./prepare.js";
 import { withSocketAccess } from "./socket-access.js";
@@ -45,7 +46,7 @@ export async function switchToFlotilla(
 
     move.hasCreated = true;
     await beginStep(session, move, "networks", "Moving the networks' subnets");
-    await createNetworks(api, move.networks);
+    await bothSettled(createNetworks(api, move.networks), keepIdentities(api, move.projects));
 
     await beginStep(session, move, "create", "Creating Flotilla's containers");
     await createProjects(session, move, plans);
@@ -66,6 +67,7 @@ export async function switchToFlotilla(
   const details = move.baseline
     ? await verifyMove(session, move.baseline, { images, volumes: move.volumes })
     : [];
+  details.push(...(await differingAddresses(api, move.projects)));
   if (details.length > 0)
     throw new CliError("the services differ from what Docker ran", { details });
 }

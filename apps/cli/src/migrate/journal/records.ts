@@ -5,6 +5,7 @@ import type { Remembered } from "@flotilla/deploy/internal";
 import type { VolumeMove } from "../data/index.js";
 import type { DockerContainer, RestartPolicy } from "../docker/types.js";
 import type { MovedImage } from "../images/index.js";
+import type { Identities } from "../plan/identities.js";
 import type { SavedNetwork } from "../plan/networks.js";
 import type { Baseline } from "../verify/index.js";
 
@@ -72,6 +73,8 @@ export interface MovedProject {
   readonly volumes: Project["volumes"];
   readonly definedNetworks: readonly string[];
   readonly externalNetworks: readonly string[];
+  /** The names and addresses that its containers keep. Release 0.6.0 kept none. */
+  identities?: Identities;
   /** Some of its services use Docker's socket, and get Flotilla's. */
   readonly usesSocket: boolean;
   /** The rights on the socket that the move adds. */

@@ -62,7 +62,7 @@ it("sorts containers into projects, managers and those that stay", () => {
 });
 
 describe("a network", () => {
-  function plan(fields, definition = { external: true }, cluster = {}) {
+  function plan(fields, definition = { external: true }, cluster = {}, moved = []) {
     const IPAM = {
       Config: [{ Subnet: "fd00::/64" }, { Subnet: "172.20.0.0/16", Gateway: "172.20.0.1" }],
     };
@@ -72,6 +72,7 @@ describe("a network", () => {
         networks: [{ Name: "net", Driver: "bridge", IPAM, ...fields }],
         containers: [dockerContainer("shop/web", { networks: ["net"] })],
         cluster,
+        moved,
       },
     );
   }
@@ -82,6 +83,18 @@ describe("a network", () => {
       networks: [{ pool, isDeclared: false }],
       rows: [],
     });
+  });
+
+  it("is a stand-in if one of its name has moved, and must not have that one's subnet", () => {
+    const moved = (subnet) => [{ network: { Name: "net" }, pool: { subnet } }];
+    expect(plan({}, undefined, {}, moved("172.18.0.0/16"))).toMatchObject({
+      networks: [],
+      standIns: [{ Name: "net" }],
+      rows: [],
+    });
+    expect(plan({}, undefined, {}, moved("172.20.0.0/16")).rows).toMatchObject([
+      { action: "refuse", hint: "run docker compose -p shop stop; docker network rm net" },
+    ]);
   });
 
   it.each([

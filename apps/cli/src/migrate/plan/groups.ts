@@ -10,6 +10,8 @@ export interface Member {
   readonly owner: string;
   readonly image: string;
   readonly networks: readonly string[];
+  /** The container whose network namespace it has, which is usually itself. */
+  readonly namespace?: string;
   readonly volumes: readonly string[];
   /** Its labels and variables, each as `NAME=VALUE`. */
   readonly settings: readonly string[];
@@ -42,9 +44,10 @@ export function assignments(
 export function tiesOf(members: readonly Member[]): Ties {
   const presentProxies = members.map(({ image }) => proxyOf(image));
   const ties = new Map<string, Set<string>>();
-  for (const { owner, image, networks, volumes, settings } of members) {
+  for (const { owner, image, networks, namespace, volumes, settings } of members) {
     const own = ties.get(owner) ?? new Set();
     for (const name of networks) if (!isPredefined(name)) own.add(`network ${name}`);
+    if (namespace !== undefined) own.add(`the network of ${namespace}`);
     for (const name of volumes) own.add(`volume ${name}`);
     for (const name of [proxyOf(image), ...proxiesAskedBy(settings)]) {
       if (name !== undefined && presentProxies.includes(name)) own.add(`the proxy ${name}`);
@@ -54,12 +57,14 @@ export function tiesOf(members: readonly Member[]): Ties {
   return ties;
 }
 
-/** Returns the named projects with all that must move with them, and a note for each of those. */
+/** Returns the named projects with all that must move with them, and a note for each of those. None is `excepted`. */
 export function withCompanions(
   named: readonly string[],
   ties: Ties,
+  excepted: readonly string[] = [],
 ): { projects: string[]; rows: Row[] } {
-  const added = reach(named, ties).filter(({ owner }) => !isLone(owner));
+  const available = new Map([...ties].filter(([owner]) => !excepted.includes(owner)));
+  const added = reach(named, available).filter(({ owner }) => !isLone(owner));
   return {
     projects: [...new Set(named), ...added.map(({ owner }) => owner)].sort(),
     rows: added.map(({ owner, tie, from }) =>
@@ -68,7 +73,7 @@ export function withCompanions(
   };
 }
 
-/** Refuses the projects that are tied to a refused project, or to a container that cannot move. */
+/** Refuses the projects that are tied to a refused or excepted project, or to a container that cannot move. */
 export function refuseCompanions(
   projects: readonly string[],
   refused: ReadonlySet<string>,

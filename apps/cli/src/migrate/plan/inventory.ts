@@ -84,15 +84,19 @@ function stayRow(container: DockerContainer): Row {
   return { ...row, text: `it is a task of the Swarm service ${swarmService}`, hint };
 }
 
+/** Tells whether a container has the network namespace of another. */
+export function joins({ HostConfig }: DockerContainer, other: DockerContainer): boolean {
+  return [other.Id, nameOf(other)].some((name) => HostConfig.NetworkMode === `container:${name}`);
+}
+
 function memberOf(container: DockerContainer, all: readonly DockerContainer[]): Member {
-  const { Config, HostConfig, Mounts } = container;
-  const provider = all.find((other) =>
-    [other.Id, nameOf(other)].some((name) => HostConfig.NetworkMode === `container:${name}`),
-  );
+  const { Config, Mounts } = container;
+  const provider = all.find((other) => joins(container, other));
   return {
     owner: projectOf(container) ?? loneOwner(nameOf(container)),
     image: Config.Image,
     networks: Object.keys((provider ?? container).NetworkSettings.Networks ?? {}),
+    namespace: nameOf(provider ?? container),
     volumes: Mounts.flatMap(({ Name }) => Name ?? []),
     settings: [...assignments(Config.Labels), ...(Config.Env ?? [])],
   };

@@ -33,16 +33,22 @@ export interface NetworkFacts {
   readonly networks: readonly DockerNetwork[];
   readonly containers: readonly DockerContainer[];
   readonly cluster: Pick<NetworkInfo, "range" | "networks">;
+  /** The networks that Flotilla has taken over in earlier moves. */
+  readonly moved?: readonly SavedNetwork[];
 }
 
 type Networked = Pick<Project, "name" | "networks">;
 
-/** Returns the networks that move with these projects, and refuses the projects whose networks cannot. */
+/**
+ * Returns the networks that move with these projects, and refuses the projects whose networks cannot. A
+ * network that only has the name of one that has moved is a stand-in: its projects join Flotilla's.
+ */
 export function planNetworks(
   projects: readonly Networked[],
   facts: NetworkFacts,
-): { networks: SavedNetwork[]; rows: Row[] } {
+): { networks: SavedNetwork[]; standIns: DockerNetwork[]; rows: Row[] } {
   const networks: SavedNetwork[] = [];
+  const standIns: DockerNetwork[] = [];
   const rows: Row[] = [];
   for (const network of facts.networks.filter(({ Name }) => !isPredefined(Name))) {
     const usesOf = (project: Networked): Network[] =>
@@ -58,12 +64,24 @@ export function planNetworks(
     const isIdle = definition !== undefined && Object.keys(members).length === 0;
     if (!isJoined && !isIdle) continue;
 
-    const declared = declaredAddresses(definition);
-    const pool = poolOf(network, declared ?? network.IPAM.Config?.find(isIpv4));
-    networks.push({ network, members, ...(pool && { pool }), isDeclared: declared !== undefined });
-
-    const problem =
-      settingsProblem(network, definition) ?? (pool && subnetProblem(network, pool, facts.cluster));
+    let problem: Problem | undefined;
+    const original = facts.moved?.find((saved) => saved.network.Name === network.Name);
+    if (original) {
+      standIns.push(network);
+      problem = standInProblem(network, original, users);
+    } else {
+      const declared = declaredAddresses(definition);
+      const pool = poolOf(network, declared ?? network.IPAM.Config?.find(isIpv4));
+      networks.push({
+        network,
+        members,
+        ...(pool && { pool }),
+        isDeclared: declared !== undefined,
+      });
+      problem =
+        settingsProblem(network, definition) ??
+        (pool && subnetProblem(network, pool, facts.cluster));
+    }
     if (problem)
       rows.push(
         ...users.map(({ name }) =>
@@ -71,7 +89,7 @@ export function planNetworks(
         ),
       );
   }
-  return { networks, rows };
+  return { networks, standIns, rows };
 }
 
 /** Returns the endpoints of a network's containers, stopped ones too. */
@@ -173,6 +191,21 @@ function settingsProblem(
   if (lost.length === 0) return undefined;
   const hint = `define it with name: ${network.Name} and those settings in one project's file`;
   return [`would lose ${lost.join(", ")}, which no Compose file sets`, hint];
+}
+
+/** No container of Flotilla can start on a subnet while Docker has a route to it. */
+function standInProblem(
+  network: DockerNetwork,
+  { pool }: SavedNetwork,
+  users: readonly Networked[],
+): Problem | undefined {
+  const subnet = subnetOf(network);
+  if (!pool || pool.driver || !subnet || !overlaps(subnet, pool.subnet)) return undefined;
+  const stops = users.map(({ name }) => `docker compose -p ${name} stop; `).join("");
+  return [
+    "has moved already, and Docker has its subnet again",
+    `run ${stops}docker network rm ${network.Name}`,
+  ];
 }
 
 function subnetProblem(

@@ -44,6 +44,13 @@ const LAYER_NOTE = note(
   "flotilla compose cp copies such files first",
 );
 
+/** An address that is pinned in a container would keep that from starting once another has got it. */
+const ADDRESS_NOTE = note(
+  "all",
+  "Docker assigns the addresses that no file fixes in the order of the starts, as after a boot",
+  "check the sites of a proxy that name a container's address",
+);
+
 /** A move to Docker that has not begun. */
 export interface DeparturePlan extends Plan {
   readonly leaving: readonly LeavingProject[];
@@ -120,7 +127,7 @@ export async function planDeparture(
     ({ action, subject }) => action === "refuse" || !refused.has(subject),
   );
   rows.push(...leaving.map((project) => moveRow(project, measured)));
-  if (leaving.length > 0) rows.push(LAYER_NOTE, spaceRow(space));
+  if (leaving.length > 0) rows.push(LAYER_NOTE, ADDRESS_NOTE, spaceRow(space));
   return { projects: leaving.map(({ name }) => name), rows, space, leaving, volumes };
 }
 

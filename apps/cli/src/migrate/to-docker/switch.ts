@@ -10,6 +10,7 @@ import { ifAbsent } from "@flotilla/deploy/internal/light";
 import { CliError } from "../../errors.js";
 import { forProjects } from "../all-settled.js";
 import { reserveAtBoot } from "../boot-routes.js";
+import { forgetIdentities } from "../cluster/identities.js";
 import { releaseSubnets } from "../cluster/networks.js";
 import { removeProject, stopProject, unitsOf } from "../cluster/projects.js";
 import { VolumeTransfer } from "../data/index.js";
@@ -75,7 +76,8 @@ export async function closeDeparture(session: Session, move: Departure): Promise
 
   const networks = networksOf(state, move.projects);
   const stayingNetworks = state.networks.filter((network) => !networks.includes(network));
-  await reserveAtBoot(stayingNetworks);
+  await reserveAtBoot(stayingNetworks, staying.length > 0);
+  if (involvesFlotilla(move)) await forgetIdentities(api, left);
   if (involvesFlotilla(move)) await restoreSocketSetting(session, staying);
 
   for (const { id } of [...managers, ...move.projects.flatMap(({ containers }) => containers)])

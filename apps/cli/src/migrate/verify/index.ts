@@ -1,4 +1,6 @@
 // Records what services do before a move, and compares that with what they do afterwards. The content
 // of volumes is compared earlier, by `VolumeTransfer`, because services change it once they start.
+
+export { differingAddresses } from "./addresses.js";
 export { type Baseline, recordBaseline } from "./baseline.js";
 export { verifyMove } from "./verify-move.js";

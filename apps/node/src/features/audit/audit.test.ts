@@ -201,6 +201,7 @@ describe("routes", () => {
       "deployments turn delete",
       "deployments turn set",
       "docker-socket plan",
+      "docker-volumes create",
       "docker-writers create",
       "own-paths check",
       "path-identity",

@@ -29,6 +29,7 @@ const UNRECORDED: ReadonlySet<string> = new Set<Route>([
   "DELETE /flotilla/v1/deployments/:name/:id/turn",
   "POST /flotilla/v1/own-paths/check",
   "POST /flotilla/v1/docker-socket/plan",
+  "POST /flotilla/v1/docker-volumes",
   "POST /flotilla/v1/docker-writers",
   "POST /flotilla/v1/path-identity",
   "POST /flotilla/v1/upload-writes",

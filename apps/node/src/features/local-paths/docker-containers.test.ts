@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { afterAll, expect, it } from "vitest";
-import { pathWrittenBy, runningInDocker } from "./docker-containers.js";
+import { pathWrittenBy, runningInDocker, volumesInDocker } from "./docker-containers.js";
 
 const root = mkdtempSync(`${tmpdir()}/flotilla-docker-writers-`);
 afterAll(() => rmSync(root, { recursive: true }));
@@ -30,6 +30,12 @@ it("lists writable mounts, but never connects to the socket of a stopped Docker"
   expect(await runningInDocker(root)).toEqual([
     { name: "shop-db-1", project: "shop", mounts: [{ source: "/srv/a" }] },
   ]);
+});
+
+it("finds the volumes of a Docker that does not run", async () => {
+  mkdirSync(`${root}/stopped/volumes/game_world`, { recursive: true });
+  expect(await volumesInDocker(`${root}/stopped`, `${root}/stopped`)).toEqual(["game_world"]);
+  expect(await volumesInDocker(`${root}/absent`, `${root}/absent`)).toEqual([]);
 });
 
 it("finds paths that overlap a mount, also through links", async () => {

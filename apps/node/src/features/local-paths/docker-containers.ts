@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { readFile, readlink, realpath, stat } from "node:fs/promises";
+import { readdir, readFile, readlink, realpath, stat } from "node:fs/promises";
 import { get, type IncomingMessage } from "node:http";
 import { json } from "node:stream/consumers";
 
@@ -33,17 +33,22 @@ export async function runningInDocker(runDirectory = "/var/run"): Promise<Docker
     if (!(await isDockerRunning(runDirectory))) return [];
     // Other containers can inherit the project's label from their image, but not this one.
     const filters = JSON.stringify({ label: ["com.docker.compose.oneoff"] });
-    const request = get({
-      socketPath: `${runDirectory}/docker.sock`,
-      path: `/containers/json?${new URLSearchParams({ filters })}`,
-      agent: false,
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    }).on("error", () => undefined);
-    const [response] = (await once(request, "response")) as [IncomingMessage];
-    return ((await json(response)) as Listed[]).map(describe);
+    const path = `/containers/json?${new URLSearchParams({ filters })}`;
+    return ((await askDocker(runDirectory, path)) as Listed[]).map(describe);
   } catch {
     return [];
   }
+}
+
+/** Lists the volumes of this machine's Docker. If it does not answer, they are those in its default directory. */
+export async function volumesInDocker(
+  runDirectory = "/var/run",
+  dataDirectory = "/var/lib/docker",
+): Promise<string[]> {
+  const isRunning = await isDockerRunning(runDirectory).catch(() => false);
+  const answer = isRunning ? await askDocker(runDirectory, "/volumes").catch(() => ({})) : {};
+  const { Volumes } = answer as { readonly Volumes?: readonly { readonly Name: string }[] | null };
+  return Volumes?.map(({ Name }) => Name) ?? readdir(`${dataDirectory}/volumes`).catch(() => []);
 }
 
 /** Returns the first of these paths that a container writes to, or above or below. */
@@ -57,6 +62,17 @@ export async function pathWrittenBy(
     }
   }
   return undefined;
+}
+
+async function askDocker(runDirectory: string, path: string): Promise<unknown> {
+  const request = get({
+    socketPath: `${runDirectory}/docker.sock`,
+    path,
+    agent: false,
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  }).on("error", () => undefined);
+  const [response] = (await once(request, "response")) as [IncomingMessage];
+  return json(response);
 }
 
 /** A connection to the socket would make systemd start a stopped Docker, and its containers. */

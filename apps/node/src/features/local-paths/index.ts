@@ -10,6 +10,7 @@ import {
   projectsFeature,
 } from "../projects/index.js";
 import { volumesFeature } from "../volumes/index.js";
+import { dockerVolumeRoutes } from "./docker-volumes.js";
 import { dockerWriterFindings, dockerWriterRoutes } from "./docker-writers.js";
 import { EditTracker } from "./edits.js";
 import { hiddenWriteFindings, tieFindings } from "./findings.js";
@@ -36,7 +37,7 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
     const tracker = new EditTracker(join(context.directory.path, "mounted-paths"));
     return {
       contributions: [PROJECT_LEFTOVERS.contribute(leftoversOf(context))],
-      capabilities: ["local-paths", "path-treatments", "docker-writers"],
+      capabilities: ["local-paths", "path-treatments", "docker-volumes", "docker-writers"],
       hooks: [localPathsHook(context, tracker)],
       checks: {
         cluster: () => [...tieFindings(context), ...leftOverrideFindings(context)],
@@ -49,6 +50,7 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
       start({ router }) {
         projectPathRoutes(router, context, projects.ownership, tracker);
         overrideRoutes(router, { store, keys, view, models, ownership: projects.ownership });
+        dockerVolumeRoutes(router, context);
         dockerWriterRoutes(router, context);
         uploadWriteRoutes(router, context);
       },

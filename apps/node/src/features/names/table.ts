@@ -55,6 +55,12 @@ function quadletName(unit: string): string[] {
   return stem === undefined ? [] : [`systemd-${stem.toLowerCase()}`];
 }
 
+/** Returns the name that a container had before its move from Docker, such as `shop_web_1`. */
+function keptName({ records }: NetworkView, unit: string): string[] {
+  const name = records.keptIdentity.get(unit)?.value.name;
+  return name === undefined ? [] : [name.toLowerCase()];
+}
+
 /** Selects the part of the cluster's state that this machine's name server needs. */
 export function nameTable({ view, machineId, local, resolversOf }: TableSource): NameTable {
   const localUnits = new Set(local.map(({ unit }) => unit));
@@ -81,7 +87,9 @@ export function nameTable({ view, machineId, local, resolversOf }: TableSource):
       address,
       networks,
       healthy,
-      names: [...new Set([...names, ...defaultName(unit), ...quadletName(unit)])],
+      names: [
+        ...new Set([...names, ...defaultName(unit), ...quadletName(unit), ...keptName(view, unit)]),
+      ],
     })),
     services: [...serviceAddress]
       .filter(([key]) => used.has(key.slice(0, key.indexOf("/"))))

@@ -20,6 +20,7 @@ import { loopbackResolver } from "./resolvers.js";
 import { networkRoutes } from "./routes.js";
 import { leasedNetworks } from "./subnets/endpoints.js";
 import { refreshRoute, routeRefresher } from "./subnets/fresh-routes.js";
+import { identityRoutes } from "./subnets/identity-routes.js";
 import { PARENT_CAPABILITY } from "./subnets/parents.js";
 import { addressResolver } from "./subnets/resolver.js";
 import { subnetRoutes } from "./subnets/routes.js";
@@ -82,6 +83,7 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
   return {
     machine: network,
     capabilities: [
+      "kept-identities",
       "network-addresses",
       ...(network ? (["network", ...network.parents] as const) : []),
     ],
@@ -98,6 +100,7 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
     start(parts) {
       networkRoutes(parts.router, context, projects.ownership, network?.unreachable ?? new Set());
       subnetRoutes(parts.router, context, refreshRoutes);
+      identityRoutes(parts.router, context);
       refreshRoute(parts.router, network);
       if (parts.engine) {
         const controller = new NetworkController({ store, keys, view, models, planner, log });

@@ -20,8 +20,14 @@ export function addressDemand(
   const all = [...units.values()];
   const wantsOf = ({ model, networks }: PooledUnit): Want[] => {
     const machines = model.fleet.global ? [...records.subnet.keys()] : [""];
+    const kept = records.keptIdentity.get(model.name.name)?.value.addresses ?? {};
     return machines.flatMap((machine) =>
-      networks.map(({ name, pool, ip }) => ({ key: leaseKey(name, model, machine), pool, ip })),
+      networks.map(({ name, pool, ip }) => ({
+        key: leaseKey(name, model, machine),
+        pool,
+        ip,
+        preferred: Object.hasOwn(kept, name) ? kept[name] : undefined,
+      })),
     );
   };
 
@@ -42,5 +48,8 @@ export function addressDemand(
     ...[...records.networkPeer.values()].flatMap(({ value }) => value.addresses),
     ...all.flatMap(({ networks }) => networks.flatMap(({ ip }) => ip ?? [])),
   ];
-  return { wants, held: new Map(held), avoided };
+  const spared = [...records.keptIdentity.values()].flatMap(({ value }) =>
+    Object.values(value.addresses),
+  );
+  return { wants, held: new Map(held), avoided, spared };
 }

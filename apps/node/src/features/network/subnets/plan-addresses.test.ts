@@ -4,11 +4,18 @@ import { planAddresses } from "./plan-addresses.js";
 const pool = { subnet: "172.20.0.0/29", gateway: "172.20.0.1" };
 const at = (last: number) => `172.20.0.${last}`;
 
-function plan(current: object, wants: object[], held: object = {}, avoided: string[] = []) {
+function plan(
+  current: object,
+  wants: object[],
+  held: object = {},
+  avoided: string[] = [],
+  spared: string[] = [],
+) {
   const demand = {
     wants: wants.map((one) => ({ pool, ...one })),
     held: new Map(Object.entries(held)),
     avoided,
+    spared,
   };
   return Object.fromEntries(planAddresses(new Map(Object.entries(current)), demand));
 }
@@ -36,4 +43,22 @@ it("gives a fixed address to one container, once no other holds it", () => {
   expect(plan({ a: at(6) }, wants, { [at(6)]: "a" })).toEqual({ a: at(5) });
   expect(plan({ a: at(5) }, wants, { [at(6)]: "a" })).toEqual({ a: at(5) });
   expect(plan({ a: at(5) }, wants, { [at(5)]: "a" })).toEqual({ a: at(5), first: at(6) });
+});
+
+it("gives a container the address that it prefers, unless that is another's or does not fit", () => {
+  const web = { key: "web", preferred: at(2) };
+  expect(plan({}, [web])).toEqual({ web: at(2) });
+  expect(plan({}, [web], { [at(2)]: "web" })).toEqual({ web: at(2) });
+  expect(plan({ gone: at(2) }, [web])).toEqual({});
+  expect(plan({ a: at(2) }, [web, { key: "a" }])).toEqual({ a: at(2), web: at(6) });
+  expect(plan({}, [web, { key: "a", ip: at(2) }])).toEqual({ a: at(2), web: at(6) });
+  expect(plan({}, [web, { ...web, key: "twin" }])).toEqual({ web: at(2), twin: at(6) });
+  expect(plan({}, [{ ...web, ip: at(3) }])).toEqual({ web: at(3) });
+  for (const preferred of ["172.21.0.2", at(1)])
+    expect(plan({}, [{ key: "web", preferred }])).toEqual({ web: at(6) });
+});
+
+it("gives away the preferred address of an absent container last", () => {
+  const wants = [{ key: "a" }, { key: "b" }];
+  expect(plan({}, wants, {}, [at(2), at(3), at(4)], [at(6)])).toEqual({ a: at(5), b: at(6) });
 });

@@ -8,6 +8,8 @@ export interface Want {
   readonly pool: NetworkPool;
   /** Its fixed address. */
   readonly ip?: string | undefined;
+  /** The address that it gets without a fixed one, if that is free. */
+  readonly preferred?: string | undefined;
 }
 
 /** The facts that the addresses follow from. Subnets do not overlap, so an address has one network. */
@@ -17,6 +19,8 @@ export interface AddressDemand {
   readonly held: ReadonlyMap<string, string>;
   /** Addresses that are never chosen: the machines' own, and the fixed ones of stopped units. */
   readonly avoided: readonly string[];
+  /** The addresses that any unit prefers, also one that is down. Others get them last. */
+  readonly spared?: readonly string[];
 }
 
 /**
@@ -25,7 +29,7 @@ export interface AddressDemand {
  */
 export function planAddresses(
   current: ReadonlyMap<string, string>,
-  { wants, held, avoided }: AddressDemand,
+  { wants, held, avoided, spared = [] }: AddressDemand,
 ): Map<string, string> {
   const fixed = new Set(wants.flatMap(({ ip }) => ip ?? []));
   const fits = ({ ip, pool }: Want, address: string): boolean =>
@@ -42,16 +46,38 @@ export function planAddresses(
   // An address that is being released is not reused in the same step.
   const leased = new Set(current.values());
   const taken = new Set([...leased, ...held.keys(), ...fixed, ...avoided]);
-  for (const { key, ip, pool } of wants.filter((one) => !next.has(one.key))) {
-    for (const address of [pool.gateway, ...(pool.reserved ?? [])]) taken.add(address);
+  const staying = new Set(next.values());
+  const released = new Set([...leased].filter((address) => !staying.has(address)));
+  const takenOrSpared = new Set([...taken, ...spared]);
+  const take = (address: string): void => {
+    taken.add(address);
+    takenOrSpared.add(address);
+  };
+  const choose = (want: Want): string | undefined => {
+    const { key, pool, preferred } = want;
+    if (preferred !== undefined && fits(want, preferred)) {
+      // After a quick restart, its own container may still be on record with that address.
+      const isOwn = held.get(preferred) === key && !leased.has(preferred);
+      if (isOwn || !taken.has(preferred)) return preferred;
+    }
     // Fixed addresses are usually low. On the machines' own network, the choice is Docker's.
     const choice = { range: pool.ipRange, fromTop: pool.driver === undefined };
-    const address = ip ?? allocateInSubnet(pool.subnet, taken, choice);
+    return (
+      allocateInSubnet(pool.subnet, takenOrSpared, choice) ??
+      allocateInSubnet(pool.subnet, taken, choice)
+    );
+  };
+  for (const want of wants.filter((one) => !next.has(one.key))) {
+    const { key, ip, pool } = want;
+    // A lease that this step releases is free in the next.
+    if (ip === undefined && released.has(want.preferred ?? "")) continue;
+    for (const address of [pool.gateway, ...(pool.reserved ?? [])]) take(address);
+    const address = ip ?? choose(want);
     if (address === undefined || leased.has(address) || (held.get(address) ?? key) !== key)
       continue;
     next.set(key, address);
     leased.add(address);
-    taken.add(address);
+    take(address);
   }
   return next;
 }

@@ -164,6 +164,8 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "GET /flotilla/v1/network": { show: show.network },
   "PUT /flotilla/v1/networks/:name": "refused",
   "DELETE /flotilla/v1/networks/:name": "refused",
+  "PUT /flotilla/v1/kept-identities/:name": "refused",
+  "DELETE /flotilla/v1/kept-identities/:name": "refused",
   "GET /flotilla/v1/ingress": { show: show.ingress },
   // The handler selects the requests of the routes of `caller.project`.
   "GET /flotilla/v1/ingress/logs": {},
@@ -185,6 +187,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   // These reach a machine's own paths, or the data of several projects at once.
   "POST /flotilla/v1/volumes/:name/link": "refused",
   "POST /flotilla/v1/volumes/:name/relocate": "refused",
+  "POST /flotilla/v1/docker-volumes": "refused",
   "POST /flotilla/v1/docker-writers": "refused",
   "POST /flotilla/v1/path-identity": "refused",
   "POST /flotilla/v1/upload-writes": "refused",
