@@ -100,19 +100,16 @@ describe.runIf(canRunLightServer)("the plan of a move", LONG, () => {
   it("moves projects that share a network together, and names what stays", async () => {
     const server = await start();
     const { writers } = await startSmallProjects(server);
-    await server.dockerUp("drifted", { services: { web: notes("before") } });
-    server.write({ "drifted/compose.yaml": { services: { web: notes("after") } } });
-    await server.dockerUp("fileless", { services: { web: notes("fileless") } });
-    await server.sh(`rm fileless/compose.yaml; docker run -d --rm --name plain ${NOTES}`);
+    await server.dockerUp("odd", { services: { web: notes("odd", { uts: "host" }) } });
+    await server.sh(`docker run -d --rm --name plain ${NOTES}`);
 
-    await expectRefusal(server, /drifted.*command/s, "drifted");
-    await expectRefusal(server, /\/srv\/fileless\/compose.yaml/, "fileless");
+    await expectRefusal(server, /odd.*uts/s, "odd");
     await expectRefusal(server, /unknown/, "unknown");
     expect(await server.fails("flotilla migrate from-docker")).toContain("--yes");
     expect(await server.sh("flotilla migrate from-docker --dry-run")).toMatch(/plain.*docker run/);
 
     await server.sh(migrate("from-docker", "blog"));
-    expect(await runningInDocker(server)).toEqual(["drifted-web-1", "fileless-web-1", "plain"]);
+    expect(await runningInDocker(server)).toEqual(["odd-web-1", "plain"]);
     await writers.expectNoLoss();
   });
 

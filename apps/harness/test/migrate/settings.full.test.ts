@@ -101,7 +101,7 @@ it.runIf(canRunLightServer)("compares limits and isolation with Docker's", LONG,
   const server = untilFinished(await LightServer.start());
   await server.dockerUp("shop", { services: CONFINED });
   const dryRun = "flotilla migrate from-docker --dry-run shop";
-  await server.sh(dryRun);
+  expect(await server.sh(dryRun)).not.toContain("as it runs");
 
   const services = {
     limited: { ...CONFINED.limited, security_opt: [], group_add: [44], tmpfs: ["/tmp"] },
@@ -109,10 +109,10 @@ it.runIf(canRunLightServer)("compares limits and isolation with Docker's", LONG,
     sharing: notes("sharing", { command: "sleep 1d" }),
   };
   server.write({ "shop/compose.yaml": { services } });
-  const refusal = await server.fails(dryRun);
-  expect(refusal).toContain("shop-limited-1 differs in security_opt, group_add, tmpfs");
-  expect(refusal).toContain("shop-deployed-1 differs in memory limit, cpus, pids limit");
-  expect(refusal).toContain("shop-sharing-1 differs in pid");
+  const plan = await server.sh(dryRun);
+  expect(plan).toMatch(/limited .* will change its security_opt, group_add, tmpfs/);
+  expect(plan).toMatch(/deployed .* will change its memory limit, cpus, pids limit/);
+  expect(plan).toMatch(/sharing .* will change its pid/);
 });
 
 it.runIf(canRunLightServer)(

@@ -55,9 +55,15 @@ export class VolumeTransfer implements AsyncDisposable {
     );
 
     const kept: string[] = [];
-    await concurrently([...this.#copies], async ([volume, copy]) => {
-      const replaced = await this.#step(volume, copy, () => copy.install());
-      if (replaced !== undefined) kept.push(replaced);
+    // The cluster imports only one anonymous volume of a unit at a time.
+    const groupOf = ({ name, owner }: VolumeMove): string => owner?.unit ?? name;
+    const groups = new Set([...this.#copies.keys()].map(groupOf));
+    await concurrently([...groups], async (group) => {
+      for (const [volume, copy] of this.#copies) {
+        if (groupOf(volume) !== group) continue;
+        const replaced = await this.#step(volume, copy, () => copy.install());
+        if (replaced !== undefined) kept.push(replaced);
+      }
     });
     for (const { name, link } of this.#direction === "from-docker" ? this.#volumes : []) {
       if (link !== undefined) await api.volumes.link(name, { machine, path: link });

@@ -11,6 +11,8 @@ export interface DockerInfo {
   readonly DockerRootDir: string;
   /** The kernel has the memory controller. */
   readonly MemoryLimit?: boolean;
+  readonly LoggingDriver?: string;
+  readonly DefaultRuntime?: string;
   readonly Driver: string;
   readonly DriverStatus: readonly (readonly string[])[] | null;
   /** Such as `name=rootless` and `name=userns`. */
@@ -27,7 +29,31 @@ export interface ProcessConfig {
   readonly Labels?: Labels | null;
   readonly Volumes?: Readonly<Record<string, unknown>> | null;
   readonly ExposedPorts?: Readonly<Record<string, unknown>> | null;
-  readonly Healthcheck?: { readonly Test?: readonly string[] } | null;
+  readonly Healthcheck?: DockerHealthcheck | null;
+  readonly StopSignal?: string;
+}
+
+/** Times are in nanoseconds. */
+export interface DockerHealthcheck {
+  readonly Test?: readonly string[];
+  readonly Interval?: number;
+  readonly Timeout?: number;
+  readonly StartPeriod?: number;
+  readonly StartInterval?: number;
+  readonly Retries?: number;
+}
+
+/** A container's `Config`. */
+export interface ContainerConfig extends ProcessConfig {
+  readonly Image: string;
+  readonly Hostname: string;
+  readonly Domainname?: string;
+  /** Present only if the user has chosen it. */
+  readonly MacAddress?: string;
+  readonly Tty?: boolean;
+  readonly OpenStdin?: boolean;
+  /** In seconds. */
+  readonly StopTimeout?: number | null;
 }
 
 export interface RestartPolicy {
@@ -47,6 +73,8 @@ export interface DockerMount {
   readonly Source: string;
   readonly Destination: string;
   readonly RW: boolean;
+  /** The options of the short syntax, such as `ro,rslave`. */
+  readonly Mode?: string;
 }
 
 /** A container's connection to a network. */
@@ -75,7 +103,30 @@ export interface DockerHostConfig {
   readonly Dns?: readonly string[] | null;
   readonly ExtraHosts?: readonly string[] | null;
   readonly Sysctls?: Labels | null;
-  readonly Devices?: readonly { readonly PathOnHost: string }[] | null;
+  readonly DnsSearch?: readonly string[] | null;
+  readonly DnsOptions?: readonly string[] | null;
+  readonly Devices?: readonly DockerDevice[] | null;
+  readonly DeviceRequests?: readonly DockerDeviceRequest[] | null;
+  readonly DeviceCgroupRules?: readonly string[] | null;
+  readonly PublishAllPorts?: boolean;
+  /** The links on the default bridge. Those of other networks are in their endpoints. */
+  readonly Links?: readonly string[] | null;
+  readonly Init?: boolean | null;
+  readonly Runtime?: string;
+  readonly LogConfig?: { readonly Type: string; readonly Config: Labels | null };
+  readonly UTSMode?: string;
+  readonly CgroupnsMode?: string;
+  readonly CgroupParent?: string;
+  readonly OomScoreAdj?: number;
+  readonly StorageOpt?: Labels | null;
+  readonly CpuRealtimePeriod?: number;
+  readonly CpuRealtimeRuntime?: number;
+  readonly BlkioWeight?: number;
+  readonly BlkioWeightDevice?: readonly unknown[] | null;
+  readonly BlkioDeviceReadBps?: readonly unknown[] | null;
+  readonly BlkioDeviceWriteBps?: readonly unknown[] | null;
+  readonly BlkioDeviceReadIOps?: readonly unknown[] | null;
+  readonly BlkioDeviceWriteIOps?: readonly unknown[] | null;
   readonly CapDrop: readonly string[] | null;
   readonly UsernsMode: string;
   readonly SecurityOpt?: readonly string[] | null;
@@ -102,7 +153,23 @@ export interface DockerHostConfig {
 interface MountRequest {
   readonly Type: string;
   readonly Target: string;
-  readonly TmpfsOptions?: { readonly SizeBytes?: number } | null;
+  readonly BindOptions?: { readonly Propagation?: string } | null;
+  readonly VolumeOptions?: { readonly NoCopy?: boolean; readonly Subpath?: string } | null;
+  readonly TmpfsOptions?: { readonly SizeBytes?: number; readonly Mode?: number } | null;
+}
+
+interface DockerDevice {
+  readonly PathOnHost: string;
+  readonly PathInContainer?: string;
+  readonly CgroupPermissions?: string;
+}
+
+interface DockerDeviceRequest {
+  readonly Driver?: string;
+  /** -1 means all. */
+  readonly Count?: number;
+  readonly DeviceIDs?: readonly string[] | null;
+  readonly Capabilities?: readonly (readonly string[])[] | null;
 }
 
 interface Ulimit {
@@ -129,7 +196,7 @@ export interface DockerContainer {
     readonly FinishedAt: string;
     readonly Health?: { readonly Status: string } | null;
   };
-  readonly Config: ProcessConfig & { readonly Image: string; readonly Hostname: string };
+  readonly Config: ContainerConfig;
   readonly HostConfig: DockerHostConfig;
   readonly Mounts: readonly DockerMount[];
   readonly NetworkSettings: {

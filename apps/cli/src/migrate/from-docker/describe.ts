@@ -25,12 +25,17 @@ export async function describe(
   const rows: Row[] = [
     { action: "move", subject: name, text },
     ...optionNotes(candidate),
+    ...fileNotes(candidate),
+    ...driftNotes(candidate),
     ...serviceNotes(candidate),
     ...warnings.map(({ key, message }) => note(name, `${key}: ${message}`)),
   ];
 
-  for (const { container } of pairs) {
-    const files = await layerFiles(docker, container);
+  for (const { container, service } of pairs) {
+    const copied = candidate.definition.running.services.flatMap(({ name, leader }) =>
+      name === service ? Object.keys(leader.copiedFiles ?? {}) : [],
+    );
+    const files = (await layerFiles(docker, container)).filter((path) => !copied.includes(path));
     if (files.length === 0) continue;
     const lost = `these files are only in the layer of ${nameOf(container)}, and stay there: ${someOf(files)}`;
     rows.push(
@@ -44,7 +49,52 @@ export async function describe(
   return rows;
 }
 
-function optionNotes({ moved, additions, location, read }: Candidate): Row[] {
+/** Says where a project's definition comes from, if that is not simply its files. */
+function fileNotes({ moved: { name }, definition, location, filesProblem }: Candidate): Row[] {
+  const { sources, isGenerated } = definition;
+  const rows = sources.broken.map(({ reason }) =>
+    note(
+      name,
+      `its files do not load, so it moves as it runs: ${reason}`,
+      "fix that before the next up",
+    ),
+  );
+  if (filesProblem)
+    rows.push(
+      note(name, `it moves as it runs, but the next up will refuse its files: ${filesProblem}`),
+    );
+  if (isGenerated) {
+    const text = `it has no Compose file, and gets ${location.files[0]}`;
+    rows.push(note(name, text, "use flotilla compose in that folder; its .env has the variables"));
+  }
+  return rows;
+}
+
+/** Says what the next `up` will change. It names no value, which may be secret. */
+function driftNotes({ moved: { name }, definition }: Candidate): Row[] {
+  const { running, written, isGenerated, sources } = definition;
+  const rows: Row[] = [];
+  for (const { name: service, files, changes, unsupported } of running.services) {
+    const add = (text: string, hint?: string): void =>
+      void rows.push(note(name, `${service} ${text}`, hint));
+    if (files && changes.length > 0)
+      add(`moves as it runs, and the next up will change its ${changes.join(", ")}`);
+    if (unsupported.length > 0)
+      add(`loses its present ${unsupported.join(", ")}, which Flotilla cannot give it`);
+
+    if (isGenerated || written === undefined || files === written) continue;
+    const own = sources.loaded.find(({ project }) => Object.hasOwn(project.services, service));
+    const origin = own ? `comes from ${own.location.files.join(", ")}` : "is in no Compose file";
+    add(`${origin}; a plain up leaves it alone, but --remove-orphans would remove it`);
+  }
+  for (const resource of running.resources.changes)
+    rows.push(
+      note(name, `the ${resource} moves as it is, and its definition in the files differs`),
+    );
+  return rows;
+}
+
+function optionNotes({ moved, definition: { additions }, location, read }: Candidate): Row[] {
   const { name, remembered, profiles, grants } = moved;
   const variables = Object.keys({ ...additions.variables, ...remembered.identity });
   const options = [
@@ -84,14 +134,14 @@ function optionNotes({ moved, additions, location, read }: Candidate): Row[] {
   return rows;
 }
 
-function serviceNotes({ moved, read, pairs }: Candidate): Row[] {
+function serviceNotes({ moved, read, pairs, definition: { written } }: Candidate): Row[] {
   const rows: Row[] = [];
-  for (const [service, definition] of Object.entries(read.project.services)) {
+  const services = { ...read.project.services, ...written?.services };
+  for (const [service, definition] of Object.entries(services)) {
     const add = (text: string, hint?: string): void =>
       void rows.push(note(moved.name, `${service} ${text}`, hint));
     const own = pairs.filter((pair) => pair.service === service);
-    const [first] = own;
-    if (first === undefined) {
+    if (own.length === 0) {
       if (replicasOf(definition) > 0) add("has no container, and gets one at its next up");
       continue;
     }
@@ -100,15 +150,6 @@ function serviceNotes({ moved, read, pairs }: Candidate): Row[] {
       ({ unit }) => !moved.running.includes(unit) && !moved.completed.includes(unit),
     );
     if (isIdle) add("stays stopped until its next up or start");
-
-    const policy = first.container.HostConfig.RestartPolicy.Name || "no";
-    const [written] = (definition.restart ?? "no").split(":");
-    if (!definition.deploy?.restart_policy && policy !== written) {
-      add(
-        `has the restart policy ${policy} in Docker, and gets ${written} from its file`,
-        `write restart: ${policy} to keep it`,
-      );
-    }
 
     const pullPolicy = read.services.find((converted) => converted.service === service)?.image
       .policy;

@@ -1,7 +1,7 @@
 import { tmpdir } from "node:os";
 import { expect, it } from "vitest";
 import { dockerContainer } from "../../../test/docker-container.js";
-import { refuseHiddenAddresses } from "../plan/port-addresses.js";
+import { withStatedAddresses } from "../plan/port-addresses.js";
 import { movedProjects } from "./plan.js";
 import { cleanupCommands, undoArrival } from "./run.js";
 import { refuseChangedStates } from "./switch.js";
@@ -19,18 +19,24 @@ it("stops nothing for an undo whose copies do not fit", async () => {
   await expect(requireRoomToUndo(sides, { ...move, step: "create" })).resolves.toBeUndefined();
 });
 
-it("refuses a port whose address only Docker's daemon sets", () => {
+it("keeps a port on the address that only Docker's daemon sets, unless the next up would open it", () => {
   const ports = (HostIp) => ({ "80/tcp": [{ HostIp, HostPort: "8080" }] });
-  const check = (written, actual) => () =>
-    refuseHiddenAddresses(
-      dockerContainer("shop/web", {
-        HostConfig: { PortBindings: ports(written) },
-        NetworkSettings: { Networks: { bridge: {} }, Ports: ports(actual) },
-      }),
-    );
-  expect(check("", "127.0.0.1")).toThrow("port 8080 of shop-web to 127.0.0.1");
-  expect(check("127.0.0.1", "127.0.0.1")).not.toThrow();
-  expect(check("", "0.0.0.0")).not.toThrow();
+  const service = (host_ip) => ({
+    ports: [{ host_ip, published: "8080", target: 80, protocol: "tcp" }],
+  });
+  const bindings = (written, actual, filtersPorts = false) => {
+    const container = dockerContainer("shop/web", {
+      HostConfig: { PortBindings: ports("") },
+      NetworkSettings: { Networks: { bridge: {} }, Ports: ports(actual) },
+    });
+    return withStatedAddresses(container, written, { filtersPorts }).HostConfig.PortBindings;
+  };
+  expect(() => bindings(service(), "127.0.0.1")).toThrow("port 8080 of shop-web to 127.0.0.1");
+  expect(bindings(service("127.0.0.1"), "127.0.0.1")).toEqual(ports("127.0.0.1"));
+  expect(bindings(undefined, "127.0.0.1")).toEqual(ports("127.0.0.1"));
+  expect(bindings(service(), "0.0.0.0")).toEqual(ports(""));
+  expect(() => bindings(service(), "0.0.0.0", true)).toThrow("past ufw");
+  expect(bindings(service("127.0.0.1"), "0.0.0.0", true)).toEqual(ports("127.0.0.1"));
 });
 
 it("refuses a plan whose containers have started or stopped since", () => {

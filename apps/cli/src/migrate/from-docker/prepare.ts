@@ -4,7 +4,7 @@ import { reserveAtBoot } from "../boot-routes.js";
 import { planCreation } from "../cluster/projects.js";
 import type { VolumeTransfer } from "../data/index.js";
 import { importImages } from "../images/index.js";
-import { writeAdditions } from "../journal/folders.js";
+import { storeFiles } from "../journal/as-run.js";
 import { type Arrival, type MovedProject, newMoveId, savedContainer } from "../journal/records.js";
 import { isRestricted } from "../plan/networks.js";
 import { isManager } from "../plan/roles.js";
@@ -23,14 +23,8 @@ export async function newArrival(
   plan: ArrivalPlan,
 ): Promise<Arrival> {
   const projects: MovedProject[] = [];
-  for (const { moved, additions } of plan.candidates) {
-    const remembered = await writeAdditions(
-      migrateDirectory(environment),
-      moved.remembered,
-      additions,
-    );
-    projects.push({ ...moved, remembered });
-  }
+  for (const { moved, definition } of plan.candidates)
+    projects.push({ ...moved, ...(await storeFiles(migrateDirectory(environment), definition)) });
 
   for (const project of projects) project.identities = plan.identities.get(project.name) ?? {};
 

@@ -29,11 +29,6 @@ it("keeps each project's own version of a tag, and counts an image once", async 
   });
 });
 
-it("refuses two running versions of one tag in a project", async () => {
-  const { remarks } = await plan(pair("a-web", "notes", "v1"), pair("a-job", "notes:latest", "v2"));
-  expect(remarks).toMatchObject([{ refuses: true }]);
-});
-
 it("prefers the running version to that of a stopped container, and says so", async () => {
   expect(
     await plan(pair("a-job", "notes", "v2", false), pair("a-web", "notes", "v1")),

@@ -91,19 +91,16 @@ function groupByName(pairs: readonly Pair[]): Users[] {
   return [...groups.values()];
 }
 
-/** A name stands for one image within a project, so a container with another one would change its version. */
+/** A name stands for one image within a project, and a running container with another has its own name. */
 function otherVersions({ leader, pairs }: Users): Remark[] {
   const others = pairs.filter(({ container }) => container.Image !== leader.container.Image);
   return others.map(({ project, container }) => {
     const names = `${nameOf(container)} and ${nameOf(leader.container)}`;
-    const refuses = container.State.Running;
     return {
       project,
       message: `${names} have different versions of ${container.Config.Image}`,
-      hint: refuses
-        ? "give each service its own tag, or update both with docker compose up -d"
-        : `${nameOf(container)} does not run, and gets the other version when it starts`,
-      refuses,
+      hint: `${nameOf(container)} does not run, and gets the other version when it starts`,
+      refuses: false,
     };
   });
 }

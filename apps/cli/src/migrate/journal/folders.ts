@@ -38,13 +38,19 @@ export async function writeAdditions(
     return path;
   }
 
-  const lines = Object.entries(variables).map(([name, value]) => `${name}=${quoted(value)}\n`);
+  const lines = envText(variables);
   const override = JSON.stringify({ services }, undefined, 2).replaceAll("$", () => "$$");
   return {
     ...project,
-    ...(lines.length > 0 && { variablesFile: await write("env", lines.join("")) }),
+    ...(lines.length > 0 && { variablesFile: await write("env", lines) }),
     ...(Object.keys(services).length > 0 && { overrideFile: await write("yaml", override) }),
   };
+}
+
+/** Returns the content of an env file with these variables. */
+export function envText(variables: Additions["variables"]): string {
+  const lines = Object.entries(variables).map(([name, value]) => `${name}=${quoted(value)}\n`);
+  return lines.join("");
 }
 
 function quoted(value: string): string {

@@ -61,6 +61,13 @@ export interface MovedProject {
   readonly name: string;
   readonly remembered: Remembered;
   readonly profiles: readonly string[];
+  /** The Compose file that describes its containers. Only the move deploys it, instead of the user's. */
+  readonly asRun?: {
+    readonly file: string;
+    readonly envFile: string;
+    /** Present if the user's files agreed with it: their digests, by path. */
+    readonly unlessUnchanged?: Readonly<Record<string, string>>;
+  };
   /** The number of containers, for each service that has any. */
   readonly replicas: Readonly<Record<string, number>>;
   /** Its containers in Docker, as they were before the move. */

@@ -2,7 +2,6 @@
 
 import { posix } from "node:path";
 import { isWithin } from "@flotilla/internal";
-import { CliError } from "../../errors.js";
 import { composeLabel, nameOf } from "../docker/labels.js";
 import type { DockerContainer } from "../docker/types.js";
 import { isManager, mountsSocket } from "./roles.js";
@@ -10,40 +9,44 @@ import { isManager, mountsSocket } from "./roles.js";
 /** The places of a project's files on this server. */
 export interface Location {
   readonly directory: string;
+  /** It is empty if the files are gone, or were standard input. */
   readonly files: readonly string[];
   readonly envFiles: readonly string[];
   /** Present if the labels name paths inside this container, which saw the project in that directory. */
   readonly manager?: { readonly name: string; readonly directory: string };
 }
 
-/** Locates the files of the last `up`, which has labelled the newest container. Throws if they are gone. */
+type Exists = (path: string) => boolean;
+
+/** Locates the files that have created a container. Returns undefined if not even their folder is left. */
 export function locateFiles(
-  containers: readonly DockerContainer[],
+  container: DockerContainer,
   all: readonly DockerContainer[],
-  exists: (path: string) => boolean,
-): Location {
-  const newest = containers.reduce((a, b) =>
-    Date.parse(b.Created) > Date.parse(a.Created) ? b : a,
-  );
+  exists: Exists,
+): Location | undefined {
   const listed = (key: string): string[] =>
-    composeLabel(newest, key)?.split(",").filter(Boolean) ?? [];
-  const directory = composeLabel(newest, "project.working_dir");
-  const given = listed("project.config_files");
-  const hint =
-    "put its Compose file in a folder of this server, and run docker compose up -d --force-recreate there";
-  if (!directory || given.includes("-"))
-    throw new CliError("it was deployed without a file, as from standard input", { hint });
+    composeLabel(container, key)?.split(",").filter(Boolean) ?? [];
+  const directory = composeLabel(container, "project.working_dir");
+  if (!directory) return undefined;
 
   // Some releases of Portainer record neither the stack's file nor its variables.
-  const files = (given.length > 0 ? given : ["docker-compose.yml"]).map((file) =>
-    posix.resolve(directory, file),
-  );
-  const envFiles = listed("project.environment_file").map((file) => posix.resolve(directory, file));
-  const withStackFile = (location: Location): Location => {
-    const isStack = /\/compose\/\d+(?:\/|$)/.test(directory) && envFiles.length === 0;
-    const usual = [".env", "stack.env"].map((name) => `${location.directory}/${name}`);
-    return isStack ? { ...location, envFiles: usual.filter(exists) } : location;
+  const labelled = listed("project.config_files");
+  const given = labelled.length > 0 ? labelled : ["docker-compose.yml"];
+  const [first = ""] = given;
+  const absolute = (path: string): string => {
+    // docker-compose 1 records paths from the shell's directory. The first file is in the project's.
+    const direct = posix.resolve(directory, path);
+    if (posix.isAbsolute(path) || posix.isAbsolute(first) || exists(direct)) return direct;
+    const shell = "/shell".repeat(first.split("/").length);
+    const firstFolder = posix.resolve(shell, first, "..");
+    return posix.resolve(directory, posix.relative(firstFolder, posix.resolve(shell, path)));
   };
+  const files = given.map(absolute);
+  const envFiles = listed("project.environment_file").map(absolute);
+  const withStackFile = (location: Location): Location =>
+    envFiles.length > 0
+      ? location
+      : { ...location, envFiles: stackFiles(directory, location.directory).filter(exists) };
   if (files.every(exists)) return withStackFile({ directory, files, envFiles });
 
   for (const manager of [...all.filter(isManager), ...all.filter(mountsSocket)]) {
@@ -56,9 +59,15 @@ export function locateFiles(
       manager: { name: nameOf(manager), directory },
     });
   }
-  throw new CliError(`its file ${files.find((file) => !exists(file))} is not on this server`, {
-    hint,
-  });
+  return exists(directory) ? { directory, files: [], envFiles } : undefined;
+}
+
+/** Lists the possible env files of a stack of Portainer, which writes stack.env to a Git stack's root. */
+function stackFiles(labelled: string, onHost: string): string[] {
+  const [, below] = /\/compose\/\d+(\/.*|$)/.exec(labelled) ?? [];
+  if (below === undefined) return [];
+  const root = onHost.slice(0, onHost.length - below.length);
+  return [...new Set([`${onHost}/.env`, `${onHost}/stack.env`, `${root}/stack.env`])];
 }
 
 function hostPathOf({ Mounts }: DockerContainer, path: string): string {

@@ -1,41 +1,55 @@
+import type { Service } from "@flotilla/compose";
 import { CliError } from "../../errors.js";
 import { nameOf } from "../docker/labels.js";
 import type { DockerContainer, DockerNetwork } from "../docker/types.js";
 
 const WILDCARDS = ["", "0.0.0.0", "::"];
 
-/** Throws if only Docker's own settings keep a port off the other addresses, on which a move would open it. */
-export function refuseHiddenAddresses(container: DockerContainer): void {
+/**
+ * Gives an address to each port of a container that only Docker's daemon or the host's firewall keeps
+ * closed. Throws if the service's file has none for it, because the next `up` would open the port.
+ */
+export function withStatedAddresses(
+  container: DockerContainer,
+  service: Service | undefined,
+  { filtersPorts }: { readonly filtersPorts: boolean },
+): DockerContainer {
   const { HostConfig, NetworkSettings } = container;
-  // `ip` in daemon.json applies to the default bridge. `planNetworks` checks the options of the others.
-  if (NetworkSettings.Networks?.["bridge"] === undefined) return;
-
-  for (const [port, bindings] of Object.entries(NetworkSettings.Ports ?? {})) {
-    const written = HostConfig.PortBindings?.[port]?.map(({ HostIp }) => HostIp) ?? [];
-    const hidden = bindings?.find(({ HostIp }) => ![...WILDCARDS, ...written].includes(HostIp));
-    if (hidden === undefined) continue;
+  const name = nameOf(container);
+  function addressOf(port: string, published: string): string {
+    const written = service?.ports?.find(
+      (one) => `${one.target}/${one.protocol}` === port && (one.published ?? "") === published,
+    );
+    // `ip` in daemon.json applies to the default bridge. `planNetworks` checks the options of the others.
+    const bound = NetworkSettings.Networks?.["bridge"] ? NetworkSettings.Ports?.[port] : [];
+    const stated = HostConfig.PortBindings?.[port]?.map(({ HostIp }) => HostIp) ?? [];
+    const hidden = bound?.find(({ HostIp }) => ![...WILDCARDS, ...stated].includes(HostIp));
+    if (hidden && written && !written.host_ip) {
+      throw new CliError(
+        `only Docker's daemon limits port ${hidden.HostPort} of ${name} to ${hidden.HostIp}`,
+        { hint: "write that address in the service's ports" },
+      );
+    }
+    if (hidden || !filtersPorts) return hidden?.HostIp ?? "";
+    if (written?.host_ip) return written.host_ip;
     throw new CliError(
-      `only Docker's daemon limits port ${hidden.HostPort} of ${nameOf(container)} to ${hidden.HostIp}`,
-      { hint: "write that address in the service's ports, and run docker compose up -d" },
+      `Docker runs without its firewall rules, but Flotilla would publish ${port} of ${name} past ufw`,
+      { hint: "in the service's ports, write 127.0.0.1 to keep it private or 0.0.0.0 to open it" },
     );
   }
+
+  const entries = Object.entries(HostConfig.PortBindings ?? {}).map(([port, bindings]) => [
+    port,
+    bindings?.map(({ HostIp, HostPort }) => ({
+      HostIp: HostIp || addressOf(port, HostPort),
+      HostPort,
+    })),
+  ]);
+  return { ...container, HostConfig: { ...HostConfig, PortBindings: Object.fromEntries(entries) } };
 }
 
 /** Tells whether Docker writes no firewall rules. `"iptables": false` also turns its bridge's NAT off. */
 export function leavesFirewallAlone(networks: readonly DockerNetwork[]): boolean {
   const bridge = networks.find(({ Name }) => Name === "bridge");
   return bridge?.Options?.["com.docker.network.bridge.enable_ip_masquerade"] === "false";
-}
-
-/** Throws for a port without an address. The host's firewall may close it now, but would not after a move. */
-export function refuseFilteredPorts(container: DockerContainer): void {
-  const bindings = Object.entries(container.HostConfig.PortBindings ?? {});
-  const [port] = bindings.find(([, own]) => own?.some(({ HostIp }) => HostIp === "")) ?? [];
-  if (port === undefined) return;
-  throw new CliError(
-    `Docker runs without its firewall rules, but Flotilla would publish ${port} of ${nameOf(container)} past ufw`,
-    {
-      hint: "in the service's ports, write 127.0.0.1 to keep it private or 0.0.0.0 to open it, and run docker compose up -d",
-    },
-  );
 }

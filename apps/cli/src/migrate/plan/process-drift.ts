@@ -41,6 +41,7 @@ export function limitsOf(service: Service, host: DockerHostConfig): Comparisons 
     cpu_quota: [limit(service.cpu_quota), limit(host.CpuQuota)],
     cpuset: [service.cpuset ?? "", host.CpusetCpus ?? ""],
     "pids limit": [limit(limits?.pids) || limit(service.pids_limit), limit(host.PidsLimit)],
+    oom_score_adj: [service.oom_score_adj ?? 0, host.OomScoreAdj ?? 0],
     shm_size: [limit(service.shm_size) || limit(host.ShmSize), limit(host.ShmSize)],
     ...Object.fromEntries(ulimits),
   };
@@ -77,6 +78,8 @@ export function isolationOf(service: Service, host: DockerHostConfig): Compariso
     security_opt: [wantedOptions, actualOptions],
     pid: [namespaceOf(service.pid), namespaceOf(host.PidMode)],
     ipc: [namespaceOf(service.ipc), namespaceOf(host.IpcMode)],
+    userns_mode: [service.userns_mode ?? "", host.UsernsMode ?? ""],
+    device_cgroup_rules: [new Set(service.device_cgroup_rules), new Set(host.DeviceCgroupRules)],
     group_add: [new Set(service.group_add), new Set(host.GroupAdd)],
     tmpfs: [new Set(wantedTmpfs.map(tmpfsOf)), new Set(actualTmpfs.map(tmpfsOf))],
   };

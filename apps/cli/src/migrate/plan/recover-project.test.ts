@@ -14,7 +14,11 @@ async function recover(
 ) {
   const model = { ...top, services: { web: { image: "app", ...web }, ...top.services } };
   const directory = folderWith({ "compose.yaml": JSON.stringify(model), ...files });
-  const observed = { container: dockerContainer("shop/web", fields), image, ...facts };
+  const observed = {
+    container: dockerContainer("shop/web", { Name: "/shop-web-1", ...fields }),
+    image,
+    ...facts,
+  };
   const recovered = await recoverProject({
     name: "shop",
     location: { directory, files: [`${directory}/compose.yaml`], envFiles: [] },
@@ -127,6 +131,16 @@ describe("drift", () => {
     ["ipc", {}, withHost({ IpcMode: "container:abc" })],
     ["group_add", { group_add: [44] }, {}],
     ["tmpfs", { tmpfs: "/a:size=2m" }, withHost({ Tmpfs: { "/a": "size=1m" } })],
+    ["restart", { restart: "always" }, {}],
+    ["init", {}, withHost({ Init: true })],
+    ["healthcheck", { healthcheck: { interval: "5s" } }, {}],
+    ["stop_grace_period", { stop_grace_period: "1m" }, {}],
+    ["hostname", {}, { Config: { Hostname: "removed" } }],
+    ["container_name", {}, { Name: "/renamed" }],
+    ["image", { image: undefined, build: "." }, {}],
+    ["gpus", {}, withHost({ DeviceRequests: [{ Count: -1 }] })],
+    ["network shop_default", { networks: { default: { aliases: ["new"] } } }, {}],
+    ["mount /a", {}, { Mounts: [{ Type: "volume", Name: "a".repeat(64), Destination: "/a" }] }],
     ["tmpfs", {}, withHost({ Mounts: [{ Type: "tmpfs", Target: "/a" }] })],
   ])("is found in %s", async (name, web, fields) => {
     expect((await recover(web, fields)).drift).toEqual([name]);
@@ -150,7 +164,13 @@ describe("drift", () => {
   });
 
   it("is not what the image or Docker adds", async () => {
-    const image = { Env: ["PATH=/bin"], Cmd: ["serve"], User: "www", Labels: { by: "us" } };
+    const image = {
+      Env: ["PATH=/bin"],
+      Cmd: ["serve"],
+      User: "www",
+      Labels: { by: "us" },
+      Volumes: { "/data": {} },
+    };
     const fields = {
       Config: { ...image, Image: "app:latest" },
       HostConfig: { CapAdd: ["CAP_NET_ADMIN"] },
@@ -174,25 +194,26 @@ describe("a project's files", () => {
     });
     const files = ["/vol/compose/7/a.yml", "/vol/compose/7/stack.env"];
     const location = locateFiles(
-      [deployed("/data/compose/7", "/data/compose/7/a.yml")],
+      deployed("/data/compose/7", "/data/compose/7/a.yml"),
       [portainer],
       (path) => files.includes(path),
     );
     expect([...location.files, ...location.envFiles]).toEqual(files);
   });
 
-  it("are those of the last up", () => {
-    const newer = deployed("/a", "/a/1.yml,/a/2.yml", {
-      Created: "2026-02-01T00:00:00.123456789Z",
-    });
-    expect(locateFiles([deployed("/a", "/a/1.yml"), newer], [], () => true).files).toEqual([
-      "/a/1.yml",
-      "/a/2.yml",
-    ]);
+  it("include the stack.env at the root of a Git stack", () => {
+    const files = ["/data/compose/7/app/a.yml", "/data/compose/7/stack.env"];
+    const container = deployed("/data/compose/7/app", files[0]);
+    const location = locateFiles(container, [], (path) => files.includes(path));
+    expect([...location.files, ...location.envFiles]).toEqual(files);
   });
 
-  it("must exist", () => {
-    expect(() => locateFiles([deployed("/a", "-")], [], () => true)).toThrow("standard input");
-    expect(() => locateFiles([deployed("/a", "/a/1.yml")], [], () => false)).toThrow("/a/1.yml");
+  it.each([
+    ["/srv/sub", "sub/a.yml,sub/b.yml", ["/srv/sub/a.yml", "/srv/sub/b.yml"]],
+    ["/srv/sub", "../sub/a.yml,../b.yml", ["/srv/sub/a.yml", "/srv/b.yml"]],
+    ["/srv", "sub/a.yml", ["/srv/sub/a.yml"]],
+  ])("are found in %s from the labels of docker-compose 1: %s", (directory, label, files) => {
+    const location = locateFiles(deployed(directory, label), [], (path) => files.includes(path));
+    expect(location.files).toEqual(files);
   });
 });

@@ -6,9 +6,9 @@ import { type LoadOptions, loadProject, type Project } from "@flotilla/compose";
 import type { Remembered } from "@flotilla/deploy/internal";
 import type { Environment } from "../../options/global-options.js";
 import type { DockerContainer } from "../docker/types.js";
-import type { Observed } from "./drift.js";
 import { serviceOf } from "./inventory.js";
 import type { Location } from "./locate.js";
+import type { Observed } from "./observed.js";
 import { variablesIn } from "./templates.js";
 import { recoverVariables } from "./variables.js";
 

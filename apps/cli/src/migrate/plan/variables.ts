@@ -1,9 +1,9 @@
 // Recovers the shell's variables of the last `docker compose up`, which Docker does not record.
 import { parseAllDocuments } from "yaml";
 import { nameOf } from "../docker/labels.js";
-import type { Observed } from "./drift.js";
 import { assignments } from "./groups.js";
 import { serviceOf } from "./inventory.js";
+import type { Observed } from "./observed.js";
 import { expandTemplate, solveTemplate, variablesIn } from "./templates.js";
 
 type Values = Readonly<Record<string, string>>;

@@ -1,0 +1,19 @@
+import type { DockerContainer, ProcessConfig } from "../docker/types.js";
+
+/** A container, and the defaults of the image that it runs. */
+export interface Observed {
+  readonly container: DockerContainer;
+  readonly image: ProcessConfig;
+  /** The kernel lacks the memory controller, as on Raspberry Pi OS, so Docker discards such limits. */
+  readonly dropsMemoryLimits?: boolean;
+  /** The secrets and configs that Compose has copied into the container, by path. */
+  readonly copiedFiles?: Readonly<Record<string, string>>;
+}
+
+/** Sorts the containers that run before the others, and then the newest first. */
+export function byRank(
+  { container: a }: Pick<Observed, "container">,
+  { container: b }: Pick<Observed, "container">,
+): number {
+  return Number(b.State.Running) - Number(a.State.Running) || b.Created.localeCompare(a.Created);
+}
