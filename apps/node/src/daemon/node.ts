@@ -11,6 +11,7 @@ import { reportingTo } from "../background-task.js";
 import { type Closer, closeAll } from "../closers.js";
 import { checkReach } from "../config/check-reach.js";
 import type { Engine } from "../engine/engine.js";
+import { NO_PULL_AHEAD, type PullAhead } from "../engine/pull-ahead.js";
 import { startEngine } from "../engine/start-engine.js";
 import type { Feature, FeatureContext, RunningParts } from "../features/feature.js";
 import type { MachineRecord } from "../state/records.js";
@@ -100,6 +101,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     engine,
     resolvers: features.flatMap((feature) => feature.resolver ?? []),
     advice: Object.assign({}, ...features.map((feature) => feature.advice)),
+    pullAhead: pullAheadOf(features),
     capabilityUsers,
     diagnose: (signal) => routes.diagnose(signal),
   };
@@ -212,11 +214,16 @@ function campaign(
     requestBytes: member.requestBytes,
     intervalMs: config["engine-interval"] * 1_000,
     gates: features.flatMap((feature) => feature.rolloutGate ?? []),
+    pullAhead: pullAheadOf(features),
     async beforePlan(leadership) {
       for (const feature of features) await feature.beforePlan?.(leadership);
     },
     log,
   });
+}
+
+function pullAheadOf(features: readonly Feature[]): PullAhead {
+  return features.find((feature) => feature.pullAhead)?.pullAhead ?? NO_PULL_AHEAD;
 }
 
 function healthOf(machine: string, presence: MachinePresence, isUp: boolean): Health {

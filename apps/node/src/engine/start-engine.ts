@@ -6,6 +6,7 @@ import type { FailoverBrake } from "./failover/failover-brake.js";
 import { LeftoverStates } from "./failover/leftover-states.js";
 import { parseAhead } from "./parse-ahead.js";
 import { PlacementWindow } from "./placement/placement-window.js";
+import { NO_PULL_AHEAD, type PullAhead } from "./pull-ahead.js";
 import { RetryController } from "./retries/retry-controller.js";
 import type { RolloutGate } from "./rollouts/gate.js";
 import { RolloutController } from "./rollouts/rollout-controller.js";
@@ -16,6 +17,7 @@ import { TimerController } from "./timers/timer-controller.js";
 export interface StartEngineOptions extends EngineOptions {
   readonly models: UnitModels;
   readonly gates: readonly RolloutGate[];
+  readonly pullAhead?: PullAhead;
   readonly brake?: FailoverBrake | undefined;
 }
 
@@ -46,7 +48,9 @@ export function startEngine(options: StartEngineOptions): Engine {
   // First, so that a drain never moves a run that has just ended.
   const exits = new ExitController({ store, keys, view, models, log: logOf("exits") });
   engine.addController("exits", exits);
-  engine.addController("drains", new DrainController({ view, planner, models, carryOut }));
+  const { pullAhead = NO_PULL_AHEAD } = options;
+  const drains = new DrainController({ view, planner, models, pullAhead, carryOut });
+  engine.addController("drains", drains);
   const rollouts = new RolloutController({
     store,
     keys,

@@ -17,6 +17,7 @@ import type { UnitExtension } from "../api/unit-extension.js";
 import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
 import type { Engine } from "../engine/engine.js";
+import type { PullAhead } from "../engine/pull-ahead.js";
 import type { RolloutGate } from "../engine/rollouts/gate.js";
 import type { DataAdvice } from "../state/data/data-advice.js";
 import type { RegistryKeys } from "../state/keys.js";
@@ -65,6 +66,7 @@ export interface RunningParts {
   readonly resolvers: readonly UnitResolver[];
   /** The advice of all features. */
   readonly advice: DataAdvice;
+  readonly pullAhead: PullAhead;
   /** Asks all features. */
   readonly capabilityUsers: CapabilityUsers;
   /** Runs all checks of `flotilla doctor`. It may be called once all features have started. */
@@ -91,6 +93,8 @@ export interface Feature {
   readonly events?: EventSources;
   readonly unitRoutes?: UnitExtension;
   readonly rolloutGate?: RolloutGate;
+  /** Only the feature that provides images has it. */
+  readonly pullAhead?: PullAhead;
   /** Values for the extension points of the features that it needs. */
   readonly contributions?: readonly Contribution[];
   /** Makes a unit wait, before it stops, until a proxy has dropped it, or until it has drained as a proxy. */

@@ -121,6 +121,7 @@ export async function startWorld() {
   const effects = {
     areRoutesLoading: () => false,
     outdatedProxies: () => [],
+    hasPulled: () => true,
     exitCode: async () => 1,
     setStopTimeout: async (unit, _, ms) => void events.push(`timeout ${short(unit)} ${ms}`),
     cleanUp: async (_, step) => void cleanups.push(step),

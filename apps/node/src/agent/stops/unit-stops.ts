@@ -1,6 +1,7 @@
 import type { JobResult } from "@flotilla/supervisor";
 import { hasHome } from "../../state/placement/ties.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
+import { isStoppedForUpdate } from "../../state/rollouts/replacements.js";
 import { launchOf } from "../../state/runs/launch.js";
 import type { PodMonitor } from "../health/pod-monitor.js";
 import { finishRequests } from "../traffic/requests-in-progress.js";
@@ -138,7 +139,9 @@ export class UnitStops implements Disposable {
   /** Derives from the cluster's records why the agent stops a unit. Undefined if no successor is due. */
   #plannedStop(name: string): PlannedStop | undefined {
     const { view, files, machineId, loadedHash } = this.#options;
-    if (launchOf(view, name) === undefined) return undefined;
+    if (launchOf(view, name) === undefined) {
+      return isStoppedForUpdate(view, name) ? { cause: "update", mayStartFirst: false } : undefined;
+    }
 
     // After a partition, the unit may have failed over already.
     const target = view.schedule.get(name)?.value.machine;

@@ -46,7 +46,12 @@ async function movingLater(
     scheduledOn: () => new Set(["next.service"]),
   };
   const counts: number[] = [];
-  const scheduler = { drain: (_: number, count: number) => void counts.push(count) };
+  const scheduler = {
+    drain: (_: number, count: number) => {
+      counts.push(count);
+      return [];
+    },
+  };
   const controller = new DrainController({
     view: view as unknown as ClusterView,
     planner: { current: () => scheduler } as unknown as ClusterPlanner,

@@ -1,15 +1,18 @@
 import type { Action } from "@flotilla/scheduler";
+import { awaitsOtherMove } from "../../state/ordering/move-order.js";
 import { isStarting, START_TIMEOUT_MS, stateOnTarget } from "../../state/placement/arrivals.js";
 import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { delaysDrain } from "../../state/runs/running-jobs.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Controller } from "../engine.js";
+import type { PullAhead } from "../pull-ahead.js";
 
 export interface DrainControllerOptions {
   readonly view: ClusterView;
   readonly planner: ClusterPlanner;
   readonly models: UnitModels;
+  readonly pullAhead: PullAhead;
   /** Writes scheduler actions in the same way as a plan's. */
   readonly carryOut: (actions: readonly Action[], leadership: number) => Promise<void>;
   /** Milliseconds since the epoch; the machine's clock by default. */
@@ -37,9 +40,22 @@ export class DrainController implements Controller {
       this.#seen = new Map();
       return;
     }
-    const mayMove = (unit: string): boolean => !delaysDrain(unit, view, models);
+    const mayMove = (unit: string): boolean =>
+      !delaysDrain(unit, view, models) && !awaitsOtherMove([unit], view, models);
     const actions = planner.current().drain(Math.min(...limits), this.#inProgress(), mayMove);
-    await carryOut(actions, leadership);
+    if (this.#haveImages(actions)) await carryOut(actions, leadership);
+  }
+
+  /** Has the units' next machines fetch their images, and tells whether all are done. */
+  #haveImages(actions: readonly Action[]): boolean {
+    const { view, pullAhead } = this.#options;
+    const pending = actions
+      .filter(({ type }) => type === "schedule")
+      .filter(({ unit, machine }) => {
+        const content = view.units.get(unit)?.value.content ?? "";
+        return !pullAhead.isDone(machine, content);
+      });
+    return pending.length === 0;
   }
 
   /** Counts the launched units that are not up yet, except those that have timed out. */

@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { app, SECOND, startWatching, TAG, THIRD } from "../../../test/support/auto-update-world.js";
 import { IMAGE, service } from "../../../test/support/deployment-world.js";
 import { digestOf } from "../../../test/support/image-state.js";
+import { successorOf } from "../../state/rollouts/replacements.js";
 import { launchOf } from "../../state/runs/launch.js";
 import { resolveUnit } from "../../state/units/unit-resolver.js";
 import { pinnedImages } from "../images/pins.js";
@@ -171,6 +172,27 @@ describe("automatic updates", () => {
     await world.nextHour();
     expect(world.files()["shop-web@1.service"]).toContain("V=2");
     expect([world.digests(), world.findings()]).toEqual([new Set([SECOND]), []]);
+  });
+
+  it("stop nothing before the machine has the image, and then keep clients waiting", async () => {
+    const lines = "HealthCmd=true\nVolume=shop_uploads:/uploads";
+    const world = await startWatching([app("web", "hourly", { lines })]);
+    const replacement = { unit: "shop-web@1.service", machine: "m1", record: { startedAt: -1 } };
+    const wereLaunched = [];
+    world.effects.hasPulled = (machine, content) => {
+      expect([machine, pinnedImages(content).get(TAG)]).toEqual(["m1", SECOND]);
+      return wereLaunched.push(launchOf(world.view, replacement.unit) !== undefined) > 2;
+    };
+    const whileStopped = new Set();
+    world.registry.digest = SECOND;
+    await world.nextHour(async () => {
+      if (launchOf(world.view, replacement.unit) !== undefined) return;
+      whileStopped.add(successorOf(world.view, replacement));
+    });
+    expect([wereLaunched, whileStopped]).toEqual([[true, true, true], new Set(["absent"])]);
+
+    await world.deploy({ action: "stop" });
+    expect(successorOf(world.view, replacement)).toBe("stopped");
   });
 
   it("stop nothing while a dependency is down, and keep the image for later", async () => {

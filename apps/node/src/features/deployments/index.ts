@@ -119,7 +119,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
   const { ownership, confinement, writer, revisions, sources } = needs.projects;
   const { store, keys, view, models, planner, peers } = context;
   const { coordinator } = needs.data;
-  const { digestOf, tags: imageTags } = needs.images;
+  const { digestOf, pullAhead, tags: imageTags } = needs.images;
   const { vault } = needs.secrets;
   const log = context.log.child({ part: "deployments" });
 
@@ -165,7 +165,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     const idlePods = new IdlePodController({ store, keys, view, models, log, deployments });
     engine.addController("idle pods", idlePods);
 
-    const effects = clusterEffects(context, { ownership, revisions, coordinator });
+    const effects = clusterEffects(context, { ownership, revisions, coordinator, pullAhead });
     const controller = new DeploymentController({
       store,
       keys,

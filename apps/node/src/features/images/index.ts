@@ -7,6 +7,7 @@ import {
 } from "@flotilla/container";
 import type { RegistryClientOptions } from "@flotilla/image/registry";
 import type { Capability } from "@flotilla/internal";
+import type { PullAhead } from "../../engine/pull-ahead.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Names, namesFeature } from "../names/index.js";
@@ -20,6 +21,7 @@ import { Catalog } from "./catalog.js";
 import { CatalogWriter } from "./catalog-writer.js";
 import { ClusterImages } from "./cluster-images.js";
 import { Containers } from "./containers.js";
+import { EarlyPulls } from "./early-pulls.js";
 import type { EngineImages, EngineImagesOptions } from "./engine-images.js";
 import { copyFindings } from "./findings.js";
 import { IMAGE_FOLLOWERS } from "./followers.js";
@@ -30,7 +32,7 @@ import { ImageService } from "./image-service.js";
 import type { ServiceSettings } from "./jobs.js";
 import { LocalImages } from "./local-images.js";
 import { Logins } from "./logins.js";
-import { type MachineHandlers, machineHandlers } from "./machine-jobs.js";
+import { type MachineHandlers, machineHandlers, type RunOnMachine } from "./machine-jobs.js";
 import { onlyCopies } from "./only-copies.js";
 import { imageClaims } from "./pins.js";
 import { type ImagesOf, ProjectImages } from "./project-images.js";
@@ -90,6 +92,7 @@ export interface Images extends Feature {
     scope: TagScope,
   ) => string | undefined;
   readonly tags: ImageTags;
+  readonly pullAhead: PullAhead;
   /** Returns an image's OCI `config` object. It asks other machines if this one lacks the image. */
   configOf(digest: string, signal: AbortSignal): Promise<Readonly<Record<string, unknown>>>;
   /** Returns the directory with the files that a unit's container has written outside its mounts. It may be missing. */
@@ -196,6 +199,7 @@ async function openImages(
     started,
   });
   let cluster: ClusterImages;
+  let runOn: RunOnMachine;
   const askRegistry: ResolverOptions["askRegistry"] = async (reference, signal, own, given) => {
     const all = await logins.for(reference, given);
     const credentials = own?.access(reference, all) ?? all;
@@ -256,6 +260,15 @@ async function openImages(
       await service.export([{ image: digest, tags: [] }], cancel, read);
     },
     rolloutGate: new ImageGate(context),
+    pullAhead: new EarlyPulls({
+      view,
+      signal,
+      log,
+      async fetch(machine, digest, cancel) {
+        await started;
+        await runOn(machine, "hold", { digest }, { signal: cancel });
+      },
+    }),
     runtime: inEngine ? undefined : oci,
     capabilities: available ? containerCapabilities(inEngine) : ["images"],
     hooks: [engine?.around(containers.hook) ?? containers.hook],
@@ -298,7 +311,7 @@ async function openImages(
         names,
       });
       const peer = { view, peers, machineId, local, handlers };
-      const runOn = machineRunner(peer);
+      runOn = machineRunner(peer);
       const buildSettings = () => readBuildSettings(context);
       cluster = new ClusterImages({
         view,

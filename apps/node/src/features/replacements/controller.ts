@@ -1,8 +1,9 @@
 import { commit } from "../../engine/commit.js";
 import type { Controller } from "../../engine/engine.js";
 import { endExtra, startExtra } from "../../engine/extra-instances.js";
+import { isStoppedForData } from "../../state/ordering/move-order.js";
 import { stateOnTarget } from "../../state/placement/arrivals.js";
-import { modelOf, tieOf } from "../../state/placement/ties.js";
+import { modelOf } from "../../state/placement/ties.js";
 import { encodeRecord, type UnitRecord } from "../../state/records.js";
 import {
   type Condition,
@@ -63,10 +64,10 @@ export class ReplacementController implements Controller {
   }
 
   #endIfOver(replacement: Replacement): GuardedWrite[] {
-    const { keys, view, log } = this.#options;
+    const { keys, view, models, log } = this.#options;
     const { name, unit, record, revision } = replacement;
     // A copy may take hours, so the clock starts when the unit can be placed again.
-    if (this.#awaitsData(unit)) return [];
+    if (isStoppedForData(unit, view, models)) return [];
 
     const successor = this.#observe(`${name} ${revision}`, successorOf(view, replacement));
     if (!isOver(successor)) return [];
@@ -74,15 +75,6 @@ export class ReplacementController implements Controller {
     log.info({ unit, cause: record.cause, successor: successor.condition }, "replacement ended");
     const key = keys.of("replacement", name);
     return [{ compare: [unchanged(key, revision)], success: [deleteOp(key)] }];
-  }
-
-  /** Tells whether a launched unit is stopped for a move of its data. */
-  #awaitsData(unit: string): boolean {
-    const { view, models } = this.#options;
-    const model = launchOf(view, unit) === undefined ? undefined : modelOf(unit, view, models);
-    const tie = model && tieOf(model, view);
-    if (tie === undefined || tie.machine !== undefined) return false;
-    return view.constraints.some((rule) => [...(rule.tiedUnits?.(view) ?? [])].includes(unit));
   }
 
   async #advanceExtra(template: string, leadership: number): Promise<void> {

@@ -187,7 +187,7 @@ async function openVolumes(
       relocateRoutes(router, context);
       machine.start(running, context);
 
-      engine?.addController("moves", new MoveController(context));
+      engine?.addController("moves", new MoveController(context, running.pullAhead));
       engine?.addController("conversions", converter);
     },
     close: () => machine.close(),

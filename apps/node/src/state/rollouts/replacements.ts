@@ -3,6 +3,8 @@
 
 import type { Records, StateRecord } from "../records.js";
 import { launchOf } from "../runs/launch.js";
+import { runOf } from "../runs/run.js";
+import { followsPod, podOf } from "../units/pods.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import { withTemplate } from "../view/topics.js";
 
@@ -49,9 +51,20 @@ export function formerPortsOf(view: ClusterView, unit: string): readonly number[
   return replaced?.record.ports ?? [];
 }
 
+/** Tells whether an automatic update has stopped a unit for its checkpoint, and is going to launch it again. */
+export function isStoppedForUpdate(view: ClusterView, unit: string): boolean {
+  const pod = podOf(view.units.get(unit)?.value.content)?.unit;
+  const run = runOf(view, pod ?? unit);
+  if (run.type === "stopped") return run.by === "update";
+
+  // A container is launched a moment after its pod.
+  return pod !== undefined && launchOf(view, pod) !== undefined && !followsPod(unit, pod, view);
+}
+
 /** Returns the condition of the run that replaces the old one. The view must follow the unit. */
 export function successorOf(view: ClusterView, { unit, machine, record }: Replacement): Condition {
-  if (launchOf(view, unit) === undefined) return "stopped";
+  if (launchOf(view, unit) === undefined)
+    return isStoppedForUpdate(view, unit) ? "absent" : "stopped";
 
   // The old run may fail as it stops, which says nothing about the next.
   const states = view.states.get(unit);

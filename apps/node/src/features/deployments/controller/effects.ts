@@ -1,5 +1,6 @@
 import { readText, type UnitStatusReport } from "@flotilla/client";
 import { backgroundTask } from "../../../background-task.js";
+import type { PullAhead } from "../../../engine/pull-ahead.js";
 import { NodeError } from "../../../errors.js";
 import { removeStoreKeys } from "../../container-store/index.js";
 import { type Coordinator, holderOfDeployment } from "../../data/index.js";
@@ -15,6 +16,7 @@ export interface EffectsOptions {
   readonly ownership: Ownership;
   readonly revisions: Projects["revisions"];
   readonly coordinator: Coordinator;
+  readonly pullAhead: PullAhead;
 }
 
 /** Returns the effects on a real cluster. */
@@ -26,6 +28,7 @@ export function clusterEffects(context: FeatureContext, options: EffectsOptions)
   return {
     areRoutesLoading: () => areRoutesLoading(view, routes),
     outdatedProxies: () => outdatedProxies(view, routes),
+    hasPulled: (machine, content) => options.pullAhead.isDone(machine, content),
     prepareData: (...request) => options.coordinator.prepare(...request),
 
     async exitCode(unit, machine) {

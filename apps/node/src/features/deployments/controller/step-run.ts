@@ -37,6 +37,8 @@ export interface Effects {
   areRoutesLoading(): boolean;
   /** Returns the IDs of the machines whose proxy may be serving earlier routes. */
   outdatedProxies(): readonly string[];
+  /** See `PullAhead.isDone`. */
+  hasPulled(machine: string, content: string): boolean;
   /** Asks a machine for the last exit code of a unit. */
   exitCode(unit: string, machine: string): Promise<number | undefined>;
   setStopTimeout(unit: string, machine: string, timeoutMs: number): Promise<void>;

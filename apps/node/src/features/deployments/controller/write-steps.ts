@@ -19,6 +19,7 @@ import { dropWrites } from "../../data/index.js";
 import { versionOf } from "../../projects/index.js";
 import { isRestarting, newRestart } from "../../restarts/index.js";
 import { homeToContainers } from "../../volumes/index.js";
+import { templateOf } from "../plan/names.js";
 import type { WriteStep } from "../plan/program.js";
 import { putOps } from "../plan/put-ops.js";
 import { STABLE_MS } from "../plan/readiness.js";
@@ -29,10 +30,14 @@ import type { Outcome, StepRun } from "./step-run.js";
 
 type StepOf<Type> = Extract<WriteStep, { type: Type }>;
 
+const PULL_POLL_MS = 500;
+
 /** Builds a step's writes from the view. Throws NodeError if the cluster's state forbids them. */
 export function writeStep(step: WriteStep, run: StepRun): Outcome {
   switch (step.type) {
     case "put":
+      if (step.updateStop && !havePulled(step.units, run))
+        return { type: "wait", ms: PULL_POLL_MS };
       return { type: "next", writes: step.units.map((unit) => putOps(unit, step, run)) };
     case "reconfigure":
       return reconfigure(step.unit, step.strategy, run);
@@ -179,4 +184,14 @@ function beginRestart({ unit, units, awaitLast }: StepOf<"restart">, run: StepRu
     if (NodeError.is(error) && error.code === "not-launched") return { type: "next", skips: true };
     throw error;
   }
+}
+
+/** Has the machines of units fetch the images of their next files, and tells whether all are done. */
+function havePulled(units: readonly string[], { view, files, effects }: StepRun): boolean {
+  const pending = units.flatMap((unit) => {
+    const machines = [...(view.states.get(unit)?.keys() ?? [])];
+    const content = files[templateOf(unit)] ?? "";
+    return machines.filter((machine) => !effects.hasPulled(machine, content));
+  });
+  return pending.length === 0;
 }

@@ -13,3 +13,12 @@ it.each([
     expect(nextStep({ primary, move, standby: { machine: "m2", unfitMs: 0 } })).toEqual({ type });
   },
 );
+
+it.each([
+  ["draining", "none"],
+  ["leaving", "stop-units"],
+])("a warm move from a primary that is %s, while a dependency moves: %s", (primary, type) => {
+  const move = { to: "m2", phase: "warming", rounds: 2, failures: 0 };
+  const standby = { machine: "m2", unfitMs: 0 };
+  expect(nextStep({ primary, move, standby, awaitsOtherMove: () => true })).toEqual({ type });
+});

@@ -30,6 +30,8 @@ export interface GroupFacts {
   readonly move: MoveFacts | undefined;
   /** The primary is being drained, and one of the units is a job that must finish first. */
   readonly awaitsJob?: boolean;
+  /** Tells whether a dependency or a dependant of the units is between two machines. */
+  awaitsOtherMove?(): boolean;
   /** A failover or a planned move has just failed, and is not repeated yet. */
   readonly backoff: "failover" | "move" | undefined;
 }
@@ -70,14 +72,18 @@ export function nextStep(facts: GroupFacts): StandbyStep {
   return isInTime && !facts.obstacleOn(machine) ? { type: "move", machine } : { type: "none" };
 }
 
-function moveStep(move: MoveFacts, { primary, standby, awaitsJob }: GroupFacts): StandbyStep {
+function moveStep(move: MoveFacts, facts: GroupFacts): StandbyStep {
+  const { primary, standby, awaitsJob } = facts;
   if (move.phase === "other") return { type: "none" };
   if (standby?.machine !== move.to) return { type: "assign", machine: move.to };
   if (move.failures >= FAILURES_MAX) return { type: "abandon-move" };
   // A machine that shuts down must ship its last snapshot in time.
   const awaitsPrecopy = move.awaitsPrecopy && primary !== "leaving";
   if (awaitsJob || awaitsPrecopy) return { type: "none" };
-  return { type: move.phase === "warming" && move.rounds >= WARM_ROUNDS ? "stop-units" : "none" };
+
+  const isWarm = move.phase === "warming" && move.rounds >= WARM_ROUNDS;
+  if (!isWarm || (primary === "draining" && facts.awaitsOtherMove?.())) return { type: "none" };
+  return { type: "stop-units" };
 }
 
 function failoverStep(facts: GroupFacts): StandbyStep {

@@ -1,5 +1,6 @@
 import { hasCapability, messageOf } from "@flotilla/internal";
 import { nameOfMachine, wasRemoved } from "../../../state/membership/roster.js";
+import { awaitsOtherMove } from "../../../state/ordering/move-order.js";
 import { delaysDrain } from "../../../state/runs/running-jobs.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { isRestoredBetween } from "../../../store/restore-store.js";
@@ -44,6 +45,7 @@ export function observe(
       ),
     move: moveOf(view, group, states),
     awaitsJob: group.units.some((unit) => delaysDrain(unit, view, context.models)),
+    awaitsOtherMove: () => awaitsOtherMove(group.units, view, context.models),
     backoff: backoffOf(view, group, now),
   };
 }

@@ -18,14 +18,14 @@ async function start({ older = "" } = {}) {
   const { revision: leadership } = await store.put(keys.engine, '"m1"');
   const plan = () => planMove(cluster, { units: [], volumes: ["uploads"] }, "m3", { force: true });
 
-  async function runsAfterStep(): Promise<boolean> {
-    await new MoveController(cluster).run(leadership);
+  async function runsAfterStep(hasImages = true): Promise<boolean> {
+    await new MoveController(cluster, { isDone: () => hasImages }).run(leadership);
     return tieOf(modelOf("web.service", view, models), view).machine === "m2";
   }
   return { ...cluster, plan, runsAfterStep };
 }
 
-it("stops a unit only when all its volumes are precopied for this move", async () => {
+it("stops a unit only when the target has its image and precopies of all its volumes", async () => {
   const { plan, put, runsAfterStep } = await start();
   const move = plan();
   const report = ({ name, previous }, precopied) =>
@@ -39,6 +39,7 @@ it("stops a unit only when all its volumes are precopied for this move", async (
   expect(await runsAfterStep()).toBe(true);
 
   await report(second, second.id);
+  expect(await runsAfterStep(false)).toBe(true);
   expect(await runsAfterStep()).toBe(false);
 });
 

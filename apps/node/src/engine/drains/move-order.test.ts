@@ -1,0 +1,54 @@
+import { expect, it } from "vitest";
+import { startBackupState } from "../../../test/support/backup-state.js";
+import { awaitsOtherMove } from "../../state/ordering/move-order.js";
+import { DrainController } from "./drain-controller.js";
+
+/** web needs db. Both run on m2, and so does `other`. */
+async function start() {
+  const cluster = await startBackupState();
+  await cluster.unit("web", "", "WaitFor=db.service healthy");
+  await cluster.unit("db", "Volume=data:/data");
+  await cluster.unit("other", "");
+  const awaits = (...names) =>
+    awaitsOtherMove(
+      names.map((name) => `${name}.service`),
+      cluster.view,
+      cluster.models,
+    );
+  return { ...cluster, awaits };
+}
+
+it("moves a service and its dependency one after the other, unless they move together", async () => {
+  const { put, remove, awaits } = await start();
+  expect([awaits("web"), awaits("db")]).toEqual([false, false]);
+
+  await put("volumeMove", "1", { to: "m3", units: ["db.service"], volumes: [] });
+  expect([awaits("web"), awaits("other"), awaits("web", "db")]).toEqual([true, false, false]);
+
+  await remove("volumeMove", "1");
+  await put("replacement", "web.service/m2", { cause: "move", startedAt: 1 });
+  expect([awaits("db"), awaits("web")]).toEqual([true, false]);
+});
+
+it("stops a unit only when its next machine has the image", async () => {
+  const cluster = await start();
+  const { view, put } = cluster;
+  await put("machine", "m2", { ...view.machines.get("m2").value, availability: "draining" });
+  const actions = [
+    { type: "unschedule", unit: "other.service", machine: "m2" },
+    { type: "schedule", unit: "other.service", machine: "m3" },
+  ];
+  const holders = ["m2"];
+  const carriedOut = [];
+  const controller = new DrainController({
+    ...cluster,
+    planner: { current: () => ({ drain: () => actions }) },
+    pullAhead: { isDone: (machine) => holders.includes(machine) },
+    carryOut: async (decided) => void carriedOut.push(...decided),
+  });
+  await controller.run(1);
+  expect(carriedOut).toEqual([]);
+  holders.push("m3");
+  await controller.run(1);
+  expect(carriedOut).toEqual(actions);
+});
