@@ -34,6 +34,7 @@ const dockerfile = (version: number) =>
   `FROM ${BUSYBOX}\nCOPY server.sh /\nENV VERSION=${version}\nCMD ["sh", "/server.sh"]\n`;
 
 let cluster: NetworkCluster;
+let project: ReturnType<typeof shellProject>;
 
 const shop = (model: object) =>
   shellProject(cluster, "shop", model, { Dockerfile: dockerfile(1), "server.sh": SERVER });
@@ -69,10 +70,10 @@ describe.runIf(canRunStandby && canRunIngress && hasServers)(
   { timeout: 600_000 },
   () => {
     beforeAll(async () => {
-      cluster = await startNetworkCluster({ machines: 2, workers: 1 });
+      cluster = await startNetworkCluster({ machines: 1 });
       await Promise.all([cluster.loadBusybox(), loadBase(cluster, "postgres")]);
     }, 400_000);
-    afterEach(() => cluster.flotilla("compose", "-p", "shop", "down", "-v", "-t", "0"), 120_000);
+    afterEach(() => project?.ok("flotilla compose down -v -t 0"), 120_000);
     afterAll(() => cluster?.[Symbol.asyncDispose]());
 
     it("is enough for a new image with a volume, and with open streams", async () => {
@@ -81,7 +82,7 @@ describe.runIf(canRunStandby && canRunIngress && hasServers)(
         services: { web: { ...web, stop_grace_period: "2m", ...more } },
         volumes: { uploads: {} },
       });
-      const project = shop(model());
+      project = shop(model());
       await project.ok("flotilla compose up");
       writeFileSync(join(project.directory, "Dockerfile"), dockerfile(2));
       await expectNoFailure("new image", () => project.ok("flotilla compose up --build"));
@@ -100,7 +101,7 @@ describe.runIf(canRunStandby && canRunIngress && hasServers)(
 
     it("begins for each request when it arrives", async () => {
       const model = (DELAY: string) => ({ services: { web: { ...WEB, environment: { DELAY } } } });
-      const project = shop(model("0"));
+      project = shop(model("0"));
       await project.ok("flotilla compose up");
       project.write(model("33"));
       const results = await requestsDuring(() => project.run("flotilla compose up"));
@@ -123,20 +124,21 @@ describe.runIf(canRunStandby && canRunIngress && hasServers)(
         volumes: ["uploads:/uploads"],
         depends_on: { db: { condition: "service_healthy" } },
       };
-      await cluster.ok("machine", "cordon", "n1");
-      const project = shop({ services: { web, db }, volumes: { db: standby, uploads: standby } });
+      project = shop({ services: { web, db }, volumes: { db: standby, uploads: standby } });
       const began = performance.now();
       await project.ok("flotilla compose up");
       console.log(`first up: ${Math.round(performance.now() - began)} ms`);
-      await cluster.ok("machine", "uncordon", "n1");
+
+      const second = await cluster.addMachine("n2", []);
+      await second.join((await cluster.api.membership.createJoinToken({ role: "worker" })).token);
       const areCurrent = async () => {
         const volumes = await cluster.api.volumes.list();
         return volumes.filter(({ standby }) => standby?.state === "current").length === 2;
       };
       await waitFor("the standbys", areCurrent, SLOWLY);
 
-      await expectNoFailure("drain", () => cluster.ok("machine", "drain", "n2"));
-      expect((await cluster.machineOf("shop-web@1.service")).name).toBe("n1");
+      await expectNoFailure("drain", () => cluster.ok("machine", "drain", "n1"));
+      expect((await cluster.machineOf("shop-web@1.service")).name).toBe("n2");
     });
   },
 );

@@ -18,6 +18,7 @@ import { Sidekicks } from "./starts/sidekicks.js";
 import type { Lifetime } from "./status/creation-log.js";
 import { UnitStates } from "./status/unit-states.js";
 import { UnitStops } from "./stops/unit-stops.js";
+import type { LeavingUnits } from "./traffic/leaving-units.js";
 import type { ServingUnits } from "./traffic/serving-units.js";
 import type { SuccessorPorts } from "./traffic/successor-ports.js";
 import { UnitTraffic, watchSuccessorPorts } from "./traffic/unit-traffic.js";
@@ -40,6 +41,7 @@ const AGENT_INTERVAL_MS = 2_000;
 export class MachineUnits {
   readonly supervisor: LocalSupervisor;
   readonly serving: ServingUnits;
+  readonly leaving: LeavingUnits;
   readonly successorPorts: SuccessorPorts;
   readonly fences: UnitFences;
   readonly #context: UnitContext;
@@ -101,6 +103,7 @@ export class MachineUnits {
       publish: (name) => this.#states.publish(name),
     });
     this.serving = this.#traffic.serving;
+    this.leaving = this.#traffic.leaving;
     this.#stops = this.#createStops();
 
     // Take over the adopted units, and follow the schedule.

@@ -12,7 +12,7 @@ export interface ServingUnitsOptions {
   readonly isReady: (unit: string) => boolean;
   /** Tells whether a service address or an ingress route leads to a unit. */
   readonly isRouted: (unit: string) => boolean;
-  /** Tells whether an ingress route leads to a unit. Any unit of the cluster may share its host name. */
+  /** Tells whether proxies may send to a unit for a while. Any unit of the cluster may share its host name. */
   readonly hasIngress?: (unit: string) => boolean;
   /** Waits until all machines have stopped sending connections to a withdrawn unit. */
   readonly drain?: (mainPid: number, isReplaced: () => boolean) => Promise<void>;

@@ -28,9 +28,9 @@ export interface UnitTrafficOptions {
  */
 export class UnitTraffic {
   readonly serving: ServingUnits;
+  readonly leaving: LeavingUnits;
   readonly #context: UnitContext;
   readonly #options: UnitTrafficOptions;
-  readonly #leaving: LeavingUnits;
   /** The units that each stop in preparation has taken out of traffic. */
   readonly #withdrawn = new Set<readonly string[]>();
   #registrar: ServiceRegistrar | undefined;
@@ -43,12 +43,13 @@ export class UnitTraffic {
       supervisor,
       isReady: (name) => this.#isReady(name),
       isRouted: (name) => files.isRouted(name),
-      hasIngress: (name) => files.hasIngress(name),
+      hasIngress: (name) => files.hasIngress(name) && !this.#isReplacedAlone(name),
     });
-    this.#leaving = new LeavingUnits({
+    this.leaving = new LeavingUnits({
       drainOf: (name) => proxyDrains.map((drainOf) => drainOf(name)).find(Boolean),
       isBackend: (name) =>
         files.hasIngress(name) && unitStatus(supervisor, name)?.active === "active",
+      isReplacedAlone: (name) => this.#isReplacedAlone(name),
       publish: options.publish,
     });
   }
@@ -84,7 +85,7 @@ export class UnitTraffic {
 
   /** Tells whether a unit's state must tell proxies to send it no requests. */
   isLeaving(name: string): boolean {
-    if (this.#leaving.has(name)) return true;
+    if (this.leaving.has(name)) return true;
     return this.#isWithdrawn(name) && publishedState(this.#context, name)?.leaving === true;
   }
 
@@ -118,8 +119,15 @@ export class UnitTraffic {
     return Promise.all([
       this.serving.withdraw(name),
       this.#registrar?.withdraw(name),
-      this.#leaving.withdraw(name),
+      this.leaving.withdraw(name),
     ]);
+  }
+
+  /** Tells whether a unit is being replaced on a cluster's only machine, so that no other can hear of it late. */
+  #isReplacedAlone(name: string): boolean {
+    const { view, machineId } = this.#context;
+    const isAlone = !view.isPartial && view.machines.size === 1;
+    return isAlone && view.records.replacement.has(`${name}/${machineId}`);
   }
 
   #isWithdrawn(name: string): boolean {

@@ -186,6 +186,7 @@ async function openIngress(
       if (proxy !== undefined) {
         const lease = (): bigint | undefined => presence.lease;
         proxy.start(units.supervisor, lease);
+        units.leaving.confirmWith((unit, signal) => proxy.untilDropped(unit, signal));
         addresses = new MachineAddresses({
           config,
           store,

@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { INGRESS_UNIT } from "@flotilla/client";
-import { messageOf } from "@flotilla/internal";
+import { messageOf, sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { PreparationHook, Supervisor } from "@flotilla/supervisor";
 import type { Logger } from "pino";
@@ -101,6 +101,7 @@ const RETRY_MS = 2_000;
 const STORE_MS = 5_000;
 /** How often outgoing backends are checked while some are kept. */
 const OUTGOING_POLL_MS = 50;
+const DROP_POLL_MS = 10;
 
 /**
  * Configures this machine's Caddy. Backends and the configuration have separate loops, so that a slow
@@ -122,6 +123,8 @@ export class MachineProxy {
   #pid = 0;
   /** The ID of the last Caddy process whose backends were written. */
   #suppliedPid = 0;
+  /** The revision of the view that the written backends agree with. */
+  #writtenRevision = 0;
   #session: Session | undefined;
   #problem: Problem | undefined;
   #retryAt = 0;
@@ -180,6 +183,16 @@ export class MachineProxy {
     return content?.includes("\nLogsDirectory=") === false ? this.#paths.home : this.#paths.logs;
   }
 
+  /** Resolves once Caddy finds a leaving unit of this machine among no backends, or `signal` aborts. */
+  async untilDropped(unit: string, signal: AbortSignal): Promise<void> {
+    const { view, machineId } = this.#options;
+    while (!signal.aborted) {
+      const state = view.states.get(unit)?.get(machineId);
+      if (state?.value.leaving && this.#writtenRevision >= state.modRevision) return;
+      await sleep(DROP_POLL_MS, signal);
+    }
+  }
+
   /** Lets Caddy finish its requests before the machine shuts down. It never rejects. */
   async drain(): Promise<void> {
     if (this.#session === undefined) return;
@@ -225,6 +238,7 @@ export class MachineProxy {
 
   async #writeBackends(): Promise<void> {
     const { view, routes, network } = this.#options;
+    const { revision } = view;
     const plan = planBackends({
       view,
       routes,
@@ -247,6 +261,7 @@ export class MachineProxy {
     } finally {
       await this.#files.update(new Map([...plan.folders, ...kept]));
       this.#gates.keepOnly(gated);
+      if (kept.size === 0) this.#writtenRevision = revision;
     }
   }
 
