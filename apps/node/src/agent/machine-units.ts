@@ -19,6 +19,7 @@ import type { Lifetime } from "./status/creation-log.js";
 import { UnitStates } from "./status/unit-states.js";
 import { UnitStops } from "./stops/unit-stops.js";
 import type { LeavingUnits } from "./traffic/leaving-units.js";
+import { Outages } from "./traffic/outages.js";
 import type { ServingUnits } from "./traffic/serving-units.js";
 import type { SuccessorPorts } from "./traffic/successor-ports.js";
 import { UnitTraffic, watchSuccessorPorts } from "./traffic/unit-traffic.js";
@@ -48,6 +49,7 @@ export class MachineUnits {
   readonly #runs: RunRecorder;
   readonly #health: UnitHealth;
   readonly #traffic: UnitTraffic;
+  readonly #outages: Outages;
   readonly #stops: UnitStops;
   readonly #sidekicks: Sidekicks;
   readonly #agent: Agent;
@@ -104,6 +106,10 @@ export class MachineUnits {
     });
     this.serving = this.#traffic.serving;
     this.leaving = this.#traffic.leaving;
+    this.#outages = new Outages(context, {
+      health: this.#health,
+      onChange: (name) => this.#states.publisher.changed(name),
+    });
     this.#stops = this.#createStops();
 
     // Take over the adopted units, and follow the schedule.
@@ -120,6 +126,7 @@ export class MachineUnits {
       runs: this.#runs,
       health: this.#health,
       traffic: this.#traffic,
+      outages: this.#outages,
       onClaimed: () => {
         startGate.lookAgain();
         this.wake();
@@ -221,6 +228,7 @@ export class MachineUnits {
       { what: "runs", close: () => this.#closeRuns() },
       { what: "units", close: () => this.#context.host.shutdown() },
       { what: "stops", close: async () => this.#stops[Symbol.dispose]() },
+      { what: "outages", close: async () => this.#outages[Symbol.dispose]() },
       { what: "sidekicks", close: async () => this.#sidekicks[Symbol.dispose]() },
       { what: "pods", close: async () => this.#health.pods[Symbol.dispose]() },
       { what: "ports", close: async () => this.successorPorts[Symbol.dispose]() },
@@ -233,6 +241,7 @@ export class MachineUnits {
   async handOver(): Promise<void> {
     this.#health.checks[Symbol.dispose]();
     this.successorPorts[Symbol.dispose]();
+    this.#outages[Symbol.dispose]();
     this.#health.pods[Symbol.dispose]();
     this.serving[Symbol.dispose]();
     this.#sidekicks[Symbol.dispose]();
@@ -260,6 +269,7 @@ export class MachineUnits {
       pods: this.#health.pods,
       traffic: this.#traffic,
       isHealthy: (name) => this.#health.isHealthy(name),
+      outages: this.#outages,
       loadedHash: (name) => loadedUnit(name)?.hash,
       log: log.child({ part: "agent" }),
     });

@@ -1,5 +1,6 @@
 import type { CheckpointInfo } from "./checkpoints.js";
 import type { CopyInfo } from "./copies.js";
+import type { ServiceRefusal } from "./deployments/progress.js";
 import type { ProjectSource, SourceInfo, SourceQuery } from "./sources.js";
 
 /** The kinds of resources that a project can own. */
@@ -128,6 +129,8 @@ export interface ProjectRevision {
   readonly outcome?: "failed" | "cancelled";
   /** The services whose version was never seen to work, for example because it was only created. */
   readonly unconfirmed?: readonly string[];
+  /** The services that refused clients while it was deployed. */
+  readonly refusals?: readonly ServiceRefusal[];
   /** Present if the data that it ended with is kept. */
   readonly checkpoint?: CheckpointInfo;
 }

@@ -1,4 +1,5 @@
-import type { ProjectRevision, RevisionService } from "@flotilla/client";
+import { isDeepStrictEqual } from "node:util";
+import type { DeploymentInfo, ProjectRevision, RevisionService } from "@flotilla/client";
 import { refuseOlderDaemon } from "../../cluster/older-daemon.js";
 import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";
@@ -38,6 +39,31 @@ export async function history(invocation: Invocation): Promise<void> {
   for (const { revision, checkpoint: { problem } = {} } of revisions) {
     if (problem) invocation.context.warn(printable(`warning: checkpoint ${revision}: ${problem}`));
   }
+
+  // A manager of an early release has no deployments.
+  const deployments = await api.deployments.list(project).catch(() => []);
+  for (const line of refusalLines(revisions, deployments)) invocation.context.warn(printable(line));
+}
+
+/** Describes the refusals of the revisions, and of the recent deployments that have left none, as a restart. */
+function refusalLines(
+  revisions: readonly ProjectRevision[],
+  deployments: readonly DeploymentInfo[],
+): string[] {
+  const recorded = revisions.filter(({ refusals }) => refusals !== undefined);
+  const hasRevision = ({ revision, refusals }: DeploymentInfo): boolean =>
+    recorded.some((one) => one.revision === revision && isDeepStrictEqual(one.refusals, refusals));
+  const others = deployments.filter((deployment) => !hasRevision(deployment));
+
+  const changes = [
+    ...recorded.map((one) => ({ ...one, name: `revision ${one.revision}` })),
+    ...others.map((one) => ({ ...one, name: `${one.action} at ${shortTime(one.at)}` })),
+  ];
+  return changes
+    .sort((a, b) => a.at - b.at)
+    .flatMap(({ name, refusals = [] }) =>
+      refusals.flatMap(({ message, hint }) => [`warning: ${name}: ${message}`, `  hint: ${hint}`]),
+    );
 }
 
 function serviceText({ service, image, digest, replicas = 1 }: RevisionService): string {

@@ -58,3 +58,38 @@ it.each(["failed", "reverted"])("names the edited paths of a service that is %s"
   ]);
   expect(error.hint).toBe("if the edit is the cause, fix ./site.conf and run up again");
 });
+
+it.each([
+  ["refuses clients", ["starting"], { isOngoing: true, cause: "slow-start" }, true],
+  ["may be migrating on an older machine", ["unhealthy"], undefined, true],
+  ["is within the wait", ["starting"], undefined, false],
+  ["has another replica", ["unhealthy", "healthy"], undefined, false],
+])(
+  "offers a rollback only if a service is down: one that %s",
+  async (_, statuses, refusal, isDown) => {
+    const running = {
+      project: "shop",
+      action: "up",
+      phase: "running",
+      warnings: [],
+      services: [{ service: "web", action: "update", state: "applying", patient: true }],
+      containers: statuses.map((status, n) => ({
+        name: `web-${n}`,
+        unit: `web@${n}`,
+        service: "web",
+        status,
+      })),
+      refusals: refusal && [{ service: "web", ...refusal }],
+    };
+    let printed = "";
+    const say = async (text: string) => {
+      printed += text;
+    };
+    const states = [running, running, { ...running, phase: "done", services: [] }];
+    const context = { api: { deployments: { follow: () => states } }, output: { say } };
+    await follow(context, { deployment: running });
+    expect(printed.match(/web: down.*\n +hint: flotilla compose -p shop rollback /g)?.length).toBe(
+      isDown ? 1 : undefined,
+    );
+  },
+);

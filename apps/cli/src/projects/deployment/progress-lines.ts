@@ -83,6 +83,7 @@ export class ProgressLines {
       ...this.#dataLines(info),
       ...this.#summary.condense(this.#containerLines(info), info),
       ...info.services.flatMap((service) => this.#serviceLines(service)),
+      ...info.services.flatMap((service) => this.#downLines(service, info)),
     ];
   }
 
@@ -173,6 +174,18 @@ export class ProgressLines {
     return [];
   }
 
+  /** Says that a service is down while an `up` waits for its new version, and how to end that. */
+  #downLines(progress: ServiceProgress, info: DeploymentInfo): ProgressLine[] {
+    if (info.action !== "up" || !isDownWhileAwaited(progress, info)) return [];
+    const rollback = `flotilla compose -p ${info.project} rollback`;
+    return [
+      ...this.#once(`${progress.service}: down; it refuses clients until the new version is ready`),
+      ...this.#once(
+        `  hint: ${rollback} ends the wait and restores the previous version, but not its data`,
+      ),
+    ];
+  }
+
   /** Reports a service that is rolled back or done. */
   #serviceLines({ service, action, state }: ServiceProgress): ProgressLine[] {
     if (isOneOf(state, ["reverting", "reverted"])) return this.#once(`${service}: rolling back`);
@@ -209,6 +222,24 @@ export class ProgressLines {
     this.#returnedTexts.add(text);
     return [{ text, ...details }];
   }
+}
+
+/** Tells whether a service's old version is gone, and its new one runs but does not serve. */
+function isDownWhileAwaited(
+  { service, action, state, patient }: ServiceProgress,
+  { containers, refusals = [] }: DeploymentInfo,
+): boolean {
+  if (state !== "applying" || !isOneOf(action, ["update", "replace"])) return false;
+
+  const own = containers.filter((container) => container.service === service);
+  const statuses = own.map(({ status }) => status);
+  if (statuses.includes("healthy") || statuses.includes("running")) return false;
+  // Older machines report no refusals.
+  if (patient && statuses.includes("unhealthy")) return true;
+
+  const refusal = refusals.find((each) => each.service === service);
+  const hasFailed = refusal?.cause === "failed-release";
+  return refusal?.isOngoing === true && !hasFailed && statuses.includes("starting");
 }
 
 /** Returns a text that changes whenever a container deserves another status line. */

@@ -43,6 +43,8 @@ export interface StatePublisherOptions {
   readonly isLeaving?: (name: string) => boolean;
   /** Tells whether the successor of a replaced unit does not listen yet. */
   readonly awaitsPorts?: (name: string) => boolean;
+  /** Returns the refusals that the unit's latest replacement has caused. */
+  readonly outageOf?: (name: string) => StateRecord["outage"];
   /** Whether this machine has given up on the unit. */
   readonly gaveUp: (status: UnitStatus) => boolean;
   /** Whether the unit's container cannot be prepared on this machine. */
@@ -278,6 +280,7 @@ export class StatePublisher implements AsyncDisposable {
     const run = this.#options.runOf?.(name, loaded.launch);
     const container = this.#options.containerOf?.(status);
     const crashes = this.#options.crashesOf?.(status);
+    const outage = this.#options.outageOf?.(name);
     const failingStreak = container && health && this.#options.failingStreakOf?.(name);
     const progress = this.#options.progressOf?.(name);
     const hookFailure = status.hookFailure?.slice(0, PROGRESS_LENGTH_MAX);
@@ -295,6 +298,7 @@ export class StatePublisher implements AsyncDisposable {
       ...(run && { run }),
       ...(container && { container }),
       ...(crashes && { crashes }),
+      ...(outage && { outage }),
       ...(progress && { progress }),
       ...(hookFailure && { hookFailure }),
       ...(warnings.length > 0 && { warnings }),

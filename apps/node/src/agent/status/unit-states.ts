@@ -4,6 +4,7 @@ import { unchanged } from "../../state/writes/registry.js";
 import { publishedStreak } from "../health/probe-log.js";
 import type { UnitHealth } from "../health/unit-health.js";
 import type { RunRecorder } from "../runs/run-recorder.js";
+import type { Outages } from "../traffic/outages.js";
 import type { UnitTraffic } from "../traffic/unit-traffic.js";
 import { publishedState, type UnitContext } from "../unit-context.js";
 import { completionOf, isDone } from "./completion.js";
@@ -16,6 +17,7 @@ export interface UnitStatesOptions {
   readonly runs: RunRecorder;
   readonly health: UnitHealth;
   readonly traffic: UnitTraffic;
+  readonly outages: Outages;
   /** Called when a unit's first state is stored, after which it may start. */
   readonly onClaimed: () => void;
 }
@@ -63,7 +65,13 @@ export class UnitStates {
     return hash ? this.#crashes.observe(status, hash) : undefined;
   }
 
-  #createPublisher({ runs, health, traffic, onClaimed }: UnitStatesOptions): StatePublisher {
+  #createPublisher({
+    runs,
+    health,
+    traffic,
+    outages,
+    onClaimed,
+  }: UnitStatesOptions): StatePublisher {
     const { store, keys, view, models, presence, log } = this.#context;
     const { supervisor, host, files, failures, creations, machineId, loadedUnit } = this.#context;
     return new StatePublisher({
@@ -80,6 +88,7 @@ export class UnitStates {
       warningsOf: (name) => host.warnings?.of(name) ?? [],
       isLeaving: (name) => traffic.isLeaving(name),
       awaitsPorts: (name) => traffic.awaitsPorts(name),
+      outageOf: (name) => outages.of(name),
       gaveUp: (status) => health.needsRetry(status),
       isUnprepared: (status) => failures.isUnprepared(status),
       containerOf: (status) => this.observeContainer(status),

@@ -4,6 +4,7 @@ import { fileOn } from "../../state/rollouts/file-on.js";
 import { isStoppedForUpdate } from "../../state/rollouts/replacements.js";
 import { launchOf } from "../../state/runs/launch.js";
 import type { PodMonitor } from "../health/pod-monitor.js";
+import type { Outages } from "../traffic/outages.js";
 import { finishRequests } from "../traffic/requests-in-progress.js";
 import { serverOf } from "../traffic/unit-server.js";
 import type { UnitTraffic } from "../traffic/unit-traffic.js";
@@ -16,6 +17,7 @@ import { workersHaveStopped } from "./workers-first.js";
 export interface UnitStopsOptions extends ReplacementsOptions {
   readonly pods: Pick<PodMonitor, "podOf" | "containersOf">;
   readonly traffic: Pick<UnitTraffic, "whileWithdrawn" | "pause" | "serving">;
+  readonly outages: Pick<Outages, "begin">;
   /** Returns the hash of the file that a unit was loaded with. */
   readonly loadedHash: (name: string) => string | undefined;
   /** Saves the view on disk. */
@@ -117,10 +119,11 @@ export class UnitStops implements Disposable {
 
   /** A pod and its containers share an address, so they leave traffic together. */
   #leaveTraffic(name: string, stop: PlannedStop | undefined): Promise<void> {
-    const { pods, traffic } = this.#options;
+    const { pods, traffic, outages } = this.#options;
     const pod = pods.podOf(name);
     const containers = pods.containersOf(name);
     const related = pod === undefined ? containers : [pod];
+    if (stop !== undefined) for (const unit of [name, ...containers]) outages.begin(unit);
     return traffic.whileWithdrawn([name, ...related], () =>
       Promise.all([name, ...containers].map((unit) => this.#finishRequests(unit, stop))),
     );

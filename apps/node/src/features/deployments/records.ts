@@ -2,11 +2,12 @@ import type {
   DeploymentFailure,
   DeploymentInfo,
   ImageUpdate,
+  RefusalCause,
   ServicePlan,
   ServiceVersion,
 } from "@flotilla/client";
 import * as v from "valibot";
-import { fields } from "../../state/kinds/kind.js";
+import { fields, openCode } from "../../state/kinds/kind.js";
 import type { Claim } from "../ingress/index.js";
 
 const FailureSchema: v.GenericSchema<DeploymentFailure> = fields({
@@ -59,6 +60,22 @@ const VersionSchema = fields({
   status: v.string(),
   containers: v.number(),
 }) as v.GenericSchema<ServiceVersion>;
+
+/** A copy of a container's `outage`, which its machine publishes only for a while. */
+const OutageSchema = fields({
+  service: v.string(),
+  /** `UNIT/MACHINE`. */
+  container: v.string(),
+  /** The `startedAt` of the run that was replaced. */
+  run: v.number(),
+  refusedMs: v.number(),
+  refusingSince: v.exactOptional(v.number()),
+  cause: openCode<RefusalCause>(),
+  /** Another container of the service had the clients. */
+  isCovered: v.exactOptional(v.boolean()),
+  /** Present if `start-first` can work for the service: with its health check, or once it has one. */
+  startFirst: v.exactOptional(openCode<"possible" | "needs-check">()),
+});
 
 const UpdatesSchema: v.GenericSchema<readonly ImageUpdate[]> = v.array(
   fields({
@@ -119,6 +136,10 @@ const DeploymentSchema = fields({
   /** What the services had when it failed. */
   versions: v.exactOptional(v.array(VersionSchema)),
   warnings: v.array(v.string()),
+  /** The replacements of its containers that have outlasted the wait of clients. */
+  outages: v.exactOptional(v.array(OutageSchema)),
+  /** Milliseconds since the epoch. Absent in the records of earlier releases. */
+  endedAt: v.exactOptional(v.number()),
   restores: v.exactOptional(v.number()),
   /** The revision that it records at its end. */
   revision: v.exactOptional(v.number()),
@@ -138,6 +159,8 @@ const DeploymentSchema = fields({
 export type Intent = v.InferOutput<typeof IntentSchema>;
 /** The reason for a service's open failure. */
 export type FailureKind = v.InferOutput<typeof FailureKindSchema>;
+/** The refusals that one replacement of a container has caused. */
+export type OutageRecord = v.InferOutput<typeof OutageSchema>;
 /** The progress of one task. */
 export type TaskRecord = v.InferOutput<typeof TaskSchema>;
 /** The progress of one deployment. Its program is under the private prefix. */

@@ -1,3 +1,4 @@
+import type { RefusalCause } from "@flotilla/client";
 import * as v from "valibot";
 import {
   machineFollowers,
@@ -7,7 +8,7 @@ import {
   stateFollowers,
   unitFollowers,
 } from "../view/topics.js";
-import { fields } from "./kind.js";
+import { fields, openCode } from "./kind.js";
 
 const DesiredSchema = v.picklist(["inactive", "loaded", "launched"]);
 export type Desired = v.InferOutput<typeof DesiredSchema>;
@@ -258,6 +259,20 @@ const schemas = {
     leaving: v.exactOptional(v.boolean()),
     /** It replaces a run that listened on TCP ports, and does not listen yet. */
     awaitsPorts: v.exactOptional(v.boolean()),
+    /** Present for a while if its latest replacement has refused clients: see `Outages`. */
+    outage: v.exactOptional(
+      fields({
+        /** The `startedAt` of the run that was replaced. */
+        run: v.number(),
+        /** The revision of the machine's view at the last change of these fields. */
+        revision: v.number(),
+        /** The total of the periods that are over. */
+        refusedMs: v.number(),
+        /** The start of the present period, in milliseconds since the epoch. */
+        refusingSince: v.exactOptional(v.number()),
+        cause: openCode<RefusalCause>(),
+      }),
+    ),
     /**
      * The machine has given up on the unit: it failed although Restart= wants it to run, or keeps
      * turning unhealthy.

@@ -93,6 +93,26 @@ export interface ServiceVersion {
   readonly containers: number;
 }
 
+/**
+ * The main reason why clients were refused: a new container has failed, or the old one's stop, the new one's
+ * start, or its health check took longest. Later releases may add to them.
+ */
+export type RefusalCause = "failed-release" | "slow-stop" | "slow-start" | "late-health-check";
+
+/** The time in which a deployment left a service's clients without a container, beyond their wait. */
+export interface ServiceRefusal {
+  readonly service: string;
+  /** For how long new requests and connections would have been refused, in milliseconds. */
+  readonly refusedMs: number;
+  /** They are still refused, or were when the deployment ended. */
+  readonly isOngoing?: boolean;
+  readonly cause: RefusalCause;
+  /** Text for people: the duration and the cause. */
+  readonly message: string;
+  /** Text for people: how to avoid it. */
+  readonly hint: string;
+}
+
 /** A deployment. The cluster keeps the last five of each project. */
 export interface DeploymentInfo {
   readonly id: string;
@@ -115,6 +135,8 @@ export interface DeploymentInfo {
   /** The project's services at the end of an `up` or `rollback` that was to change some, and has failed. */
   readonly versions?: readonly ServiceVersion[];
   readonly warnings: readonly string[];
+  /** The services that have refused clients so far. At its end, each is a warning too. Older machines report none. */
+  readonly refusals?: readonly ServiceRefusal[];
   /** The revision that a rollback restores. */
   readonly restores?: number;
   /** The number of the revision that it records, if it changes any service. */

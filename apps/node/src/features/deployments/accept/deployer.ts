@@ -201,7 +201,7 @@ export class Deployer {
   /** Ends a deployment, unless it has ended already. */
   #end(project: string, id: string, end: Partial<DeploymentRecord>): Promise<StoredDeployment> {
     return this.#parts.deployments.update(project, id, (known) =>
-      isActiveDeployment(known) ? { ...known, ...end } : undefined,
+      isActiveDeployment(known) ? { ...known, ...end, endedAt: Date.now() } : undefined,
     );
   }
 

@@ -12,6 +12,7 @@ import type { ProjectReader, ProjectUnit } from "../plan/project-reader.js";
 import { isMoving } from "../plan/rollout-phase.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
+import { refusalsOf, refusalWarning } from "./refusals.js";
 
 type Source = Pick<FeatureContext, "view">;
 
@@ -21,7 +22,7 @@ export function describeDeployment(
   source: Source & { readonly reader?: ProjectReader },
 ): DeploymentInfo {
   const { id, project, record } = stored;
-  const { action, author, at, phase, failure, warnings, restores, revision, tasks = [] } = record;
+  const { action, author, at, phase, failure, restores, revision, tasks = [] } = record;
   const names = new Set(tasks.flatMap(({ service }) => service || []));
   const services = [...names].map((name) => {
     const own = tasks.filter(({ service }) => service === name);
@@ -31,6 +32,10 @@ export function describeDeployment(
   const awaited = waitingFor(source.view, `${project}/${id}`, record);
   const data = dataProgress(record);
   const containers = source.reader ? containersOf(stored, names, source.reader, source) : [];
+
+  const refusals = refusalsOf(record, Date.now());
+  const finalRefusals = isActiveDeployment(record) ? [] : refusals;
+  const warnings = [...record.warnings, ...finalRefusals.map(refusalWarning)];
 
   return {
     id,
@@ -43,6 +48,7 @@ export function describeDeployment(
     containers,
     warnings,
     ...(failure && { failure }),
+    ...(refusals.length > 0 && { refusals }),
     ...(versions && { versions }),
     ...(updates && { updates }),
     ...(restores && { restores }),

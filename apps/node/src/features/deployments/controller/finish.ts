@@ -2,6 +2,7 @@ import type { ProjectRevision } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
 import { keptFileWarnings } from "../../data/index.js";
 import type { Projects } from "../../projects/index.js";
+import { refusalsOf } from "../api/refusals.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectReader } from "../plan/project-reader.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
@@ -38,13 +39,17 @@ export async function finishDeployment(
   const failedStarts = findFailedStarts(stored, tasks, options);
   tasks = withPortHints(tasks, failedStarts);
   const failure = tasks.find((task) => task.failure)?.failure;
-  const outcome = failure && (failure.code === "cancelled" ? "cancelled" : "failed");
+  const outcome: ProjectRevision["outcome"] =
+    failure && (failure.code === "cancelled" ? "cancelled" : "failed");
   const phase = outcome ?? "done";
 
   // The revision keeps the declaration, so that comes first.
   const isConcluded = await concludeDeclaration(stored, phase === "done", leadership, options);
   if (!isConcluded) return;
-  const warnings = await recordRevision(stored, tasks, outcome, revisions);
+  const endedAt = Date.now();
+  const refusals = refusalsOf({ ...record, tasks }, endedAt);
+  const result = { ...(outcome && { outcome }), ...(refusals.length > 0 && { refusals }) };
+  const warnings = await recordRevision(stored, tasks, result, revisions);
   warnings.push(...keptFileWarnings(options.view, `${project}/${id}`));
   if (deploysFiles) {
     if (record.revision === undefined) await revisions.restate(project);
@@ -68,6 +73,7 @@ export async function finishDeployment(
   const change: Partial<DeploymentRecord> = {
     tasks,
     phase,
+    endedAt,
     warnings: [...record.warnings, ...warnings],
   };
   if (failure !== undefined && phase === "failed") {
@@ -106,12 +112,12 @@ function withLateFailures(
 async function recordRevision(
   { project, record }: StoredDeployment,
   [firstTask]: readonly TaskRecord[],
-  outcome: ProjectRevision["outcome"],
+  facts: Pick<ProjectRevision, "outcome" | "refusals">,
   revisions: Projects["revisions"],
 ): Promise<string[]> {
   if (record.revision === undefined) return [];
   const withData = !!record.restores && firstTask?.role === "data" && firstTask.state === "done";
-  const result = { ...(outcome && { outcome }), ...(withData && { withData }) };
+  const result = { ...facts, ...(withData && { withData }) };
   try {
     await revisions.end(project, record.author, record.restores, result);
     return [];

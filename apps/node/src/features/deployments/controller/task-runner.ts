@@ -12,6 +12,7 @@ import type { TaskRecord } from "../records.js";
 import { awaitDependencies } from "./await-dependencies.js";
 import { finishDeployment } from "./finish.js";
 import type { DeploymentControllerOptions } from "./options.js";
+import { collectOutages } from "./outages.js";
 import { ProgressWriter } from "./progress-writer.js";
 import { dueRevert } from "./reverts.js";
 import { failureOf, runStep } from "./run-step.js";
@@ -77,6 +78,14 @@ export class TaskRunner {
     const { queue } = this.#options.deployments;
     const givesWay = pass.crashing.size > 0 && queue.list(stored.project).length > 0;
     const tasks = givesWay ? afterGivingWay(pass.tasks, pass.crashing) : pass.tasks;
+
+    // The state that ends a task also ends its outage, so outages are read after the steps.
+    const outages = collectOutages(pass.stored, this.#options);
+    if (outages !== undefined && outages !== pass.stored.record.outages) {
+      const written = await this.#writer.write(pass.stored, { tasks, outages });
+      if (written === undefined) return 0;
+      pass.stored = written;
+    }
 
     if (tasks.every(hasEnded) && !this.#awaitsFiles(stored, tasks)) {
       await finishDeployment(pass.stored, this.#program, tasks, this.#leadership, this.#options);

@@ -44,7 +44,7 @@ export interface RevisionListing {
 /** The facts about a revision that do not follow from the units. */
 type Origin = Pick<
   ProjectRevision,
-  "author" | "cause" | "restores" | "at" | "outcome" | "withData"
+  "author" | "cause" | "restores" | "at" | "outcome" | "withData" | "refusals"
 >;
 
 /** Returns the checkpoints of a project, by revision. */
@@ -169,7 +169,7 @@ export class RevisionLog {
     project: string,
     author: string,
     restores?: number,
-    result: Pick<Origin, "outcome" | "withData"> = {},
+    result: Pick<Origin, "outcome" | "withData" | "refusals"> = {},
   ): Promise<void> {
     const { writer } = this.#options;
     let isTooLarge = false;

@@ -1,0 +1,87 @@
+import type { RefusalCause, ServiceRefusal } from "@flotilla/client";
+import type { DeploymentRecord, OutageRecord } from "../records.js";
+
+/** A cause in the user's words, and its remedy for a service that cannot start first. */
+interface Explanation {
+  readonly reason: string;
+  readonly remedy: string;
+}
+
+const EXPLANATIONS: Readonly<Record<RefusalCause, Explanation>> = {
+  "failed-release": {
+    reason: "its new container failed after the old one had stopped",
+    remedy: "try a release on a copy of the project first, with flotilla compose up --from",
+  },
+  "slow-stop": {
+    reason: "its old container was slow to stop",
+    remedy: "make the program exit on its stop signal, or lower stop_grace_period",
+  },
+  "slow-start": {
+    reason: "its new container was slow to start",
+    remedy:
+      "move slow work into a job that runs before it, or raise flotillad's --replacement-wait",
+  },
+  "late-health-check": {
+    reason: "its new container listened long before it passed its health check",
+    remedy: "set healthcheck.start_period and start_interval, and check only what requests need",
+  },
+};
+
+/** For the causes of a newer machine. */
+const UNKNOWN: Explanation = {
+  reason: "its replacement outlasted their wait",
+  remedy: "raise flotillad's --replacement-wait",
+};
+
+const START_FIRST =
+  "set deploy.update_config.order to start-first, so that the old container serves meanwhile";
+
+/** Sums up the outages of each service. It is a pure function. `nowMs` is the time since the epoch. */
+export function refusalsOf(record: DeploymentRecord, nowMs: number): ServiceRefusal[] {
+  const outages = (record.outages ?? []).filter(({ isCovered }) => !isCovered);
+  const services = new Set(outages.map(({ service }) => service));
+  return [...services].map((service) => {
+    const own = outages.filter((outage) => outage.service === service);
+    const wasReverted = record.tasks?.some(
+      (task) => task.service === service && task.state === "reverted",
+    );
+    return describeRefusal(own, wasReverted === true, record.endedAt ?? nowMs);
+  });
+}
+
+/** Returns a refusal as a warning of its deployment. */
+export function refusalWarning({ message, hint }: ServiceRefusal): string {
+  return `warning: ${message}\n  hint: ${hint}`;
+}
+
+function describeRefusal(
+  outages: readonly OutageRecord[],
+  wasReverted: boolean,
+  untilMs: number,
+): ServiceRefusal {
+  const durationOf = ({ refusedMs, refusingSince = untilMs }: OutageRecord): number =>
+    refusedMs + Math.max(0, untilMs - refusingSince);
+  const totalOf = (outage: OutageRecord): number =>
+    outages
+      .filter(({ container }) => container === outage.container)
+      .reduce((sum, each) => sum + durationOf(each), 0);
+
+  // Replicas that were down together had clients again when the first one returned.
+  const decisive = outages.reduce((a, b) => (totalOf(b) <= totalOf(a) ? b : a));
+  const { service, startFirst, refusingSince } = decisive;
+  const refusedMs = totalOf(decisive);
+  const isOngoing = refusingSince !== undefined;
+  const cause = wasReverted ? "failed-release" : decisive.cause;
+
+  const { reason, remedy } = Object.hasOwn(EXPLANATIONS, cause) ? EXPLANATIONS[cause] : UNKNOWN;
+  const seconds = Math.max(1, Math.round(refusedMs / 1_000));
+  const what = isOngoing
+    ? `has refused clients for ${seconds} s and is still down`
+    : `refused clients for ${seconds} s`;
+  let hint = remedy;
+  if (startFirst === "possible") hint = START_FIRST;
+  if (startFirst === "needs-check") hint = `add a healthcheck and ${START_FIRST}`;
+
+  const message = `${service} ${what}, because ${reason}`;
+  return { service, refusedMs, ...(isOngoing && { isOngoing }), cause, message, hint };
+}

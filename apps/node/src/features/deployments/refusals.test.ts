@@ -1,0 +1,70 @@
+import { expect, it } from "vitest";
+import { service, startWorld } from "../../../test/support/deployment-world.js";
+
+const UNIT = "shop-web@1.service";
+const CHECK = "HealthCmd=true";
+
+/** Deploys two versions of web. Its first replica's machine reports `outage` when the second starts. */
+async function updateWith(outage: object | undefined, options = {}, next = {}) {
+  const world = await startWorld();
+  const { view, put } = world;
+  await world.up([service("web", options)]);
+
+  const services = [service("web", { ...options, version: 2, ...next })];
+  const { id } = await world.submit({ action: "up", services });
+  const info = await world.finish(id, async () => {
+    const state = view.states.get(UNIT)?.get("m1")?.value;
+    if (outage === undefined || state?.health !== "starting") return;
+    const report = { run: 1, revision: view.revision, refusedMs: 12_400, cause: "slow-start" };
+    await put("state", `${UNIT}/m1`, { ...state, outage: { ...report, ...outage } });
+  });
+  return { ...world, info, describe: world.info };
+}
+
+it("warns of refused clients, and keeps that in the revision", async () => {
+  const { info, revisions } = await updateWith({}, { lines: CHECK });
+  expect(info.refusals).toMatchObject([{ service: "web", refusedMs: 12_400, cause: "slow-start" }]);
+  expect(info.warnings).toEqual([
+    "warning: web refused clients for 12 s, because its new container was slow to start\n" +
+      "  hint: set deploy.update_config.order to start-first, so that the old container serves meanwhile",
+  ]);
+  expect((await revisions.list("shop")).map(({ refusals }) => refusals)).toEqual([
+    undefined,
+    info.refusals,
+  ]);
+});
+
+it.each([
+  ["a volume", "Volume=shop_data:/db"],
+  ["a fixed port", "PublishPort=8080:80"],
+  ["a machine of its own", "[X-Fleet]\nConflicts=shop-web*.service"],
+])("does not suggest start-first to a service with %s", async (_, lines) => {
+  const { info } = await updateWith({}, { lines });
+  expect(info.refusals[0].hint).toContain("--replacement-wait");
+});
+
+it("blames a release that was rolled back", async () => {
+  const { info } = await updateWith({}, {}, { act: "fail" });
+  expect(info.refusals).toMatchObject([{ cause: "failed-release" }]);
+});
+
+it("stops counting an open outage when the deployment ends", async () => {
+  const world = await updateWith({ refusingSince: Date.now() - 60_000, cause: "from-the-future" });
+  const [refusal] = world.info.refusals;
+  expect(refusal).toMatchObject({
+    isOngoing: true,
+    message: expect.stringContaining("still down"),
+  });
+  expect(refusal.refusedMs).toBeGreaterThanOrEqual(72_400);
+  await world.tick();
+  expect(world.describe(world.info.id).refusals).toEqual([refusal]);
+});
+
+it.each([
+  ["the machine reports nothing", undefined, {}],
+  ["another replica serves", {}, { replicas: 2 }],
+  ["the outage ended before the deployment", { revision: 1 }, {}],
+])("says nothing if %s", async (_, outage, options) => {
+  const { info } = await updateWith(outage, options);
+  expect([info.phase, info.refusals, info.warnings]).toEqual(["done", undefined, []]);
+});
