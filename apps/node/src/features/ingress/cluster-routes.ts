@@ -18,6 +18,7 @@ import { TrackedNames } from "../../state/view/tracked-names.js";
 import { type Claim, claimsIn } from "./claims.js";
 import { dashboardBackends, isDashboardUnit } from "./dashboard-route.js";
 import { isTemplate, withoutSuperseded } from "./idle-templates.js";
+import { withFormerRoutes } from "./new-routes.js";
 import { isProtected, stricter } from "./protection.js";
 import { buildRoutes, type Hold, type Route, type RouteTable, routeName } from "./route-table.js";
 import { UnknownProtection } from "./unknown-protection.js";
@@ -101,20 +102,28 @@ export class ClusterRoutes {
     ].join();
     if (this.#cached?.version !== version) {
       const { routes, conflicts } = buildRoutes(this.claims(), this.holds());
-      this.#cached = { version, table: { routes: this.#unknown.close(routes), conflicts } };
+      const all = withFormerRoutes(
+        this.#unknown.close(routes),
+        (project) => records.ingressHold.get(project)?.value.newRoutes ?? [],
+      );
+      this.#cached = { version, table: { routes: all, conflicts } };
     }
     return this.#cached.table;
   }
 
-  /** The instances of a route that are loaded on a live machine. */
+  /** The instances of a route that are loaded on a live machine, and those that stand in for them. */
   backends(route: Route): IngressBackend[] {
     if (this.isDashboard(route)) return dashboardBackends(this.#view, route.rule);
     // A held route may have the claims of a wider one.
     const name = routeName(route.claims[0]?.rule ?? route.rule);
-    return this.#backends(this.unitsOf(route), (model) => {
+    const units = this.unitsOf(route);
+    const own = this.#backends(units, (model) => {
       const rule = model?.flotilla.ingress?.find((each) => routeName(each) === name);
       return rule?.redirect === undefined ? rule?.port : undefined;
     });
+
+    if (route.former === undefined || own.some(({ healthy }) => healthy)) return own;
+    return this.awaitsReplacement(units) ? own : [...own, ...this.backends(route.former)];
   }
 
   /** Tells whether a route leads to the managers' APIs. */

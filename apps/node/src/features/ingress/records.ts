@@ -67,7 +67,7 @@ const schemas = {
     copyOf: v.exactOptional(v.string()),
     /** The rules that a failed deployment or `rm` has left. They outlast this deployment. */
     earlier: v.exactOptional(heldRules),
-    /** The names of the held routes whose requests a wider route had before. See `Hold.isNew`. */
+    /** The names of the routes whose requests a wider route had before. It serves them while their units do not. */
     newRoutes: v.exactOptional(v.array(v.string())),
   }),
   claims: fields({ claims: v.array(claim) }),

@@ -25,6 +25,8 @@ export interface Route {
   readonly closed?: Reason;
   /** It is closed because a record that may protect a part of it is unreadable. */
   readonly isSuspended?: boolean;
+  /** The wider route that had its requests before an unfinished deployment. See `withFormerRoutes`. */
+  readonly former?: Route;
 }
 
 /**

@@ -12,6 +12,7 @@ import type { Container, ProjectUnit } from "./project-reader.js";
 import { inDependencyOrder, type ProjectState } from "./project-state.js";
 import { isBlockedByNoRecreate, Regrouping } from "./regrouping.js";
 import type { UnattendedUp } from "./request.js";
+import { withTakersFirst } from "./route-moves.js";
 import {
   mustBecomeReady,
   publicAction,
@@ -82,9 +83,9 @@ export function planUp(target: Target, state: ProjectState): Program {
 
   // Add the services, the way back from a failed change of pods, and the cleanup.
   const tasks = new ServiceTasks(builder, regrouping, withoutUnits(state, destroyed));
-  for (const change of changes) {
+  for (const { change, takers } of withTakersFirst(changes, regrouping, state)) {
     describeChange(builder, change, state, destroyed);
-    tasks.add(change, strandedUnits);
+    tasks.add(change, strandedUnits, takers);
   }
   if (target.until !== "created") regrouping.addReverts(builder);
   if (builder.services.some(({ action }) => action !== "none")) builder.cleanUp();

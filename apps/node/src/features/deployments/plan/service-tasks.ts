@@ -35,8 +35,11 @@ export class ServiceTasks {
     this.#earlierTasks = builder.afterAll();
   }
 
-  /** Adds the tasks of a service. Its dependencies must have been added. No task waits for the `stranded` units. */
-  add(change: ServiceChange, stranded: readonly string[] = []): void {
+  /**
+   * Adds the tasks of a service. Its dependencies and the `takers` of its routes must have been added. No task
+   * waits for the `stranded` units.
+   */
+  add(change: ServiceChange, stranded: readonly string[], takers: readonly Member[]): void {
     const builder = this.#builder;
     const { wanted } = change;
     const { service, unit } = wanted;
@@ -56,6 +59,10 @@ export class ServiceTasks {
     // No service is stopped before the dependencies of its new containers are met.
     for (const stopped of [wanted, ...teardown.alsoStops]) {
       after.push(...this.#dependencyGates(stopped));
+    }
+    for (const taker of takers) {
+      const ready = this.#milestones.get(taker.unit)?.ready;
+      if (ready !== undefined) after.push({ task: ready, required: true });
     }
     steps.push(...launchSteps(change, machines, this.#state));
     const launched = builder.add({ ...commonFields(change), service, unit, after, steps });

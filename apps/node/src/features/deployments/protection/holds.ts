@@ -36,7 +36,7 @@ export function holdWrites({ id, state, held, copy }: Candidate, keys: RegistryK
   if (held === undefined) return [];
 
   const key = keys.of("ingressHold", state.project);
-  if (held.rules.length + held.earlier.length === 0) return [deleteOp(key)];
+  if (held.rules.length + held.earlier.length + held.newRoutes.length === 0) return [deleteOp(key)];
 
   const copyOf = copy?.record?.from;
   const record = {
@@ -62,7 +62,15 @@ export function holdController(
 
         const key = keys.of("ingressHold", project);
         const remaining = value.earlier ?? [];
-        const record = { ...value, deployment: NO_DEPLOYMENT, rules: remaining, earlier: [] };
+        const names = remaining.map(routeName);
+        const newRoutes = (value.newRoutes ?? []).filter((name) => names.includes(name));
+        const record = {
+          ...value,
+          deployment: NO_DEPLOYMENT,
+          rules: remaining,
+          earlier: [],
+          newRoutes,
+        };
         const write =
           remaining.length === 0 ? deleteOp(key) : putOp(key, encodeRecord("ingressHold", record));
         await commit(options, leadership, {

@@ -345,6 +345,79 @@ describe("a new protected route whose release fails", () => {
   });
 });
 
+describe("a route that goes to another service", () => {
+  async function startServing(rules: string[]) {
+    const world = await start();
+    const capabilities = ["ingress-options", "in-place-changes"];
+    await world.put("machine", "m1", { ...world.view.machines.get("m1").value, capabilities });
+    await world.up([serving("web", rules), service("old")]);
+    for (const name of ["web", "api", "old"]) {
+      const attachment = { address: "10.0.0.2", networks: [], names: [], links: [], ports: [] };
+      await world.put("attachment", `shop-${name}@1.service/m1`, { ...attachment, healthy: true });
+    }
+
+    /** Runs a deployment, and returns the services that have served /api, in order. */
+    async function servers(request) {
+      const seen = new Set<string>();
+      const look = () => {
+        const route = routeFor(world.routes.table().routes, { host: "a.test", path: "/api" });
+        const backend = route && world.routes.backends(route).find(({ healthy }) => healthy);
+        seen.add(backend?.unit.replace(/^shop-|@.*/g, "") ?? "nobody");
+      };
+      const stop = world.view.onChange(look);
+      await world.watch("a.test/api", request);
+      stop();
+      look();
+      return [...seen];
+    }
+    return { ...world, servers };
+  }
+
+  describe.each([
+    ["a new path", ["a.test 80"], ["a.test 80"]],
+    ["a declared one", ["a.test/api 80", "b.test 80"], ["b.test 80"]],
+  ])("as %s", (_, before, after) => {
+    const release = (name: string, options: string, act: string) => ({
+      action: "up",
+      services: [serving("web", after), serving(name, [`a.test/api 80${options}`], { act })],
+    });
+
+    it.each(["", " basic-auth=users"])(
+      "stays with the first if the new one fails%s",
+      async (options) => {
+        const world = await startServing(before);
+        const failing = release("api", options, "fail");
+        expect(await world.servers(failing)).toEqual(["web"]);
+        expect(await world.servers(failing)).toEqual(["web"]);
+        expect(await world.servers({ action: "rollback" })).toEqual(["web"]);
+        expect(world.answer("a.test/api").includes("basic-auth")).toBe(options !== "");
+      },
+    );
+
+    it("moves without a gap if the new one works", async () => {
+      const world = await startServing(before);
+      expect(await world.servers(release("api", "", "serve"))).toEqual(["web", "api"]);
+      expect(world.view.records.ingressHold.size).toBe(0);
+    });
+
+    it("returns with the revert of an updated one", async () => {
+      const world = await startServing(before);
+      await world.servers(release("old", "", "fail"));
+      expect(world.answer("a.test/api")).toBe("shop-web@.service");
+    });
+  });
+
+  it.each([
+    ["that would open a protected path", ["a.test 80 allow=::1"], "a.test/api 80"],
+    ["that would open a wildcard's path", ["*.test 80", "*.test/api 80 allow=::1"], "a.test 80"],
+    ["whose requests look different", ["a.test 80"], "a.test/api 80 strip=yes"],
+  ])("has no stand-in %s", async (_, before, rule) => {
+    const world = await startServing(before);
+    const services = [serving("web", before), serving("api", [rule], { act: "fail" })];
+    expect(await world.servers({ action: "up", services })).toEqual(["web", "nobody"]);
+  });
+});
+
 describe.each([
   ["adds a password", "a.test 80", undefined],
   ["changes the users", "a.test 80 basic-auth=users", "users"],

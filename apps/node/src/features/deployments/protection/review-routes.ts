@@ -45,7 +45,7 @@ export interface HeldRules {
   readonly rules: readonly IngressRule[];
   /** An earlier deployment has failed to deploy these, or `rm` removes their service. They outlast this one. */
   readonly earlier: readonly IngressRule[];
-  /** The names of those whose requests a wider route has had so far. It serves them while no unit does. */
+  /** The names of the routes, protected or not, whose requests a wider route has had so far. */
   readonly newRoutes: readonly string[];
 }
 
@@ -103,8 +103,11 @@ export function reviewRoutes(
   const added = newProtectedRules(project, routesOfUnits, after);
   const lasting = holdsAfter.filter((hold) => hold.project === project);
 
+  const rulesAfter = after.filter((route) => route.project === project).map(({ rule }) => rule);
+  const stillNew = present.routes.filter((route) => route.project === project && route.former);
   const newRules = [
-    ...added.filter((rule) => isServedByWiderRoute(rule, present.routes)),
+    ...rulesAfter.filter((rule) => isServedByWiderRoute(rule, present.routes)),
+    ...stillNew.map(({ rule }) => rule),
     ...lasting.filter(({ isNew }) => isNew).map(({ rule }) => rule),
   ];
   const held = {
