@@ -70,7 +70,7 @@ describe.runIf(canRunStandby && canRunIngress && hasServers)(
   { timeout: 600_000 },
   () => {
     beforeAll(async () => {
-      cluster = await startNetworkCluster({ machines: 1 });
+      cluster = await startNetworkCluster({ machines: 1, flags: ["--machine-ttl=120"] });
       await Promise.all([cluster.loadBusybox(), loadBase(cluster, "postgres")]);
     }, 400_000);
     afterEach(() => project?.ok("flotilla compose down -v -t 0"), 120_000);
@@ -129,7 +129,7 @@ describe.runIf(canRunStandby && canRunIngress && hasServers)(
       await project.ok("flotilla compose up");
       console.log(`first up: ${Math.round(performance.now() - began)} ms`);
 
-      const second = await cluster.addMachine("n2", []);
+      const second = await cluster.addMachine("n2");
       await second.join((await cluster.api.membership.createJoinToken({ role: "worker" })).token);
       const areCurrent = async () => {
         const volumes = await cluster.api.volumes.list();
@@ -137,6 +137,7 @@ describe.runIf(canRunStandby && canRunIngress && hasServers)(
       };
       await waitFor("the standbys", areCurrent, SLOWLY);
 
+      // n2 has only just registered, as after a reboot.
       await expectNoFailure("drain", () => cluster.ok("machine", "drain", "n1"));
       expect((await cluster.machineOf("shop-web@1.service")).name).toBe("n2");
     });

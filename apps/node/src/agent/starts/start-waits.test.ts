@@ -113,3 +113,13 @@ it("still trusts a newer state after its own record is rewritten", () => {
   view.machines.get("m").modRevision = 12;
   expect(waitsAt(1)).toBe(false);
 });
+
+it("trusts every state for a unit that was replaced after its registration", () => {
+  const waits = (modRevision: number) => {
+    const { view, waitsAt } = withHealthyState(5, { m: 3, writer: 30 });
+    const value = { cause: "move", startedAt: 1 };
+    view.records.replacement.set("second.service/writer", { value, modRevision });
+    return waitsAt(0);
+  };
+  expect([9, 11].map(waits)).toEqual([true, false]);
+});

@@ -5,6 +5,7 @@ import { awaitedElsewhere, isElsewhere } from "../../state/ordering/dependencies
 import { isHopeless, unmetConditions } from "../../state/ordering/start-conditions.js";
 import { stoppedDependency } from "../../state/ordering/stopped-dependency.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
+import { replacementsOf } from "../../state/rollouts/replacements.js";
 import { recordedRunOf } from "../../state/runs/run.js";
 import { unitStatus } from "../host/unit-status.js";
 import { awaitedOffline } from "../offline/offline-plan.js";
@@ -128,7 +129,7 @@ export class StartWaits {
 
     const unmet = view.isSaved
       ? awaitedOffline(model, view, this.awaitable)
-      : unmetConditions(model, view, (writer) => this.#trustedRevision(writer));
+      : unmetConditions(model, view, (writer) => this.#trustedRevision(name, writer));
     if (unmet.length === 0 || !runs?.hasRun(name, launch)) return unmet.length > 0;
     const now = performance.now();
     const since = this.#returningSince.get(name) ?? now;
@@ -146,11 +147,17 @@ export class StartWaits {
   /**
    * After a power loss the store still has the states from before it, until their leases expire. So
    * for one TTL of their writer, only states that are newer than this machine's registration satisfy WaitFor=.
+   * A unit that was replaced since then has served until just now, and its clients are waiting.
    */
-  #trustedRevision(writer: string): number {
+  #trustedRevision(unit: string, writer: string): number {
     const { atMs, revision } = this.#registration;
     const isRecent = performance.now() - atMs < (this.#ttlSecondsOf(writer) + 1) * 1_000;
-    return isRecent ? revision : 0;
+    if (!isRecent) return 0;
+
+    const hasJustServed = replacementsOf(this.#options.view).some(
+      (replacement) => replacement.unit === unit && replacement.revision > revision,
+    );
+    return hasJustServed ? 0 : revision;
   }
 
   #ttlSecondsOf(machine: string): number {
