@@ -130,9 +130,9 @@ export interface UnitJob {
   /** Applies in addition to MachineID=. It has no effect on a global unit. */
   readonly tie?: Tie | undefined;
   /**
-   * The unit is not given a machine where another has one of these. They never make a placed unit
-   * move, and never keep a global unit from a machine. A unit that is only loaded does not keep
-   * a launched one away.
+   * A launched unit is not given a machine where another launched unit has one of these. A unit that
+   * is only loaded holds no port, and prefers a machine where no other unit names its ports. They never
+   * make a placed unit move, and never keep a global unit from a machine.
    */
   readonly ports?: readonly PortClaim[];
 }

@@ -48,13 +48,22 @@ it("lets units share a port if MachineOf= joins them or one has finished", () =>
   expect(plan(withPorts(["n1"], units, ports)).waiting).toEqual([]);
 });
 
-it("gives the port of a stopped unit to one that is launched, but not to one that is loaded", () => {
-  const ports = { old: [tcp(80)], next: [tcp(80)] };
-  const waiting = (desired) => {
-    const units = { old: { on: "n1", desired: "loaded" }, next: { desired } };
-    return plan(withPorts(["n1"], units, ports)).waiting;
-  };
-  expect([waiting("launched"), waiting("loaded")]).toEqual([[], ["next.service"]]);
+it.each([
+  ["loaded", "launched", []],
+  ["loaded", "loaded", []],
+  ["launched", "loaded", []],
+  ["launched", "launched", ["next.service"]],
+])("lets a %s and a %s unit share a port unless both run", (first, second, waiting) => {
+  const units = { old: { on: "n1", desired: first }, next: { desired: second } };
+  const state = withPorts(["n1"], units, { old: [tcp(80)], next: [tcp(80)] });
+  expect(plan(state).waiting).toEqual(waiting);
+});
+
+it.each(["loaded", "launched"])("loads a unit away from the port of a %s one", (desired) => {
+  const others = { x: { on: "n2" }, y: { on: "n2" } };
+  const units = { old: { on: "n1", desired }, ...others, next: { desired: "loaded" } };
+  const state = withPorts(["n1", "n2"], units, { old: [tcp(80)], next: [tcp(80)] });
+  expect(lines(plan(state))).toEqual(["schedule next.service n2"]);
 });
 
 it("never adds a clash, and a session plans as a fresh scheduler does", () => {
@@ -74,6 +83,7 @@ it("never adds a clash, and a session plans as a fresh scheduler does", () => {
       for (const { type, unit, machine } of fresh.actions) {
         const { ports: own, fleet, desired } = units.get(unit) ?? {};
         if (type !== "schedule" || own.length === 0 || fleet.machineOf.length > 0) continue;
+        if (desired !== "launched") continue;
         const clashes = state.units.filter(
           ({ name, ports, finished, fleet: theirs, desired: state }) =>
             name !== unit &&

@@ -1,3 +1,4 @@
+import { hasFreePorts } from "../filters/ports.js";
 import type { Machines } from "../model/machines.js";
 import type { SpreadGroup, UnitNode } from "../model/unit-node.js";
 import { MachineSet } from "./machine-set.js";
@@ -9,6 +10,7 @@ const NONE: readonly never[] = [];
 /**
  * The order in which a unit tries machines:
  *
+ * - machines on which its ports are free, which a launched unit even requires
  * - machines that are not avoided
  * - the highest total Affinity= weight
  * - the fewest instances of its template under the machine's values of its Spread= keys
@@ -29,6 +31,16 @@ export class Preference {
 
   /** Returns the rank of the first candidate that passes `accept`, or -1. See LoadOrder.first. */
   first(unit: UnitNode, candidates: MachineSet, accept: Accept): number {
+    if (unit.ports.length === 0 || unit.desired === "launched")
+      return this.#byAvoidance(unit, candidates, accept);
+
+    const isFree = (rank: number): boolean => hasFreePorts(unit, this.#machines.at(rank));
+    const found = this.#byAvoidance(unit, candidates, (rank) => isFree(rank) && accept(rank));
+    if (found >= 0) return found;
+    return this.#byAvoidance(unit, candidates, (rank) => !isFree(rank) && accept(rank));
+  }
+
+  #byAvoidance(unit: UnitNode, candidates: MachineSet, accept: Accept): number {
     const { avoided } = this.#machines.fit;
     if (avoided === undefined) return this.#byAffinity(unit, candidates, accept);
     return this.using((part) => {

@@ -32,11 +32,18 @@ function usersOf(unit: UnitNode, machine: MachineNode): UnitNode[] {
   return machine.units().filter((other) => sharedPort(unit, other) !== undefined);
 }
 
-/** Excludes machines where one of the unit's ports is taken. It never evicts a placed unit. */
+/** Tells whether no other unit on the machine has one of the unit's ports. */
+export function hasFreePorts(unit: UnitNode, machine: MachineNode): boolean {
+  return unit.ports.length === 0 || machine.has(unit) || usersOf(unit, machine).length === 0;
+}
+
+/**
+ * Excludes machines where one of a launched unit's ports is taken. It never evicts a placed unit. A unit
+ * that is only loaded needs no port, and merely prefers a machine where it could start.
+ */
 export const ports: Filter = {
   option: "Ports",
-  passes: (unit, machine) =>
-    unit.ports.length === 0 || machine.has(unit) || usersOf(unit, machine).length === 0,
+  passes: (unit, machine) => unit.desired !== "launched" || hasFreePorts(unit, machine),
   explain(unit, machine) {
     const user = usersOf(unit, machine).sort(byName)[0]!;
     return `port ${sharedPort(unit, user)} is used by ${user.name}`;
