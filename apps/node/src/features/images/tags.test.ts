@@ -50,3 +50,28 @@ it.each(["unavailable", "rate-limited", "registry"])(
     await expect(isUnrelatedBuild({ builtElsewhere: true }, code)).rejects.toMatchObject({ code });
   },
 );
+
+it("asks a registry once for each digest and project, and again after a failure", async () => {
+  const asked = [];
+  const tags = imageTags({
+    view: {
+      records: { image: new Map([[DIGEST, { value: { builtElsewhere: true } }]]) },
+      machines: new Map(),
+    },
+    imagesOf: ({ project }) => project,
+    async manifestsOf({ skipsStore }, _signal, project = "admin") {
+      asked.push(`${project} ${skipsStore ? "registry" : "any"}`);
+      if (asked.length === 1) throw new JobError("unauthorized", "no login");
+      return [];
+    },
+  });
+  const { signal } = new AbortController();
+  const check = async (caller) => {
+    await tags.contentOf("registry.example/app:1", DIGEST, caller, signal).catch(() => undefined);
+    return tags.isUnrelatedBuild("registry.example/app:1", DIGEST, caller, signal);
+  };
+
+  for (const caller of [{}, {}, {}, { project: "shop" }, { project: "shop" }])
+    expect(await check(caller)).toBe(false);
+  expect(asked).toEqual(["admin any", "admin registry", "admin any", "shop any", "shop registry"]);
+});

@@ -49,6 +49,8 @@ export interface ImageTags {
   publish(reference: string, digest: string, project: string, caller: Caller): Promise<void>;
 }
 
+type ManifestQuery = Omit<Jobs["manifests"]["takes"], "credentials">;
+
 interface Parts extends Pick<ResolverOptions, "view" | "askRegistry"> {
   readonly writer: CatalogWriter;
   readonly imagesOf: ImagesOf;
@@ -56,7 +58,7 @@ interface Parts extends Pick<ResolverOptions, "view" | "askRegistry"> {
   readonly holdersOf: (digest: string) => readonly string[];
   readonly cluster: () => Pick<ClusterImages, "pull">;
   readonly manifestsOf: (
-    query: Omit<Jobs["manifests"]["takes"], "credentials">,
+    query: ManifestQuery,
     signal: AbortSignal,
     own?: ProjectImages,
     given?: CredentialsByRegistry,
@@ -67,10 +69,41 @@ interface Parts extends Pick<ResolverOptions, "view" | "askRegistry"> {
 const ABSENT = ["not-found", "unauthorized"];
 const CHECK_MS = 30_000;
 const PULL_MS = 3_600_000;
+/** The number of digests whose manifests a manager remembers. */
+const ANSWERS_MAX = 2_048;
 
 /** Returns the {@link ImageTags} of a manager. */
 export function imageTags(parts: Parts): ImageTags {
-  const { view, writer, imagesOf, holdersOf, askRegistry, manifestsOf, cluster } = parts;
+  const { view, writer, imagesOf, holdersOf, askRegistry, cluster } = parts;
+  const answers = new Map<string, readonly PlatformManifest[]>();
+
+  /**
+   * Lists the manifests of a digest, and remembers them, because registries count each request against
+   * a quota. The content of a digest never changes. Access differs by project, so each asks once.
+   */
+  async function manifestsOf(
+    query: ManifestQuery,
+    caller: Caller,
+    signal: AbortSignal,
+  ): Promise<readonly PlatformManifest[]> {
+    const key = JSON.stringify([query.reference, query.digest, query.skipsStore, caller.project]);
+    const manifests =
+      answers.get(key) ??
+      (await parts.manifestsOf(
+        query,
+        limited(signal, CHECK_MS),
+        imagesOf(caller),
+        caller.credentials,
+      ));
+
+    // Keep the answers in the order of their last use.
+    answers.delete(key);
+    answers.set(key, manifests);
+    const [oldest = key] = answers.keys();
+    if (answers.size > ANSWERS_MAX) answers.delete(oldest);
+    return manifests;
+  }
+
   return {
     async latest(reference, caller, signal) {
       const limit = limited(signal, CHECK_MS);
@@ -78,13 +111,7 @@ export function imageTags(parts: Parts): ImageTags {
       return image.digest;
     },
     async contentOf(reference, digest, caller, signal) {
-      const limit = limited(signal, CHECK_MS);
-      const all = await manifestsOf(
-        { reference, digest },
-        limit,
-        imagesOf(caller),
-        caller.credentials,
-      );
+      const all = await manifestsOf({ reference, digest }, caller, signal);
       const present = [...view.machines.values()].map(({ value }) => value.architecture);
       const used = all
         .filter(({ platform }) => architecturesOf([platform]).some((one) => present.includes(one)))
@@ -96,9 +123,8 @@ export function imageTags(parts: Parts): ImageTags {
       const isBuilt = (buildKey !== undefined || builtElsewhere === true) && origin === undefined;
       if (!isBuilt) return false;
 
-      const query = { reference, digest, skipsStore: true };
       try {
-        await manifestsOf(query, limited(signal, CHECK_MS), imagesOf(caller), caller.credentials);
+        await manifestsOf({ reference, digest, skipsStore: true }, caller, signal);
         return false;
       } catch (error) {
         signal.throwIfAborted();
