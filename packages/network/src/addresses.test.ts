@@ -44,7 +44,9 @@ it("assigns the 253 addresses after the gateway, and reuses one as late as possi
 });
 
 it("chooses a range that the hosts do not use", () => {
-  expect(chooseRange(["172.17.0.0/16", "10.0.0.0/16"])).toBe("172.27.0.0/16");
+  expect(chooseRange(["172.17.0.0/16", "10.0.0.0/16"])).toBe("172.25.0.0/16");
+  // The clients of OpenVPN Access Server are in 172.27.224.0/20.
+  expect(chooseRange(["172.24.0.0/15", "172.26.0.0/16"])).toBe("172.29.0.0/16");
   expect(chooseRange(["172.16.0.0/12"])).toBe("10.210.0.0/16");
   expect(chooseRange(["10.0.0.0/8", "172.16.0.0/12", "198.18.3.4/32"])).toBeUndefined();
 });

@@ -11,8 +11,10 @@ export interface Span {
  * The second octets of the preferred ranges. Applications trust 172.16.0.0/12, because Docker's
  * networks are there. Docker takes 172.17 and counts upwards, Compose files mostly name 172.16 to
  * 172.22, 172.28 and 172.30, and AWS has 172.31. That leaves 172.24.0.0/14 for a range to grow in.
+ * Its last quarter is the last choice: OpenVPN Access Server gives its clients addresses there, and a
+ * host that reaches them by its default route shows no sign of that.
  */
-const PREFERRED_OCTETS = [27, 26, 24, 25, 29, 23, 16, 31, 30, 22, 28, 21, 19, 20, 18];
+const PREFERRED_OCTETS = [25, 24, 26, 29, 23, 16, 31, 30, 22, 28, 21, 19, 20, 18, 27];
 
 /** Ranges that {@link chooseRange} tries, in order. */
 const CANDIDATE_RANGES = [

@@ -54,7 +54,7 @@ describe.skipIf(!canRunNetworkCluster)("the container network of a manager and t
       ...(name === "n1" ? ["--network-backend=vxlan"] : []),
     ];
     const prepare = ({ host }: NetworkMachine) =>
-      runOn(host, "ip", "route", "add", "172.27.7.0/24", "dev", "eth0");
+      runOn(host, "ip", "route", "add", "172.25.7.0/24", "dev", "eth0");
     cluster = await startNetworkCluster({ workers: 2, flags, prepare });
     [n1, n2, n3] = cluster.machines;
     await cluster.loadBusybox();
@@ -74,8 +74,8 @@ describe.skipIf(!canRunNetworkCluster)("the container network of a manager and t
       at[name] = (await attachmentOf(n1, name)).address;
     }
     const status = await cluster.ok("network");
-    expect(status).toContain("Tunnel: VXLAN (not encrypted)\nRange:  172.26.0.0/16");
-    expect(status).toMatch(/^n2\s+up\s+172\.26\.\d\.0\/24\s+10\.77\.0\.2\s+\S+\s+2$/m);
+    expect(status).toContain("Tunnel: VXLAN (not encrypted)\nRange:  172.24.0.0/16");
+    expect(status).toMatch(/^n2\s+up\s+172\.24\.\d\.0\/24\s+10\.77\.0\.2\s+\S+\s+2$/m);
   });
 
   it("keeps two projects with the same service names apart", async () => {
@@ -173,7 +173,7 @@ describe.skipIf(!canRunNetworkCluster)("the container network of a manager and t
   it("reports a clash after a reboot, and returns the machine's subnet once that is fixed", async () => {
     await n3.host.reset();
     await n3.boot();
-    await runOn(n3.host, "ip", "route", "add", "172.26.64.0/18", "dev", "eth0");
+    await runOn(n3.host, "ip", "route", "add", "172.24.64.0/18", "dev", "eth0");
     n3.start();
     await waitFor("the machine to give up the capability", async () => {
       const machine = (await n1.api.machines()).find(({ id }) => id === n3.id);
@@ -183,14 +183,14 @@ describe.skipIf(!canRunNetworkCluster)("the container network of a manager and t
       expect.objectContaining({
         code: "network-failed",
         where: "n3",
-        what: "the container range 172.26.0.0/16 overlaps 172.26.64.0/18 on eth0",
+        what: "the container range 172.24.0.0/16 overlaps 172.24.64.0/18 on eth0",
         hint: expect.stringContaining("--network-range"),
       }),
     );
     expect(await footprint(n3)).toBeNull();
 
     await n1.api.destroy("shop-db2.service");
-    await runOn(n3.host, "ip", "route", "delete", "172.26.64.0/18");
+    await runOn(n3.host, "ip", "route", "delete", "172.24.64.0/18");
     await n3.restartDaemon();
     await launch("shop-db3", n3, "Network=shop:alias=db");
     const subnetOf = (address: string) => address.replace(/\d+$/, "");

@@ -1,7 +1,7 @@
 import * as v from "valibot";
 
 const RANGE_HINT =
-  "must be auto or an IPv4 network with a prefix of /8 to /20, such as 172.27.0.0/16";
+  "must be auto or an IPv4 network with a prefix of /8 to /20, such as 172.25.0.0/16";
 
 /** Tells whether a text is a valid range for the container network. */
 export function isRange(text: string): boolean {
@@ -28,7 +28,7 @@ export const NETWORK_OPTIONS = {
       v.check((text) => text === "auto" || isRange(text), RANGE_HINT),
     ),
     default: "auto",
-    help: "IPv4 range for the cluster's containers, such as 172.27.0.0/16; auto picks an unused one",
+    help: "IPv4 range for the cluster's containers, such as 172.25.0.0/16; auto picks an unused one",
   },
   "network-backend": {
     schema: v.picklist(["auto", "wireguard", "vxlan"], "must be auto, wireguard or vxlan"),

@@ -9,6 +9,9 @@ interface LinkJson {
   readonly addr_info?: readonly { readonly family?: string; readonly local?: string }[];
 }
 
+/** A route of another table that leads somewhere. One with a type, such as `local` or `throw`, starts with that. */
+const POLICY_ROUTE = /^\d+\.\d+\.\d+\.\d+(?:\/\d+)? (?:.* )?table /;
+
 /** Reads the host's links and routes. It changes nothing. */
 export async function observeHost(run: Run = commandRunner()): Promise<Observed> {
   // Routes are read as text: the JSON of a route with `encap` has the key `dst` twice.
@@ -27,6 +30,7 @@ export async function observeHost(run: Run = commandRunner()): Promise<Observed>
     })),
     // `table main` would fail on a host without routes.
     routes: routes.filter((line) => !line.includes(" table ")).flatMap(parseRoute),
+    policyRoutes: routes.filter((line) => POLICY_ROUTE.test(line)).flatMap(parseRoute),
     namespaces: paths.split(" ").flatMap((path) => /\/([\w-]+)$/.exec(path)?.[1] ?? []),
   };
 }

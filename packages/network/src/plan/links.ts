@@ -27,7 +27,7 @@ export interface Link {
   readonly addresses: readonly string[];
 }
 
-/** An IPv4 route in the host's main table. */
+/** An IPv4 route of the host. */
 export interface Route {
   /** A network, such as `0.0.0.0/0`. */
   readonly destination: string;
@@ -39,7 +39,10 @@ export interface Route {
 /** The links, routes and named network namespaces that the host has. */
 export interface Observed {
   readonly links: readonly Link[];
+  /** The routes of the main table. */
   readonly routes: readonly Route[];
+  /** The routes of the tables that policy rules select, such as Tailscale's table 52. */
+  readonly policyRoutes?: readonly Route[];
   /** The names in /run/netns. */
   readonly namespaces: readonly string[];
 }

@@ -30,7 +30,7 @@ export const DIFFERENCES: Record<string, readonly Difference[]> = {
   network: [
     {
       reason: "Each machine has a name server, to which 127.0.0.11 leads.",
-      values: { "name server": "nameserver 172.27.N.1" },
+      values: { "name server": "nameserver 172.25.N.1" },
     },
     {
       reason: "A service has one address, which survives failover. tasks.NAME lists the replicas.",

@@ -16,6 +16,7 @@ import { hasProgram } from "./availability.js";
 import { explained } from "./explained.js";
 import type { FullTables } from "./full-tables.js";
 import type { MachineNetwork } from "./machine-network.js";
+import { policyTablesOf } from "./own-peer.js";
 import { networkSettings } from "./settings.js";
 
 /** Returns an error as a finding about a machine. */
@@ -47,8 +48,14 @@ export async function machineFindings(
   findings.push(...(await Promise.all(silent.map((peer) => unreachable(peer, applied, where)))));
   findings.push(...pathFindings(applied, view, where));
   findings.push(...(await tables.findings(where)));
-  const clash = findClash(applied.range, await observeHost());
+  const observed = await observeHost();
+  const clash = findClash(applied.range, observed);
   if (clash !== undefined) findings.push(errorFinding("error", "network-clash", where, clash));
+  const policyClash = findClash(applied.range, policyTablesOf(observed));
+  if (clash === undefined && policyClash !== undefined) {
+    const hint = "remove that route, which ip route show table all lists, or choose another range";
+    warn("network-clash", `${policyClash.message} in another routing table`, hint);
+  }
   if (!hasProgram("conntrack")) {
     const what =
       "conntrack is not on PATH, so connections to a dead container hang until they time out";

@@ -56,6 +56,7 @@ export function peerRecord(
     .filter((address) => !address.startsWith("127."));
   const listeners = LISTENERS.flatMap((option) => config[option] || []);
   const ports = [...listeners, ...storeAddresses(config)].map((text) => parseAddress(text).port);
+  const policyRoutes = foreignNetworks(policyTablesOf(observed));
   return {
     endpoint: config["public-ip"],
     ...(wireguard && { wireguardKey: wireguardPublicKey(wireguard.privateKey) }),
@@ -65,11 +66,19 @@ export function peerRecord(
     canWiden: true,
     addresses: [...new Set(addresses)].slice(0, PEER_ADDRESSES_MAX),
     controlPorts: [...new Set([...boundPorts, ...ports])].filter((port) => port > 0).slice(0, 16),
-    routes: [...new Set(foreignRoutes(observed).map((route) => route.destination))].slice(
-      0,
-      ROUTES_MAX,
-    ),
+    routes: foreignNetworks(observed),
+    ...(policyRoutes.length > 0 && { policyRoutes }),
   };
+}
+
+/** Returns a host as if it had only the routes of its other tables. */
+export function policyTablesOf({ policyRoutes = [] }: Observed): Observed {
+  return { links: [], routes: policyRoutes, namespaces: [] };
+}
+
+function foreignNetworks(observed: Observed): string[] {
+  const destinations = foreignRoutes(observed).map((route) => route.destination);
+  return [...new Set(destinations)].slice(0, ROUTES_MAX);
 }
 
 /** Returns the IPv4 listeners of the store that this machine connects to. Rejects if a name does not resolve. */

@@ -40,6 +40,8 @@ const networkPeer = fields({
   controlPorts: v.pipe(v.array(port), v.maxLength(16)),
   /** The networks that the host already has routes to. */
   routes: v.array(cidr),
+  /** The networks in the host's other routing tables. A new range avoids them, but they refuse nothing. */
+  policyRoutes: v.exactOptional(v.array(cidr)),
   /** The machine needs a subnet even if no unit joins a network. */
   needsSubnet: v.exactOptional(v.boolean()),
   /** The machine can read the settings of a widened range. */

@@ -56,7 +56,7 @@ for name in web WEB web. www www.shop.test webhost linked network-web-1 web.netw
   network-web-1.network_front network-replicated-2; do
   see "request to $name" "get $name"
 done
-see 'name server' 'grep ^nameserver /etc/resolv.conf | sed -E "s/(172.27.)[0-9]+/\1N/"'
+see 'name server' 'grep ^nameserver /etc/resolv.conf | sed -E "s/(172.25.)[0-9]+/\1N/"'
 see 'resolver options' 'grep ^search /etc/resolv.conf; grep -o timeout:2 /etc/resolv.conf'
 see 'query to 127.0.0.11' 'nslookup -type=a web. 127.0.0.11 | grep -c ^Name'
 see 'IPv6 query' '! nslookup -type=aaaa web. | grep -E "NXDOMAIN|SERVFAIL|REFUSED"'

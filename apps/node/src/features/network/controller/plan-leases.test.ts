@@ -22,17 +22,30 @@ const first = planLeases(NONE, demand({ a: peer(), b: peer() }, ["n/db", "n/web"
 
 it("keeps what is still needed, and does not reuse a subnet in the step that releases it", () => {
   const next = planLeases(first, demand({ c: peer(), b: peer() }, ["n/cache", "n/web"]));
-  expect(Object.fromEntries(next.subnets)).toEqual({ b: "172.27.1.0/24", c: "172.27.2.0/24" });
+  expect(Object.fromEntries(next.subnets)).toEqual({ b: "172.25.1.0/24", c: "172.25.2.0/24" });
   expect([...next.services.keys()]).toEqual(["n/cache", "n/web"]);
   expect(next.services.get("n/web")).toBe(first.services.get("n/web"));
   const again = planLeases(next, demand({ b: peer() }, ["n/db"]));
   expect(again.services.get("n/db")).toBe(first.services.get("n/db"));
 });
 
+it("chooses a range beside the routes of other tables, but does not leave one for them", () => {
+  const peers = { a: peer({ policyRoutes: ["172.25.8.0/24"] }), b: peer() };
+  const idle = { ...demand(peers, ["n/db", "n/web"]), isInUse: false };
+  expect(planLeases(NONE, idle).settings.range).toBe("172.24.0.0/16");
+  expect(planLeases(first, idle)).toEqual(first);
+});
+
+it("keeps the range that an earlier release chose", () => {
+  const earlier = { ...NONE, settings: { range: "172.27.0.0/16", backend: "vxlan" } };
+  const idle = { ...demand({ a: peer() }, []), isInUse: false };
+  expect(planLeases(earlier, idle).settings.range).toBe("172.27.0.0/16");
+});
+
 it.each([
-  [{ routes: ["172.27.4.0/22"] }, "172.26.0.0/16"],
+  [{ routes: ["172.25.4.0/22"] }, "172.24.0.0/16"],
   [{ requiredRange: "10.99.0.0/16" }, "10.99.0.0/16"],
-  [{ requiredRange: "10.99.0.1/16" }, "172.27.0.0/16"],
+  [{ requiredRange: "10.99.0.1/16" }, "172.25.0.0/16"],
 ])(
   "changes the range for a machine with %j only while no container is connected",
   (changes, range) => {
@@ -92,22 +105,22 @@ describe("a range in use", () => {
   const full = settle(NONE, fleet(240));
 
   it("is a /16, stored as release 0a7e35ad reads it, until it is full", () => {
-    expect(settingsRecord(full.settings)).toEqual({ range: "172.27.0.0/16", backend: "vxlan" });
+    expect(settingsRecord(full.settings)).toEqual({ range: "172.25.0.0/16", backend: "vxlan" });
     expect(full.subnets.size).toBe(240);
   });
 
   it("grows to 1,000 machines and keeps every subnet and service address", () => {
     const grown = settle(full, fleet(1000), ["n/db", "n/new"]);
     expect(settingsRecord(grown.settings)).toEqual({
-      widened: { range: "172.24.0.0/14", serviceRange: "172.27.240.0/20" },
+      widened: { range: "172.24.0.0/14", serviceRange: "172.25.240.0/20" },
       backend: "vxlan",
     });
     const subnets = [...new Set(grown.subnets.values())];
     expect(subnets).toHaveLength(1000);
     expect(subnets.slice(0, 240)).toEqual([...full.subnets.values()]);
-    expect(subnets.filter((subnet) => overlaps(subnet, "172.27.240.0/20"))).toEqual([]);
+    expect(subnets.filter((subnet) => overlaps(subnet, "172.25.240.0/20"))).toEqual([]);
     expect(grown.services.get("n/db")).toBe(full.services.get("n/db"));
-    expect(contains("172.27.240.0/20", grown.services.get("n/new"))).toBe(true);
+    expect(contains("172.25.240.0/20", grown.services.get("n/new"))).toBe(true);
     expect(settle(grown, fleet(3)).settings).toEqual(grown.settings);
   });
 
@@ -118,8 +131,8 @@ describe("a range in use", () => {
 
   it.each([
     ["an older machine", { canWiden: undefined }],
-    ["a route into the added half", { routes: ["172.26.55.0/24"] }],
-    ["a machine that requires it", { requiredRange: "172.27.0.0/16" }],
+    ["a route into the added half", { routes: ["172.24.55.0/24"] }],
+    ["a machine that requires it", { requiredRange: "172.25.0.0/16" }],
     [
       "a wider range that a host uses",
       { requiredRange: "172.16.0.0/12", routes: ["172.17.0.0/16"] },

@@ -79,13 +79,15 @@ function nextPlan(
     ...subnets,
     ...peers.flatMap(({ routes, endpoint }) => [...routes, `${endpoint}/32`]),
   ];
-  const range = isInUse && current ? current.range : (required ?? freeRange(current?.range, used));
+  const avoided = [...used, ...peers.flatMap(({ policyRoutes = [] }) => policyRoutes)];
+  const range =
+    isInUse && current ? current.range : (required ?? freeRange(current?.range, used, avoided));
   if (range === undefined) return undefined;
   const plan = range === current?.range ? current : { range };
   if (!peers.every(({ canWiden }) => canWiden)) return plan;
   const pool = plan.serviceRange ?? serviceRange(range);
   const room = (sizeOf(range) - sizeOf(pool)) / 256;
-  const wanted = required ?? (peers.length > room ? widenRange(range, used) : undefined);
+  const wanted = required ?? (peers.length > room ? widenRange(range, avoided) : undefined);
   if (wanted === undefined || !overlaps(wanted, range) || sizeOf(wanted) <= sizeOf(range))
     return plan;
   // The firewall would cut a machine off from the hosts in the added part.
@@ -97,10 +99,15 @@ function sizeOf(network: string): number {
   return 2 ** (32 - Number(network.split("/")[1]));
 }
 
-function freeRange(current: string | undefined, used: readonly string[]): string | undefined {
+/** Keeps the current range unless it overlaps one of `used`. A new one stays clear of `avoided`, if any can. */
+function freeRange(
+  current: string | undefined,
+  used: readonly string[],
+  avoided: readonly string[],
+): string | undefined {
   if (current !== undefined && !used.some((route) => overlaps(current, route))) return current;
   // If every candidate clashes, the machines concerned report it.
-  return chooseRange(used) ?? current ?? chooseRange([]);
+  return chooseRange(avoided) ?? chooseRange(used) ?? current ?? chooseRange([]);
 }
 
 /** A name gets nothing if `allocate` has run out. */
