@@ -3,13 +3,14 @@ import { dirname, join } from "node:path";
 import { hasVanished, run } from "@flotilla/internal/tree-copy";
 import { CliError } from "../../errors.js";
 import { bytes } from "../../output/times.js";
+import { ifRefused } from "../docker/client.js";
 import type { Direction, Sides } from "../sides.js";
 
 /** The space that a move leaves free, because running services write to the same disk. */
 export const RESERVE_BYTES: number = 256 << 20;
 
-/** An image is stored as an archive and also unpacked. */
-const IMAGE_COPIES = 2;
+/** The factor by which a compressed layer grows, as a rule. Flotilla records only the compressed size. */
+const UNPACKED_FACTOR = 3;
 
 /** The disk space for a move. */
 export interface Space {
@@ -27,19 +28,26 @@ interface Sized {
   readonly bytes: number;
 }
 
+interface SizedImage extends Sized {
+  /** Present if Docker has the image. */
+  readonly dockerId?: string;
+}
+
 /** Compares the size of a move with the free space. */
 export async function planSpace(
   { api, docker, machine }: Sides,
   direction: Direction,
   volumes: readonly Sized[],
-  images: readonly Sized[],
+  images: readonly SizedImage[],
 ): Promise<Space> {
   const inFlotilla = nearestExisting((await api.volumes.importDirectory(machine)).volumes);
   const inDocker = nearestExisting(join((await docker.info()).DockerRootDir, "volumes"));
   const [source, path] =
     direction === "from-docker" ? [inDocker, inFlotilla] : [inFlotilla, inDocker];
 
-  const neededBytes = totalBytes(volumes) + IMAGE_COPIES * totalBytes(images) + RESERVE_BYTES;
+  // An image is stored as an archive and also unpacked.
+  let neededBytes = totalBytes(volumes) + totalBytes(images) + RESERVE_BYTES;
+  for (const image of images) neededBytes += await unpackedBytes(docker, image);
   const freeBytes = freeBytesAt(path);
   const isOneDisk = statSync(source).dev === statSync(path).dev;
   const leftAtSource = isOneDisk ? freeBytes - neededBytes : freeBytesAt(source) - RESERVE_BYTES;
@@ -70,6 +78,20 @@ export async function diskUsage(directory: string): Promise<number> {
 export function freeBytesAt(path: string): number {
   const { bavail, bsize } = statfsSync(path);
   return bavail * bsize;
+}
+
+/** With containerd's store, Docker's size of an image is the compressed one. Its history has the layers' own. */
+async function unpackedBytes(
+  docker: Sides["docker"],
+  { dockerId, bytes: archiveBytes }: SizedImage,
+): Promise<number> {
+  if (dockerId === undefined || archiveBytes === 0) return UNPACKED_FACTOR * archiveBytes;
+  const layers = await docker
+    .json<{ Size: number }[]>("GET", `/images/${dockerId}/history`)
+    .catch(ifRefused);
+  if (layers === undefined) return UNPACKED_FACTOR * archiveBytes;
+  const layerBytes = layers.reduce((sum, { Size }) => sum + Size, 0);
+  return Math.max(layerBytes, archiveBytes);
 }
 
 function totalBytes(items: readonly Sized[]): number {

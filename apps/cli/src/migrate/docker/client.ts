@@ -4,6 +4,7 @@ import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
+import { SILENCE_LIMITS, type SilenceLimits, silenceError, silenceLimitOf } from "./time-limits.js";
 import type {
   DockerContainer,
   DockerImage,
@@ -13,7 +14,12 @@ import type {
 } from "./types.js";
 
 const USUAL_SOCKET = "/var/run/docker.sock";
+const TIMER_MS_MAX = 2 ** 31 - 1;
+const REFUSED = "docker-refused";
 const NOT_FOUND = "docker-not-found";
+/** The error code for a request whose content Docker rejects, whatever its state. */
+export const INVALID = "docker-invalid";
+const CODES: Readonly<Record<number, string>> = { 400: INVALID, 404: NOT_FOUND };
 
 /** Options of one request. */
 export interface DockerRequest {
@@ -22,6 +28,8 @@ export interface DockerRequest {
   readonly body?: unknown;
   /** A tar archive to send instead. */
   readonly archive?: AsyncIterable<Uint8Array>;
+  /** The time that Docker waits on purpose, such as for a container to stop. It extends the time limit. */
+  readonly graceMs?: number;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -39,18 +47,24 @@ export function dockerSocketOf(environment: Environment): string {
 /** A client of the Engine API. Its paths have no version, so each Docker answers in its own. */
 export class DockerClient {
   readonly socket: string;
+  readonly #limits: SilenceLimits;
 
-  constructor(socket: string) {
+  constructor(socket: string, limits: SilenceLimits = SILENCE_LIMITS) {
     this.socket = socket;
+    this.#limits = limits;
   }
 
-  /** Returns the response, which the caller must read. Rejects for a status of 400 or above. */
+  /**
+   * Returns the response, which the caller must read. Rejects for a status of 400 or above. If Docker stays
+   * silent for too long, the call or the response fails.
+   */
   async stream(
     method: string,
     path: string,
     options: DockerRequest = {},
   ): Promise<IncomingMessage> {
     const response = await this.#send(method, path, options).catch((cause: unknown) => {
+      if (cause instanceof CliError) throw cause;
       throw new CliError(`cannot reach Docker at ${this.socket}: ${messageOf(cause)}`, {
         code: "docker-unreachable",
         hint: "start Docker and run the command as root; DOCKER_HOST selects another socket",
@@ -59,7 +73,7 @@ export class DockerClient {
     });
     const status = response.statusCode ?? 500;
     if (status < 400) return response;
-    const code = status === 404 ? NOT_FOUND : "docker-refused";
+    const code = CODES[status] ?? REFUSED;
     throw new CliError(`Docker refused ${method} ${path}: ${await reasonOf(response)}`, { code });
   }
 
@@ -122,7 +136,8 @@ export class DockerClient {
   }
 
   #send(method: string, path: string, options: DockerRequest): Promise<IncomingMessage> {
-    const { query, body, archive, signal } = options;
+    const { query, body, archive, graceMs = 0, signal } = options;
+    const limitMs = Math.min(silenceLimitOf(method, path, this.#limits) + graceMs, TIMER_MS_MAX);
     return new Promise((resolve, reject) => {
       const outgoing = request({
         socketPath: this.socket,
@@ -130,13 +145,28 @@ export class DockerClient {
         path: query ? `${path}?${new URLSearchParams(query)}` : path,
         headers: { "content-type": archive ? "application/x-tar" : "application/json" },
         agent: false,
+        timeout: limitMs,
         signal,
       });
-      outgoing.on("response", resolve).on("error", reject);
+      let response: IncomingMessage | undefined;
+      outgoing.on("error", reject).on("response", (incoming) => {
+        response = incoming;
+        resolve(incoming);
+      });
+      outgoing.on("timeout", () => {
+        (response ?? outgoing).destroy(silenceError(`${method} ${path}`, limitMs));
+      });
       if (archive) pipeline(archive, outgoing).catch(reject);
       else outgoing.end(body === undefined ? undefined : JSON.stringify(body));
     });
   }
+}
+
+/** Turns Docker's refusal into undefined. Rethrows any other error, such as an outage. */
+export function ifRefused(error: unknown): undefined {
+  const refusals = [REFUSED, INVALID, NOT_FOUND];
+  if (error instanceof CliError && refusals.includes(error.code)) return undefined;
+  throw error;
 }
 
 async function reasonOf(response: IncomingMessage): Promise<string> {

@@ -11,6 +11,7 @@ import type { Session } from "../session.js";
 import { whileReporting } from "../while-reporting.js";
 import type { DockerClient } from "./client.js";
 import { composeLabel, nameOf, projectOf } from "./labels.js";
+import { graceMsOf } from "./time-limits.js";
 import type { DockerContainer, RestartPolicy } from "./types.js";
 
 const NO_RESTART: RestartPolicy = { Name: "no", MaximumRetryCount: 0 };
@@ -54,9 +55,11 @@ export async function retire(
 
   const dependantsOf = (container: DockerContainer): DockerContainer[] =>
     containers.filter((other) => conditionOn(container, other) !== undefined);
-  await forContainers(session, containers, dependantsOf, async ({ Id }) => {
-    await docker.call("POST", `/containers/${Id}/stop`);
-    await syncContainer(session, Id);
+  await forContainers(session, containers, dependantsOf, async (container) => {
+    await docker.call("POST", `/containers/${container.Id}/stop`, {
+      graceMs: graceMsOf(container),
+    });
+    await syncContainer(session, container.Id);
   });
 }
 

@@ -1,5 +1,5 @@
 import { buffer } from "node:stream/consumers";
-import type { DockerClient } from "./client.js";
+import { type DockerClient, ifRefused } from "./client.js";
 
 const BLOCK_BYTES = 512;
 const FILE_BYTES_MAX = 2 ** 20;
@@ -13,7 +13,7 @@ export async function readContainerFile(
   path: string,
 ): Promise<string | undefined> {
   const request = docker.stream("GET", `/containers/${id}/archive`, { query: { path } });
-  const response = await request.catch(() => undefined);
+  const response = await request.catch(ifRefused);
   if (response === undefined) return undefined;
 
   const header = Buffer.from(`${response.headers["x-docker-container-path-stat"]}`, "base64");

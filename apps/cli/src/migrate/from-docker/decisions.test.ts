@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { bind, dockerContainer } from "../../../test/docker-container.js";
 import { creationRounds } from "../plan/creation-order.js";
 import { unitStates } from "./examine.js";
-import { planSocketAccess } from "./socket-access.js";
+import { planSocketAccess, socketNotes } from "./socket-access.js";
 
 it("starts only what ran, and completes only the jobs that succeeded", () => {
   const ended = (Status, ExitCode) => ({ State: { Running: false, Status, ExitCode } });
@@ -57,4 +57,23 @@ it("grants a client of the socket the rights that it lacks, unless its file choo
   ]);
   expect(plan("gitea/act_runner", { "x-flotilla": { "docker-api": "host" } })).toEqual([]);
   expect(() => plan("gitea/act_runner", {})).toThrow("creates containers");
+});
+
+it.each([
+  ["traefik:v3", {}, false],
+  ["ghcr.io/gethomepage/homepage:latest", {}, false],
+  ["example/ci-agent", {}, true],
+  ["mcuadros/ofelia", {}, true],
+  ["tecnativa/docker-socket-proxy", { Env: ["POST=0", "POSTGRES=1"] }, false],
+  ["lscr.io/linuxserver/socket-proxy", { Env: ["POST=1"] }, true],
+  ["wollomatic/socket-proxy:1", { Cmd: ["-allowGET=.*"] }, false],
+  ["wollomatic/socket-proxy:1", { Cmd: ["-allowPOST=.*"] }, true],
+  ["wollomatic/socket-proxy:1", { Env: ["SP_ALLOW_POST=.*"] }, true],
+])("warns %s with %j that it cannot create containers: %s", (Image, settings, isWarned) => {
+  const Mounts = [{ ...bind("/var/run/docker.sock", "/s"), RW: false }];
+  const replica = dockerContainer("shop/web", { Config: { Image, ...settings }, Mounts });
+  const notes = socketNotes({ name: "shop", services: { web: {} } }, [replica, replica]);
+  expect(notes.map(({ text }) => text)).toEqual([
+    expect.stringMatching(isWarned ? /^warning: web .* cannot create/ : /^web keeps its access/),
+  ]);
 });

@@ -7,6 +7,7 @@ import type { DockerClient } from "../docker/client.js";
 import { nameOf } from "../docker/labels.js";
 import { counted, note, type Row, someOf } from "../plan/rows.js";
 import type { Candidate } from "./examine.js";
+import { socketNotes } from "./socket-access.js";
 
 /** Says what moves, and each difference that may need action. */
 export async function describe(
@@ -27,6 +28,10 @@ export async function describe(
     ...optionNotes(candidate),
     ...fileNotes(candidate),
     ...driftNotes(candidate),
+    ...socketNotes(
+      read.project,
+      pairs.map(({ container }) => container),
+    ),
     ...serviceNotes(candidate),
     ...warnings.map(({ key, message }) => note(name, `${key}: ${message}`)),
   ];
@@ -95,7 +100,7 @@ function driftNotes({ moved: { name }, definition }: Candidate): Row[] {
 }
 
 function optionNotes({ moved, definition: { additions }, location, read }: Candidate): Row[] {
-  const { name, remembered, profiles, grants } = moved;
+  const { name, remembered, profiles } = moved;
   const variables = Object.keys({ ...additions.variables, ...remembered.identity });
   const options = [
     ...(remembered.hasDefaultName ? [] : [`-p ${name}`]),
@@ -103,7 +108,6 @@ function optionNotes({ moved, definition: { additions }, location, read }: Candi
     ...remembered.envFiles.map((file) => `--env-file ${basename(file)}`),
     ...(variables.length > 0 ? [`the shell's ${someOf(variables)}`] : []),
   ];
-  const clients = [...new Set(grants.map(({ service }) => service))];
 
   const rows: Row[] = [];
   if (options.length > 0)
@@ -121,16 +125,6 @@ function optionNotes({ moved, definition: { additions }, location, read }: Candi
         "keep that data when you remove Docker",
       ),
     );
-  for (const service of clients) {
-    const hint = `flotilla docker socket ${name}/${service} --revoke RIGHT narrows that`;
-    rows.push(
-      note(
-        name,
-        `${service} keeps its access to the socket, with the rights control and variables`,
-        hint,
-      ),
-    );
-  }
   return rows;
 }
 

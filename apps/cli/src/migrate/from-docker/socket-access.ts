@@ -5,11 +5,13 @@ import { CliError } from "../../errors.js";
 import type { DockerContainer } from "../docker/types.js";
 import type { Arrival, MovedProject } from "../journal/records.js";
 import { serviceOf } from "../plan/inventory.js";
-import { isLauncher, isManager, mountsSocket } from "../plan/roles.js";
-import { someOf } from "../plan/rows.js";
+import { createsNoContainers, isLauncher, isManager, mountsSocket } from "../plan/roles.js";
+import { note, type Row, someOf } from "../plan/rows.js";
 import type { Session } from "../session.js";
 
 const RIGHTS = ["control", "variables"] as const;
+const HOST_ACCESS_HINT =
+  "keep Docker installed, and give that service x-flotilla: { docker-api: host }";
 
 /** Returns the rights that keep a project's access. Throws for a service that needs Docker itself. */
 export function planSocketAccess(
@@ -17,18 +19,12 @@ export function planSocketAccess(
   containers: readonly DockerContainer[],
   granted: readonly DockerSocketGrant[],
 ): Pick<MovedProject, "usesSocket" | "grants"> {
-  const choosesAccess = (container: DockerContainer): boolean =>
-    Object.hasOwn(services[serviceOf(container)]?.["x-flotilla"] ?? {}, "docker-api");
-  const clients = containers.filter(
-    (container) => mountsSocket(container) && !choosesAccess(container),
-  );
+  const clients = clientsOf(services, containers);
   const launcher = clients.find(isLauncher);
   if (launcher) {
     throw new CliError(
       `${serviceOf(launcher)} creates containers, which Flotilla's socket does not allow`,
-      {
-        hint: "keep Docker installed, and give that service x-flotilla: { docker-api: host }",
-      },
+      { hint: HOST_ACCESS_HINT },
     );
   }
 
@@ -42,6 +38,39 @@ export function planSocketAccess(
     }));
   });
   return { usesSocket: clients.length > 0, grants };
+}
+
+/** Says what each client of the socket keeps. An unknown one is warned that it cannot create containers. */
+export function socketNotes(
+  { name, services }: Project,
+  containers: readonly DockerContainer[],
+): Row[] {
+  const clients = clientsOf(services, containers).filter((container) => !isManager(container));
+  const byService = new Map(clients.map((container) => [serviceOf(container), container]));
+  return [...byService].map(([service, container]) => {
+    if (createsNoContainers(container)) {
+      return note(
+        name,
+        `${service} keeps its access to the socket, with the rights control and variables`,
+        `flotilla docker socket ${name}/${service} --revoke RIGHT narrows that`,
+      );
+    }
+    return note(
+      name,
+      `warning: ${service} can still read and control containers through the socket, but cannot create any, or build or pull images`,
+      `if it or a client behind it must, ${HOST_ACCESS_HINT}`,
+    );
+  });
+}
+
+/** Selects the containers that mount the socket, and whose files do not choose their access. */
+function clientsOf(
+  services: Project["services"],
+  containers: readonly DockerContainer[],
+): DockerContainer[] {
+  const choosesAccess = (container: DockerContainer): boolean =>
+    Object.hasOwn(services[serviceOf(container)]?.["x-flotilla"] ?? {}, "docker-api");
+  return containers.filter((container) => mountsSocket(container) && !choosesAccess(container));
 }
 
 /** Tells whether a deployed service has Docker's own socket only because the setting is `auto`. */

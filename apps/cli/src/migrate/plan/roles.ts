@@ -7,6 +7,13 @@ const MANAGERS =
 const LAUNCHERS =
   /(?:^|\/)(?:gitlab-runner|act_runner|forgejo\/runner|github-runner|drone-runner-docker|woodpecker-agent|jenkins|all-in-one|wings|coolify)$/;
 
+/** The clients of the socket that only watch, signal or restart containers. */
+const WATCHERS =
+  /(?:^|\/)(?:acme-companion|letsencrypt-nginx-proxy-companion|alloy|autoheal|beszel-agent|cadvisor|crowdsec|diun|docker-volume-backup|dozzle|flame|glances|homarr|homepage|netdata|prometheus|promtail|telegraf|uptime-kuma|vector)$/;
+const SOCKET_PROXIES = /(?:^|\/)(?:docker-)?socket-proxy$/;
+/** The variables and options with which those proxies pass on a request that creates something. */
+const ALLOWS_POST = /^(?:POST=(?!(?:0|false|no|off)?$)|SP_ALLOW_POST\w*=.|--?allowPOST\b)/i;
+
 /** Each proxy finds its sites by a label or a variable. */
 const PROXIES = [
   { name: "Traefik", image: /(?:^|\/)traefik$/, setting: /^traefik\.(?!enable=false)/ },
@@ -28,6 +35,18 @@ export function isManager({ Config }: DockerContainer): boolean {
 /** Tells whether a container creates others through the socket, which Flotilla's does not allow. */
 export function isLauncher(container: DockerContainer): boolean {
   return mountsSocket(container) && LAUNCHERS.test(repositoryOf(container.Config.Image));
+}
+
+/**
+ * Tells whether a client of the socket is known to create no containers. A proxy of the socket stands for
+ * unknown clients, unless it passes on only their reads. A mount with `:ro` says nothing: Docker ignores it.
+ */
+export function createsNoContainers({ Config }: DockerContainer): boolean {
+  const repository = repositoryOf(Config.Image);
+  if (!SOCKET_PROXIES.test(repository))
+    return WATCHERS.test(repository) || proxyOf(Config.Image) !== undefined;
+  const settings = [...(Config.Env ?? []), ...(Config.Entrypoint ?? []), ...(Config.Cmd ?? [])];
+  return !settings.some((setting) => ALLOWS_POST.test(setting));
 }
 
 export function mountsSocket({ Mounts }: DockerContainer): boolean {

@@ -1,0 +1,48 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { expect, it, onTestFinished } from "vitest";
+import { dockerContainer } from "../../../test/docker-container.js";
+import { folderWith } from "../../../test/folder.js";
+import { DockerClient } from "./client.js";
+import { graceMsOf } from "./time-limits.js";
+
+const NEVER = 600_000;
+
+/** Returns a client with these limits, of a Docker that answers with this handler. */
+async function connect(limits, handler) {
+  const socket = join(folderWith({}), "docker.sock");
+  const server = createServer(handler).listen(socket);
+  onTestFinished(() => void server.close().closeAllConnections());
+  await once(server, "listening");
+  return new DockerClient(socket, { readMs: NEVER, changeMs: NEVER, bulkMs: NEVER, ...limits });
+}
+
+it.each([
+  ["readMs", "GET", "/info"],
+  ["changeMs", "POST", "/containers/a/start"],
+  ["bulkMs", "GET", "/images/sha256:1/get"],
+])("gives up after %s without an answer to %s %s", async (limit, method, path) => {
+  const docker = await connect({ [limit]: 50 }, () => undefined);
+  await expect(docker.call(method, path)).rejects.toMatchObject({
+    code: "docker-unreachable",
+    message: `Docker has been silent for 0.05 s during ${method} ${path}`,
+  });
+});
+
+it("fails a response that stalls after its first bytes", async () => {
+  const docker = await connect({ bulkMs: 300 }, (_request, response) => response.write("part"));
+  const archive = docker.stream("GET", "/images/a/get").then(text);
+  await expect(archive).rejects.toThrow("silent");
+});
+
+it("gives a stop its container's grace period", async () => {
+  const docker = await connect({ changeMs: 20 }, (_request, response) => {
+    setTimeout(() => response.end(), 100);
+  });
+  for (const StopTimeout of [undefined, 600, -1, 2 ** 31]) {
+    const graceMs = graceMsOf(dockerContainer("shop/db", { Config: { StopTimeout } }));
+    await expect(docker.call("POST", "/containers/a/stop", { graceMs })).resolves.toBeUndefined();
+  }
+});
