@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import { chmodSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -6,6 +7,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { dockerContainer } from "../../../test/docker-container.js";
 import { folderWith } from "../../../test/folder.js";
 import { DockerClient } from "./client.js";
+import { dockerCompose } from "./compose.js";
 import { graceMsOf } from "./time-limits.js";
 
 const NEVER = 600_000;
@@ -45,4 +47,15 @@ it("gives a stop its container's grace period", async () => {
     const graceMs = graceMsOf(dockerContainer("shop/db", { Config: { StopTimeout } }));
     await expect(docker.call("POST", "/containers/a/stop", { graceMs })).resolves.toBeUndefined();
   }
+});
+
+it("kills a silent Compose with the programs that it has started", async () => {
+  const directory = folderWith({ docker: "#!/bin/sh\nsleep 600 &\nwait\n" });
+  chmodSync(join(directory, "docker"), 0o755);
+  const docker = await connect({ bulkMs: 100 }, () => undefined);
+  const options = { name: "shop", directory, files: [], envFiles: [], profiles: [] };
+  const environment = { PATH: `${directory}:${process.env.PATH}` };
+  await expect(dockerCompose(docker, options, environment, ["up"])).rejects.toThrow(
+    "silent for 0.1 s during docker compose up for project shop",
+  );
 });

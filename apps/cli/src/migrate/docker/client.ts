@@ -21,6 +21,9 @@ const NOT_FOUND = "docker-not-found";
 export const INVALID = "docker-invalid";
 const CODES: Readonly<Record<number, string>> = { 400: INVALID, 404: NOT_FOUND };
 
+/** The network with which a move tries addresses. It is fixed, so that a trial removes an interrupted one. */
+export const TRIAL_NETWORK = "flotilla-migrate-trial";
+
 /** Options of one request. */
 export interface DockerRequest {
   readonly query?: Readonly<Record<string, string>>;
@@ -47,11 +50,11 @@ export function dockerSocketOf(environment: Environment): string {
 /** A client of the Engine API. Its paths have no version, so each Docker answers in its own. */
 export class DockerClient {
   readonly socket: string;
-  readonly #limits: SilenceLimits;
+  readonly limits: SilenceLimits;
 
   constructor(socket: string, limits: SilenceLimits = SILENCE_LIMITS) {
     this.socket = socket;
-    this.#limits = limits;
+    this.limits = limits;
   }
 
   /**
@@ -122,8 +125,9 @@ export class DockerClient {
     return Volumes ?? [];
   }
 
-  networks(): Promise<DockerNetwork[]> {
-    return this.json("GET", "/networks");
+  async networks(): Promise<DockerNetwork[]> {
+    const all = await this.json<DockerNetwork[]>("GET", "/networks");
+    return all.filter(({ Name }) => Name !== TRIAL_NETWORK);
   }
 
   async #find<T>(path: string): Promise<T | undefined> {
@@ -137,7 +141,7 @@ export class DockerClient {
 
   #send(method: string, path: string, options: DockerRequest): Promise<IncomingMessage> {
     const { query, body, archive, graceMs = 0, signal } = options;
-    const limitMs = Math.min(silenceLimitOf(method, path, this.#limits) + graceMs, TIMER_MS_MAX);
+    const limitMs = Math.min(silenceLimitOf(method, path, this.limits) + graceMs, TIMER_MS_MAX);
     return new Promise((resolve, reject) => {
       const outgoing = request({
         socketPath: this.socket,

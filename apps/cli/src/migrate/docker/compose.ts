@@ -1,14 +1,15 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { homedir } from "node:os";
-import { text } from "node:stream/consumers";
 import { messageOf } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
 import type { ProjectOptions } from "../journal/records.js";
 import type { DockerClient } from "./client.js";
+import { silenceError } from "./time-limits.js";
 
 const SHOWN_LINES = 5;
+const KEPT_CHARACTERS = 16_384;
 
 /** Runs `docker compose` for a project. Only its own containers satisfy a later `docker compose up`. */
 export async function dockerCompose(
@@ -39,13 +40,26 @@ export async function dockerCompose(
     detached: true,
   });
 
+  // Compose reports each step, and is silent while it waits for a health check or a job.
+  let isHung = false;
+  const silence = setTimeout(() => {
+    isHung = true;
+    if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
+  }, docker.limits.bulkMs);
+  let errors = "";
+  child.stderr.setEncoding("utf8").on("data", (chunk: string) => {
+    errors = (errors + chunk).slice(-KEPT_CHARACTERS);
+    silence.refresh();
+  });
+  child.on("close", () => clearTimeout(silence)).on("error", () => clearTimeout(silence));
+
   const failure = `docker compose ${args[0]} failed for project ${name}`;
-  const [errors, [status]] = await Promise.all([text(child.stderr), once(child, "close")]).catch(
-    (cause: unknown) => {
-      const hint = "install Docker's command and its Compose plug-in";
-      throw new CliError(`${failure}: ${messageOf(cause)}`, { hint, cause });
-    },
-  );
+  const [status] = await once(child, "close").catch((cause: unknown) => {
+    const hint = "install Docker's command and its Compose plug-in";
+    throw new CliError(`${failure}: ${messageOf(cause)}`, { hint, cause });
+  });
+  if (isHung)
+    throw silenceError(`docker compose ${args[0]} for project ${name}`, docker.limits.bulkMs);
   if (status !== 0)
     throw new CliError(failure, { details: errors.trim().split("\n").slice(-SHOWN_LINES) });
 }

@@ -88,6 +88,7 @@ function isOn({ NetworkSettings }: DockerContainer, network: string): boolean {
 }
 
 function sharesAddresses(one: DockerNetwork, other: DockerNetwork): boolean {
-  const [first, second] = [subnetOf(one), subnetOf(other)];
-  return first !== undefined && second !== undefined && overlaps(first, second);
+  const subnetsOf = ({ IPAM }: DockerNetwork): string[] =>
+    IPAM.Config?.flatMap(({ Subnet }) => Subnet || []) ?? [];
+  return subnetsOf(one).some((first) => subnetsOf(other).some((second) => overlaps(first, second)));
 }

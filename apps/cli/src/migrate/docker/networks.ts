@@ -5,6 +5,7 @@ import { membersOf } from "../plan/networks.js";
 import type { DockerClient } from "./client.js";
 import { projectOf } from "./labels.js";
 import { type DockerPresent, hasSameSettings, ownNetwork, rivalError } from "./network-owners.js";
+import { addressRequestOf } from "./network-request.js";
 import type { DockerEndpoint, DockerNetwork } from "./types.js";
 
 type Projects = readonly { readonly name: string }[];
@@ -72,7 +73,8 @@ function isInUse({ Name }: DockerNetwork, { containers }: DockerPresent): boolea
 }
 
 function create(docker: DockerClient, network: DockerNetwork): Promise<void> {
-  const { Name, Driver, Internal, Attachable, EnableIPv6, IPAM, Options, Labels } = network;
+  const { Name, Driver, Internal, Attachable, EnableIPv6, Options, Labels } = network;
+  const IPAM = addressRequestOf(network);
   const body = { Name, Driver, Internal, Attachable, EnableIPv6, IPAM, Options, Labels };
   return docker.call("POST", "/networks/create", { body });
 }

@@ -14,22 +14,15 @@ import { refuseCompanions, withCompanions } from "../plan/groups.js";
 import { hostJobRows } from "../plan/host-jobs.js";
 import { type Identities, identityNote, planIdentities } from "../plan/identities.js";
 import { type Inventory, stateRefusals, takeInventory } from "../plan/inventory.js";
-import type { SavedNetwork } from "../plan/networks.js";
-import { planNetworks } from "../plan/networks.js";
+import { type SavedNetwork, planNetworks } from "../plan/networks.js";
 import { leavesFirewallAlone } from "../plan/port-addresses.js";
-import {
-  type Plan,
-  type Row,
-  refusalOfError,
-  refusedIn,
-  rowOfRemark,
-  spaceRow,
-} from "../plan/rows.js";
+import { type Plan, type Row, refusalOfError, refusedIn, rowOfRemark, spaceRow } from "../plan/rows.js";
 import { stayingRows } from "../plan/staying.js";
 import type { Session } from "../session.js";
 import { describe } from "./describe.js";
 import { type Candidate, examine } from "./examine.js";
 import { selectProjects } from "./selection.js";
+import { placementRefusals } from "./placement.js";
 
 /** A move from Docker that has not begun. */
 export interface ArrivalPlan extends Plan {
@@ -86,6 +79,11 @@ export async function planArrival(
   ];
   const staying = new Set([...refusedIn(findings), ...except]);
   findings.push(...refuseCompanions(selection.projects, staying, inventory.ties));
+
+  // Place the remaining projects together.
+  const remaining = examined.candidates.filter(({ moved }) => !refusedIn(findings).has(moved.name));
+  findings.push(...(await placementRefusals(session, remaining, facts)));
+  findings.push(...refuseCompanions(selection.projects, refusedIn(findings), inventory.ties));
 
   // Keep the projects that nothing has refused.
   const refused = refusedIn(findings);

@@ -3,6 +3,7 @@ import { migrateDirectory } from "@flotilla/deploy/internal/light";
 import { reserveAtBoot } from "../boot-routes.js";
 import { planCreation } from "../cluster/projects.js";
 import type { VolumeTransfer } from "../data/index.js";
+import { requireRestorable } from "../docker/network-request.js";
 import { importImages } from "../images/index.js";
 import { storeFiles } from "../journal/as-run.js";
 import { type Arrival, type MovedProject, newMoveId, savedContainer } from "../journal/records.js";
@@ -50,6 +51,8 @@ export async function prepareArrival(
   move: Arrival,
   transfer: VolumeTransfer,
 ): Promise<EarlyPlans> {
+  await requireRestorable(session.docker, move.networks);
+
   await beginStep(session, move, "images", "Importing the images that Docker runs");
   const images = await importImages(session, plan.images);
   const plannable = plan.candidates

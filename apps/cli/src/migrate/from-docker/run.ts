@@ -20,7 +20,7 @@ import { resumeDeparture } from "../to-docker/run.js";
 import type { ArrivalPlan } from "./plan.js";
 import { type EarlyPlans, newArrival, prepareArrival } from "./prepare.js";
 import { restartedContainers, switchToFlotilla } from "./switch.js";
-import { requireNoRival, requireRoomToUndo } from "./way-back.js";
+import { requireWayBack } from "./way-back.js";
 
 /** Carries out a plan. If the switch fails, the projects return to Docker. */
 export async function runArrival(session: Session, plan: ArrivalPlan): Promise<void> {
@@ -69,8 +69,7 @@ export async function undoArrival(
   move: Arrival,
   failure?: readonly string[],
 ): Promise<void> {
-  await requireRoomToUndo(session, move, failure);
-  await requireNoRival(session, move, failure);
+  await requireWayBack(session, move, failure);
   // The networks of earlier moves stay in Flotilla.
   const ownNetworks = move.networks.map(({ network }) => network.Name);
   const projects: LeavingProject[] = [];

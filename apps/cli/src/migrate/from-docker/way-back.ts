@@ -1,9 +1,22 @@
 import { CliError } from "../../errors.js";
 import { noRoomError, planSpace } from "../data/index.js";
+import { existingContainers } from "../docker/lifecycle.js";
 import { rivalError } from "../docker/network-owners.js";
 import { readPresent } from "../docker/networks.js";
+import { findStartProblems, type Start, type StartProblem } from "../docker/start-problems.js";
 import { type Arrival, hasReached } from "../journal/records.js";
 import type { Sides } from "../sides.js";
+
+/** Throws if an undo would stop the projects in Flotilla, and then fail. It changes nothing. */
+export async function requireWayBack(
+  sides: Sides,
+  move: Arrival,
+  failure: readonly string[] = [],
+): Promise<void> {
+  await requireRoomToUndo(sides, move, failure);
+  await requireNoRival(sides, move, failure);
+  await requireStartable(sides, move, failure);
+}
 
 /** Throws if an undo would stop Flotilla's containers, and then lack the space to give Docker their data. */
 export async function requireRoomToUndo(
@@ -25,7 +38,7 @@ export async function requireRoomToUndo(
 }
 
 /** Throws if an undo would stop the projects, and then find that Docker cannot restore their networks. */
-export async function requireNoRival(
+async function requireNoRival(
   { docker }: Sides,
   { networks, projects }: Arrival,
   failure: readonly string[] = [],
@@ -38,4 +51,36 @@ export async function requireNoRival(
     details: failure,
     hint: `${rival.hint}; then flotilla migrate to-docker goes back, and from-docker continues`,
   });
+}
+
+/** Throws if Docker could not start a container. Before Flotilla runs any, even a partial undo is the better outcome. */
+async function requireStartable(
+  sides: Sides,
+  move: Arrival,
+  failure: readonly string[],
+): Promise<void> {
+  if (!hasReached(move, "start")) return;
+
+  // If an engine does not answer, the undo reports that.
+  const problems = await findUndoProblems(sides, move).catch(() => []);
+  if (problems.length === 0) return;
+  throw new CliError("cannot undo the move, so the projects stay in Flotilla, unverified", {
+    details: [...failure, ...problems.map(({ text }) => `in Docker, ${text}`)],
+    hint: "fix that; then flotilla migrate to-docker goes back, and from-docker verifies again",
+  });
+}
+
+async function findUndoProblems(
+  sides: Sides,
+  { projects, networks }: Arrival,
+): Promise<StartProblem[]> {
+  const starts: Start[] = [];
+  for (const { name, containers } of projects) {
+    const ran = containers.filter(({ wasRunning }) => wasRunning);
+    const existing = await existingContainers(sides.docker, ran);
+    starts.push(...existing.map((container) => ({ project: name, container })));
+  }
+  const names = projects.map(({ name }) => name);
+  const restored = networks.map(({ network }) => network);
+  return findStartProblems(sides, starts, names, restored);
 }

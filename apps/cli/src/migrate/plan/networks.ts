@@ -104,13 +104,15 @@ export function membersOf(
   return Object.fromEntries(entries.filter(([, endpoint]) => endpoint !== undefined));
 }
 
-/** Tells whether two IPv4 subnets have an address in common. */
+/** Tells whether two subnets have an address in common. */
 export function overlaps(a: string, b: string): boolean {
+  const family = a.includes(":") ? "ipv6" : "ipv4";
+  if (a.includes(":") !== b.includes(":")) return false;
   const contains = (outer: string, inner: string): boolean => {
     const [address = "", bits] = outer.split("/");
     const list = new BlockList();
-    list.addSubnet(address, Number(bits));
-    return list.check(inner.replace(/\/.*/, ""));
+    list.addSubnet(address, Number(bits), family);
+    return list.check(inner.replace(/\/.*/, ""), family);
   };
   return contains(a, b) || contains(b, a);
 }

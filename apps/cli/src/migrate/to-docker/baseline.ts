@@ -27,7 +27,8 @@ export async function recordFlotilla(
   return recordBaseline(session, "to-docker", pairs, journal.state.networks);
 }
 
-function asDocker(details: Detailed): DockerContainer {
+/** Describes a container of Flotilla as Docker would before its start. */
+export function asDocker(details: Detailed): DockerContainer {
   // A running container would also show the ports that were chosen at random, which Docker need not keep.
   const inspection = inspectContainer({ ...details, dockerState: "created" });
   // Secrets and configs have no source on the server.

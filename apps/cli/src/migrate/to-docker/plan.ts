@@ -37,6 +37,8 @@ import type { Session } from "../session.js";
 import { pairDeployed } from "../sides.js";
 import { type Examined, examine } from "./examine.js";
 import { networkRefusals } from "./networks.js";
+import { startRefusals } from "./start-refusals.js";
+import { subnetRefusals } from "./subnets.js";
 
 const LAYER_NOTE = note(
   "all",
@@ -98,13 +100,17 @@ export async function planDeparture(
     findings.push(...anonymous.remarks.map(rowOfRemark));
   }
 
-  // A refused project's networks stay in Docker as they are, and can become the rivals of others.
+  // A refused project's networks and ports stay as they are, and can become the rivals of others.
   let leaving = [...new Set(creationRounds(examined).flat())];
   let refusals: Row[];
   do {
     findings.push(...refuseCompanions(selection.projects, refusedIn(findings), ties));
     leaving = leaving.filter(({ name }) => !refusedIn(findings).has(name));
-    refusals = await networkRefusals(session, leaving);
+    refusals = [
+      ...(await networkRefusals(session, leaving)),
+      ...(await subnetRefusals(session, leaving)),
+      ...(await startRefusals(session, leaving, containersOf)),
+    ];
     findings.push(...refusals);
   } while (refusals.length > 0);
 

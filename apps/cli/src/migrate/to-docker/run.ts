@@ -3,6 +3,7 @@ import { allSettled } from "../all-settled.js";
 import { reclaimSubnets } from "../cluster/networks.js";
 import { startProject, unitsOf } from "../cluster/projects.js";
 import { VolumeTransfer } from "../data/index.js";
+import { requireRestorable } from "../docker/network-request.js";
 import { noteNewMembers, readPresent, removeNetworks } from "../docker/networks.js";
 import { failureLines } from "../failure.js";
 import { exportImages, settleSharedTags } from "../images/index.js";
@@ -53,6 +54,8 @@ export async function resumeDeparture(session: Session, move: Departure): Promis
 }
 
 async function prepare(session: Session, move: Departure, transfer: VolumeTransfer): Promise<void> {
+  await requireRestorable(session.docker, networksOf(session.journal.state, move.projects));
+
   await beginStep(session, move, "images", "Giving Docker the images that Flotilla runs");
   for (const project of move.projects.filter(({ recreation }) => recreation)) {
     move.kept = [...move.kept, ...(await keepLayers(session, project, move.id))];
