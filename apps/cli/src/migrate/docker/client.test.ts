@@ -14,7 +14,7 @@ const NEVER = 600_000;
 
 /** Returns a client with these limits, of a Docker that answers with this handler. */
 async function connect(limits, handler) {
-  const socket = join(folderWith({}), "docker.sock");
+  const socket = join(folderWith({ empty: "" }), "docker.sock");
   const server = createServer(handler).listen(socket);
   onTestFinished(() => void server.close().closeAllConnections());
   await once(server, "listening");
