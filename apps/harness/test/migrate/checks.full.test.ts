@@ -35,8 +35,8 @@ describe.runIf(canRunLightServer)("the checks before a switch", LONG, () => {
       /port 8080\/tcp.* used by new-web/,
     );
 
-    // Docker does not notice Flotilla's port, and creates a container without looking for its GPU.
-    await server.dockerUp("rival", web("rival", { ports: ["8080:80"] }));
+    // Docker does not notice Flotilla's IPv4 port, and creates a container without looking for its GPU.
+    await server.dockerUp("rival", web("rival", { ports: ["0.0.0.0:8080:80"] }));
     server.write({
       "gpu/compose.yaml": web("gpu", { gpus: "all" }),
       "large/compose.yaml": web("large", {
@@ -108,7 +108,7 @@ describe.runIf(canRunLightServer)("the checks before a switch", LONG, () => {
     await expectRefusal(/8001\/tcp is used by a program of the host.*needs \/srv\/shop\/settings/s);
     await server.sh(`${release}; mv shop/away shop/settings`);
 
-    await server.sh(`docker run -d --name other -p 8001:80 ${NOTES} sleep 1d`);
+    await server.sh(`docker run -d --name other -p 0.0.0.0:8001:80 ${NOTES} sleep 1d`);
     await expectRefusal(/8001\/tcp is used by Docker's container other/);
     await server.sh("docker rm -f other");
 
@@ -128,7 +128,7 @@ describe.runIf(canRunLightServer)("the checks before a switch", LONG, () => {
 
     // New containers need their names and ports too.
     await server.sh(`${migrate("from-docker")}; docker rm shop-web-1
-      docker run -d --network bridge --name shop-web-1 -p 8001:80 ${NOTES} sleep 1d`);
+      docker run -d --network bridge --name shop-web-1 -p 0.0.0.0:8001:80 ${NOTES} sleep 1d`);
     await expectRefusal(/another container with the name shop-web-1.*8001\/tcp is used by Docker/s);
     await server.sh(`docker rename shop-web-1 other; docker kill other; ${migrate("to-docker")}`);
     expect(runningNotes(server)).toEqual(["shop"]);

@@ -14,15 +14,22 @@ import { refuseCompanions, withCompanions } from "../plan/groups.js";
 import { hostJobRows } from "../plan/host-jobs.js";
 import { type Identities, identityNote, planIdentities } from "../plan/identities.js";
 import { type Inventory, stateRefusals, takeInventory } from "../plan/inventory.js";
-import { type SavedNetwork, planNetworks } from "../plan/networks.js";
+import { planNetworks, type SavedNetwork } from "../plan/networks.js";
 import { leavesFirewallAlone } from "../plan/port-addresses.js";
-import { type Plan, type Row, refusalOfError, refusedIn, rowOfRemark, spaceRow } from "../plan/rows.js";
+import {
+  type Plan,
+  type Row,
+  refusalOfError,
+  refusedIn,
+  rowOfRemark,
+  spaceRow,
+} from "../plan/rows.js";
 import { stayingRows } from "../plan/staying.js";
 import type { Session } from "../session.js";
 import { describe } from "./describe.js";
 import { type Candidate, examine } from "./examine.js";
-import { selectProjects } from "./selection.js";
 import { placementRefusals } from "./placement.js";
+import { selectProjects } from "./selection.js";
 
 /** A move from Docker that has not begun. */
 export interface ArrivalPlan extends Plan {
