@@ -6,8 +6,9 @@ import { onInterrupt } from "../local-process/on-interrupt.js";
 import type { Invocation } from "../projects/invocation.js";
 import { projectOfUnit } from "./cluster/projects.js";
 import { noRoomError } from "./data/index.js";
-import { planArrival } from "./from-docker/plan.js";
+import { movedProjects, planArrival } from "./from-docker/plan.js";
 import { isSuperseded, resumeArrival, runArrival, undoArrival } from "./from-docker/run.js";
+import { planRepair, runRepair } from "./guard/repair.js";
 import { lockDirectory } from "./journal/lock.js";
 import { isSwitching, type Move } from "./journal/records.js";
 import { type Plan, type Row, refusedIn } from "./plan/rows.js";
@@ -64,12 +65,28 @@ export async function moveProjects(
 
   const unfinished = await unfinishedSwitch(session, dryRun);
   if (unfinished) return await resume(session, unfinished, request);
+  if (direction === "from-docker") await repairGuard(session, request);
   return direction === "from-docker"
     ? await planAndRun(session, request, {
         plan: (one, names) => planArrival(one, names, request.except),
         run: runArrival,
       })
     : await planAndRun(session, request, { plan: planDeparture, run: runDeparture });
+}
+
+/** Gives the projects that have moved earlier the guard, if they lack a part of it. */
+async function repairGuard(
+  session: Session,
+  { dryRun, showPlan, requireConsent }: MoveRequest,
+): Promise<void> {
+  if (session.journal.state.projects.length === 0) return;
+  const moved = await movedProjects(session, await session.docker.containers());
+  const repair = await planRepair(session, moved);
+  if (repair === undefined) return;
+  await showPlan(repair.rows);
+  if (dryRun) return;
+  await requireConsent();
+  await runRepair(session, repair);
 }
 
 async function planAndRun<P extends Plan>(

@@ -67,7 +67,7 @@ describe.runIf(canRunLightServer)("a failed verification", LONG, () => {
     const web = notes("shop", { command, ports: ["8002:81", "80"] });
     await server.dockerUp("shop", { services: { web } });
     await server.sh(`${migrate("from-docker")}
-      docker compose -p shop down --volumes
+      FLOTILLA_GUARD=off docker compose -p shop down --volumes
       flotilla compose -p shop exec -T web touch /site/index.html`);
 
     const output = await server.fails(migrate("to-docker"));

@@ -28,10 +28,20 @@ export const IMAGE_STORES = {
 /** The directories that Docker's programs take from their own tree, or must not write to. */
 const REPLACED = "/opt /etc/alternatives /usr";
 
-/** Puts the server's state on its disk. dockerd pauses if /sys lacks its links. */
+/**
+ * Puts the server's state on its disk, with the guard's files, which must not reach the host's /usr.
+ * dockerd pauses if /sys lacks its links.
+ */
 const MOUNT = `mkdir -p "$0/home"
 for d in /var/lib /srv; do mkdir -p "$0$d"; mount --bind "$0$d" $d; done
-for d in ${REPLACED}; do mount --bind $d $d; done
+for d in ${REPLACED}; do mount --rbind $d $d; done
+for d in /usr/local /usr/bin; do
+  mkdir -p "$0$d/upper" "$0$d/work"
+  mount -t overlay -o "lowerdir=$d,upperdir=$0$d/upper,workdir=$0$d/work" overlay $d
+done
+mkdir /run/local; mount --bind /usr/local /run/local
+touch /run/node; mount --bind '${process.execPath}' /run/node
+[ ! -d /root/.docker ] || mount -t tmpfs tmpfs /root/.docker
 echo 'nameserver 127.0.0.1' >/run/resolv.conf
 mount --bind /run/resolv.conf /etc/resolv.conf
 mkdir /run/sys
@@ -39,11 +49,16 @@ mount -t sysfs sysfs /run/sys
 for d in /sys/class/net /sys/devices/virtual/net; do mount --bind /run$d $d; done
 mount --make-rshared /`;
 
-/** Runs a program with the libraries of Docker's tree. Its later mounts still reach the machine. */
+/**
+ * Runs a program with the libraries of Docker's tree. Its later mounts still reach the machine.
+ * It keeps the machine's /usr/local and /run/node, so that the guard's plug-in can run `flotilla`.
+ */
 const inDockerTree = (program: string) => `exec unshare --mount --propagation unchanged sh -ec '
 for d in ${REPLACED}; do mount --make-private $d; done
 mount -t tmpfs tmpfs /opt
 for d in /etc/alternatives /usr; do mount --bind "$0$d" $d; done
+mount --make-private /usr
+mount --bind /run/local /usr/local
 PATH=/usr/sbin:/usr/bin exec ${program} "$@"' '${DOCKER_ROOT}' "$@"`;
 
 interface LightServerOptions {
@@ -137,7 +152,7 @@ export class LightServer extends Server {
     const commands = {
       docker: inDockerTree("docker"),
       dockerd: inDockerTree("dockerd"),
-      flotilla: `exec '${process.execPath}' '${FLOTILLA}' "$@"`,
+      flotilla: `exec /run/node '${FLOTILLA}' "$@"`,
     };
     mkdirSync(join(this.scratch, "bin"));
     for (const [name, script] of Object.entries(commands)) {

@@ -163,7 +163,8 @@ describe.runIf(canRunLightServer)("two engines on one directory", LONG, () => {
     const isReported = async () =>
       (await server.attempt("flotilla doctor")).output.includes("/srv/shop/data");
     expect(await isReported()).toBe(false);
-    await server.sh("cd shop; docker compose up -d --force-recreate");
+    await server.sh(`cd shop; docker network rm shop_default
+      FLOTILLA_GUARD=off docker compose up -d --force-recreate`);
     await waitFor("doctor's report", isReported, { intervalMs: 2_000 });
   });
 });

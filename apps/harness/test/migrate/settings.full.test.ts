@@ -66,7 +66,7 @@ it.runIf(canRunLightServer)(
     await expectKept("docker compose -p shop");
 
     // The way back also works after the command that frees Docker's space.
-    const [freeSpace] = /docker compose -p shop down .*/.exec(
+    const [freeSpace] = /FLOTILLA_GUARD=off docker compose -p shop down .*/.exec(
       await server.sh(migrate("from-docker")),
     );
     await server.sh(freeSpace);

@@ -50,7 +50,8 @@ describe.runIf(canRunLightServer)("a moved network", LONG, () => {
       await subnetOf(server, "shop_default"),
     ];
     const before = await subnets();
-    await server.sh(`${migrate("from-docker")}; flotilla compose -p shop stop`);
+    await server.sh(`${migrate("from-docker")}; flotilla compose -p shop stop
+      docker network rm proxy shop_default`);
 
     const strangers = [
       ["docker network create proxy", /another network with the name proxy/],
@@ -69,7 +70,7 @@ describe.runIf(canRunLightServer)("a moved network", LONG, () => {
 
     // The project's own network is no stranger's, although Compose has given it another subnet.
     await server.sh(`cd shop; flotilla compose start; docker network create proxy
-      docker compose create --force-recreate; docker network rm proxy`);
+      FLOTILLA_GUARD=off docker compose create --force-recreate; docker network rm proxy`);
     expect(await subnetOf(server, "shop_default")).not.toBe(before[1]);
     await server.sh(migrate("to-docker"));
     expect(await subnets()).toEqual(before);
@@ -83,7 +84,7 @@ describe.runIf(canRunLightServer)("a moved network", LONG, () => {
     await server.dockerUp("blog", { services: { web: notes("blog") } });
     const subnet = await subnetOf(server, "shop_default");
     await server.sh(migrate("from-docker"));
-    await server.sh(`flotilla compose -p shop stop
+    await server.sh(`flotilla compose -p shop stop; docker network rm blog_default
       docker network create --subnet ${subnet} --label com.docker.compose.project=blog blog_default`);
 
     const refusal = await server.fails("flotilla migrate to-docker --yes shop");

@@ -45,6 +45,7 @@ export const FINDING_CODES = {
     "writes-in-hidden-copy": "A container has written to a copy of a path that is used in place.",
     "also-runs-in-docker":
       "Docker runs a container of a project that Flotilla runs too, and both write data.",
+    "docker-guard-missing": "Nothing keeps Docker from starting a project that has moved from it.",
     "volume-missing": "A volume's directory is gone.",
     "volume-orphaned": "No unit uses a volume.",
     "volume-move-failed": "A move was abandoned within the last hour.",

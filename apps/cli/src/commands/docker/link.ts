@@ -1,14 +1,11 @@
-import { spawnSync } from "node:child_process";
 import { lstat, readFile, writeFile } from "node:fs/promises";
-import { delimiter, isAbsolute, join, resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { makeDirectories } from "@flotilla/internal/node";
 import { CliError } from "../../errors.js";
-import type { Environment } from "../../options/global-options.js";
+import { ownProgram, quoted } from "../../local-process/own-program.js";
 import type { Verb } from "./verb.js";
 
 const PROGRAMS = { docker: ["docker"], "docker-compose": ["docker", "compose"] } as const;
-
-const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
 
 /** `flotilla docker link`. It writes both programs or neither, and replaces no file. */
 export const link: Verb = async ({ context: { output }, command, environment }, [given = ""]) => {
@@ -38,13 +35,3 @@ export const link: Verb = async ({ context: { output }, command, environment }, 
       `  export PATH=${quoted(directory)}:"$PATH"\n`,
   );
 };
-
-/** Prefers the `flotilla` on the PATH, whose path survives an update, unless it is too old. */
-function ownProgram(environment: Environment): string[] {
-  const installed = (environment["PATH"] ?? "")
-    .split(delimiter)
-    .filter(isAbsolute)
-    .map((directory) => join(directory, "flotilla"))
-    .find((path) => spawnSync(path, ["docker", "--version"], { stdio: "ignore" }).status === 0);
-  return installed ? [installed] : [process.execPath, process.argv[1] ?? ""];
-}

@@ -2,6 +2,7 @@ import { type IncomingMessage, request } from "node:http";
 import { json, text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
+import { BLOCK_LABEL } from "@flotilla/internal/docker-guard";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
 import { SILENCE_LIMITS, type SilenceLimits, silenceError, silenceLimitOf } from "./time-limits.js";
@@ -125,9 +126,12 @@ export class DockerClient {
     return Volumes ?? [];
   }
 
+  /** Lists the networks, without the guard's blocks, which stand for networks that Docker lacks. */
   async networks(): Promise<DockerNetwork[]> {
     const all = await this.json<DockerNetwork[]>("GET", "/networks");
-    return all.filter(({ Name }) => Name !== TRIAL_NETWORK);
+    return all.filter(
+      ({ Name, Labels }) => Name !== TRIAL_NETWORK && Labels?.[BLOCK_LABEL] === undefined,
+    );
   }
 
   async #find<T>(path: string): Promise<T | undefined> {

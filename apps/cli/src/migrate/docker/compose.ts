@@ -34,6 +34,7 @@ export async function dockerCompose(
       DOCKER_HOST: `unix://${docker.socket}`,
       DOCKER_CONTEXT: undefined,
       COMPOSE_REMOVE_ORPHANS: "false",
+      FLOTILLA_GUARD: "off",
     },
     stdio: ["ignore", "ignore", "pipe"],
     // The terminal's hangup must not reach it.

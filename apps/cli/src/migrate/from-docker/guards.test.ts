@@ -72,7 +72,7 @@ it("names only the moved projects for the cleanup, and spares a volume with Comp
   };
   const earlier = { remembered: { directory: "/var/lib/docker/volumes/tools_stacks/_data/7" } };
   expect(cleanupCommands(move, [earlier])).toEqual([
-    "docker compose -p shop down --volumes --rmi all",
-    "docker compose -p tools down --rmi all  # tools_stacks has Compose files that are in use",
+    "FLOTILLA_GUARD=off docker compose -p shop down --volumes --rmi all",
+    "FLOTILLA_GUARD=off docker compose -p tools down --rmi all  # tools_stacks has Compose files that are in use",
   ]);
 });

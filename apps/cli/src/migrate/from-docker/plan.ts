@@ -8,10 +8,10 @@ import { projectOfUnit } from "../cluster/projects.js";
 import { planSpace, planVolumes, type VolumeMove } from "../data/index.js";
 import { nameOf, projectOf } from "../docker/labels.js";
 import type { DockerContainer, DockerNetwork } from "../docker/types.js";
+import { guardRows } from "../guard/rows.js";
 import { type ImageMove, planImages } from "../images/index.js";
 import type { JournalState } from "../journal/records.js";
 import { refuseCompanions, withCompanions } from "../plan/groups.js";
-import { hostJobRows } from "../plan/host-jobs.js";
 import { type Identities, identityNote, planIdentities } from "../plan/identities.js";
 import { type Inventory, stateRefusals, takeInventory } from "../plan/inventory.js";
 import { planNetworks, type SavedNetwork } from "../plan/networks.js";
@@ -117,10 +117,11 @@ export async function planArrival(
   for (const name of moved)
     rows.push({ action: "stay", subject: name, text: "it has already moved to Flotilla" });
   for (const candidate of candidates) rows.push(...(await describe(docker, candidate, volumes)));
-  if (candidates.length > 0)
-    rows.push(...managers.map(managerRow), ...(await hostJobRows()), spaceRow(space));
+  if (candidates.length > 0) rows.push(...managers.map(managerRow), spaceRow(space));
 
   const projects = candidates.map(({ moved }) => moved.name);
+  const arriving = candidates.map(({ moved }) => moved);
+  if (arriving.length > 0) rows.push(...(await guardRows(session, arriving, networks, containers)));
   const moving = {
     projects,
     containers: candidates.flatMap((candidate) => candidate.pairs.map((pair) => pair.container)),

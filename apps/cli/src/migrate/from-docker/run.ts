@@ -159,10 +159,11 @@ export function cleanupCommands(
   const withFiles = volumes.filter(({ dockerName }) =>
     allMoved.some(({ remembered }) => remembered.directory.includes(`/volumes/${dockerName}/`)),
   );
+  const compose = "FLOTILLA_GUARD=off docker compose";
   return projects.map(({ name }) => {
     const kept = withFiles.find(({ project }) => project === name);
     return kept
-      ? `docker compose -p ${name} down --rmi all  # ${kept.dockerName} has Compose files that are in use`
-      : `docker compose -p ${name} down --volumes --rmi all`;
+      ? `${compose} -p ${name} down --rmi all  # ${kept.dockerName} has Compose files that are in use`
+      : `${compose} -p ${name} down --volumes --rmi all`;
   });
 }

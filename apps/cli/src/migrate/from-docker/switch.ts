@@ -2,7 +2,8 @@
  * The switch from Docker. Its order keeps the two sides from running at once, wherever it is interrupted:
  *
  * 1. Docker's containers lose their restart policies, and stop. No boot starts them after that.
- * 2. The data is copied, and Flotilla's containers are created but not started.
+ * 2. The guard keeps others from starting them. The data is copied, and Flotilla's containers are
+ *    created but not started.
  * 3. The journal records the step `start`. Before it, Docker has the present data; after it, Flotilla.
  */
 import { CliError } from "../../errors.js";
@@ -13,8 +14,10 @@ import { createProject, signatureOf, startProject, stopProject } from "../cluste
 import type { VolumeTransfer } from "../data/index.js";
 import { nameOf } from "../docker/labels.js";
 import { containersOfProjects, existingContainers, retire } from "../docker/lifecycle.js";
-import { removeNetworks } from "../docker/networks.js";
 import type { DockerContainer } from "../docker/types.js";
+import { closeEngine } from "../guard/engine.js";
+import { routeProjects } from "../guard/projects.js";
+import { forgetReturn } from "../guard/returned.js";
 import { remember } from "../journal/folders.js";
 import { type Arrival, hasReached, isSwitching } from "../journal/records.js";
 import { creationRounds } from "../plan/creation-order.js";
@@ -33,14 +36,14 @@ export async function switchToFlotilla(
   transfer: VolumeTransfer,
   plans: EarlyPlans,
 ): Promise<void> {
-  const { api, context, docker } = session;
+  const { api, context } = session;
   if (!hasReached(move, "start")) {
     await stopDocker(session, move);
 
     await beginStep(session, move, "copy-changes", "Copying the last changes");
     const [kept] = await bothSettled(
       transfer.finish(),
-      removeNetworks(docker, move.networks, move.projects),
+      closeEngine(session, move.projects, move.networks),
     );
     move.kept = [...new Set([...move.kept, ...kept])];
 
@@ -61,6 +64,7 @@ export async function switchToFlotilla(
   await forProjects(session, move.projects, ({ name, running, completed }) =>
     startProject(context, name, running, completed),
   );
+  await routeProjects(session, move.projects, "flotilla");
 
   await beginStep(session, move, "verify", "Comparing the services with the record");
   const images = move.projects.flatMap((project) => project.images);
@@ -105,6 +109,7 @@ async function stopDocker(session: Session, move: Arrival): Promise<void> {
   }
 
   await beginStep(session, move, "stop-docker", "Stopping Docker's containers");
+  await routeProjects(session, move.projects, "neither");
   // Someone may have started the containers that an interrupted move had created.
   if (move.hasCreated)
     await allSettled(move.projects, ({ name }) => stopProject(session.context, name));
@@ -175,7 +180,10 @@ async function createProjects(session: Session, move: Arrival, plans: EarlyPlans
   const arriving = journal.state.projects.filter(({ name }) =>
     move.projects.some((project) => project.name === name),
   );
-  for (const project of arriving) await remember(environment, project.remembered);
+  for (const project of arriving) {
+    await remember(environment, project.remembered);
+    await forgetReturn(environment, project.name);
+  }
   await allSettled(arriving, async (project) => {
     project.signature = await signatureOf(api, project.name);
   });

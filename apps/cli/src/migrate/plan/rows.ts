@@ -7,7 +7,7 @@ import { bytes } from "../../output/times.js";
 import type { Space } from "../data/index.js";
 import type { Remark } from "../sides.js";
 
-const ORDER = ["move", "stop", "stay", "refuse", "note", "space"] as const;
+const ORDER = ["move", "stop", "stay", "guard", "refuse", "note", "space"] as const;
 const LISTED_MAX = 5;
 
 /** A line of a plan. */

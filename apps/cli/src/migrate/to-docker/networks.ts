@@ -1,5 +1,6 @@
 import { rivalError } from "../docker/network-owners.js";
 import { readPresent } from "../docker/networks.js";
+import { blockedNames } from "../guard/blocks.js";
 import { networksOf } from "../journal/records.js";
 import { type Row, refusal, refusalOfError } from "../plan/rows.js";
 import type { Session } from "../session.js";
@@ -11,6 +12,7 @@ export async function networkRefusals(
   leaving: readonly Examined[],
 ): Promise<Row[]> {
   const present = await readPresent(docker, leaving);
+  const blocked = await blockedNames(docker);
   const restored = networksOf(journal.state, leaving);
   const available = [
     ...present.networks.map(({ Name }) => Name),
@@ -23,8 +25,10 @@ export async function networkRefusals(
     if (rival) return refusalOfError(project.name, rival);
 
     const missing = project.externalNetworks.filter((name) => !available.includes(name));
-    return missing.map((name) =>
-      refusal(project.name, `Docker has no network ${name}`, `run docker network create ${name}`),
-    );
+    return missing.map((name) => {
+      const unblock = blocked.includes(name) ? `docker network rm ${name}; ` : "";
+      const hint = `run ${unblock}docker network create ${name}`;
+      return refusal(project.name, `Docker has no network ${name}`, hint);
+    });
   });
 }

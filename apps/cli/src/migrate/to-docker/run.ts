@@ -4,22 +4,18 @@ import { reclaimSubnets } from "../cluster/networks.js";
 import { startProject, unitsOf } from "../cluster/projects.js";
 import { VolumeTransfer } from "../data/index.js";
 import { requireRestorable } from "../docker/network-request.js";
-import { noteNewMembers, readPresent, removeNetworks } from "../docker/networks.js";
+import { noteNewMembers, readPresent } from "../docker/networks.js";
 import { failureLines } from "../failure.js";
 import { exportImages, settleSharedTags } from "../images/index.js";
-import {
-  type Departure,
-  hasReached,
-  isSwitching,
-  networksOf,
-  newMoveId,
-} from "../journal/records.js";
+import { type Departure, hasReached, isSwitching, networksOf, newMoveId } from "../journal/records.js";
 import { beginStep, outlastTerminal, type Session } from "../session.js";
 import { verifyMove } from "../verify/index.js";
 import { recordFlotilla } from "./baseline.js";
 import { keepLayers } from "./containers.js";
 import type { DeparturePlan } from "./plan.js";
 import { closeDeparture, involvesFlotilla, startsOf, switchToDocker } from "./switch.js";
+import { closeEngine } from "../guard/engine.js";
+import { rerouteProjects } from "../guard/projects.js";
 
 /** Carries out a plan. If it fails while Flotilla still has the containers, those start again. */
 export async function runDeparture(
@@ -143,10 +139,11 @@ async function restartFlotilla(session: Session, move: Departure): Promise<void>
     const networks = networksOf(journal.state, move.projects);
     noteNewMembers(networks, await readPresent(docker, move.projects));
     await journal.save();
-    await removeNetworks(docker, networks, move.projects);
+    await closeEngine(session, move.projects, networks);
     await reclaimSubnets(api, networks);
   }
   await allSettled(move.projects, ({ name, running }) => startProject(context, name, running));
+  await rerouteProjects(session, move.projects, { from: "neither", to: "flotilla" });
   await journal.endMove();
 }
 

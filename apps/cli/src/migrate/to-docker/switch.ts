@@ -17,6 +17,9 @@ import { VolumeTransfer } from "../data/index.js";
 import { containersOfProjects, retire, revive } from "../docker/lifecycle.js";
 import { noteNewMembers, readPresent, restoreNetworks } from "../docker/networks.js";
 import { restoreSocketSetting } from "../from-docker/socket-access.js";
+import { openEngine } from "../guard/engine.js";
+import { rerouteProjects, routeProjects } from "../guard/projects.js";
+import { recordReturn } from "../guard/returned.js";
 import { forget } from "../journal/folders.js";
 import { type Departure, hasReached, networksOf } from "../journal/records.js";
 import { beginStep, type Session } from "../session.js";
@@ -31,9 +34,11 @@ export async function switchToDocker(
 ): Promise<void> {
   if (!hasReached(move, "remove")) {
     await beginStep(session, move, "stop-flotilla", "Stopping Flotilla's containers");
+    await rerouteProjects(session, move.projects, { from: "flotilla", to: "neither" });
     await stopBothSides(session, move);
 
     await beginStep(session, move, "networks", "Restoring Docker's networks");
+    await openEngine(session, move.projects);
     const networks = networksOf(session.journal.state, move.projects);
     const present = await readPresent(session.docker, move.projects);
     noteNewMembers(networks, present);
@@ -58,6 +63,7 @@ export async function switchToDocker(
 
   await beginStep(session, move, "start", "Starting Docker's containers");
   await forProjects(session, move.projects, (project) => startSuccessors(session, project));
+  await routeProjects(session, move.projects, "docker");
 }
 
 /** Removes the projects from the journal, and starts the managers once no project is left. */
@@ -138,6 +144,7 @@ async function copyChanges(
 
 async function removeFromFlotilla(session: Session, move: Departure): Promise<void> {
   const { api, context, journal } = session;
+  await recordReturn(session, move.projects);
   await forProjects(session, move.projects, async ({ name }) => {
     await removeProject(context, name);
     const grants = journal.state.projects.find((project) => project.name === name)?.grants;

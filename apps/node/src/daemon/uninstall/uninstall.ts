@@ -17,6 +17,7 @@ import { say } from "../setup/report.js";
 import { readSavedSetup } from "../setup/saved-setup.js";
 import { Service, serviceDirectories } from "../setup/service.js";
 import { checkDeletable, deleteData, unmountPool } from "./data.js";
+import { removeDockerGuard } from "./docker-guard.js";
 import { removePrograms } from "./programs.js";
 
 type UninstallCommand = Extract<HostCommand, { type: "uninstall" }>;
@@ -51,6 +52,7 @@ export async function uninstall(
     await removeService(command, given, "", environment);
   }
   await removeSubnetService(command.systemRoot);
+  await removeDockerGuard(command.systemRoot);
   const line = await removePrograms(installation, command.systemRoot, environment);
   if (line !== undefined) say(line);
   if (command.systemRoot === "/") await rm(SET_UP_LOCK, { force: true }).catch(() => undefined);

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { readdir, readFile, readlink, realpath, stat } from "node:fs/promises";
-import { get, type IncomingMessage } from "node:http";
-import { json } from "node:stream/consumers";
+import { request as httpRequest, type IncomingMessage } from "node:http";
+import { text } from "node:stream/consumers";
 
 /** A running container of Docker Compose. */
 export interface DockerContainer {
@@ -30,11 +30,10 @@ const SYSTEM_PATH = /^\/(?:(?:dev|proc|run|sys|var\/run|etc\/localtime|etc\/time
 /** Lists the Compose containers of this machine's Docker. There are none if it does not answer. */
 export async function runningInDocker(runDirectory = "/var/run"): Promise<DockerContainer[]> {
   try {
-    if (!(await isDockerRunning(runDirectory))) return [];
     // Other containers can inherit the project's label from their image, but not this one.
     const filters = JSON.stringify({ label: ["com.docker.compose.oneoff"] });
     const path = `/containers/json?${new URLSearchParams({ filters })}`;
-    return ((await askDocker(runDirectory, path)) as Listed[]).map(describe);
+    return (await askDocker<Listed[]>("GET", path, { runDirectory })).map(describe);
   } catch {
     return [];
   }
@@ -45,10 +44,33 @@ export async function volumesInDocker(
   runDirectory = "/var/run",
   dataDirectory = "/var/lib/docker",
 ): Promise<string[]> {
-  const isRunning = await isDockerRunning(runDirectory).catch(() => false);
-  const answer = isRunning ? await askDocker(runDirectory, "/volumes").catch(() => ({})) : {};
+  const answer = await askDocker("GET", "/volumes", { runDirectory }).catch(() => ({}));
   const { Volumes } = answer as { readonly Volumes?: readonly { readonly Name: string }[] | null };
   return Volumes?.map(({ Name }) => Name) ?? readdir(`${dataDirectory}/volumes`).catch(() => []);
+}
+
+/** Returns the answer to a request of the Engine API. Throws if Docker is stopped, or refuses it. */
+export async function askDocker<T>(
+  method: string,
+  path: string,
+  { body, runDirectory = "/var/run" }: { body?: object; runDirectory?: string } = {},
+): Promise<T> {
+  if (!(await isDockerRunning(runDirectory))) throw new Error("Docker is not running");
+  const request = httpRequest({
+    socketPath: `${runDirectory}/docker.sock`,
+    method,
+    path,
+    headers: { "content-type": "application/json" },
+    agent: false,
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  }).on("error", () => undefined);
+  request.end(body && JSON.stringify(body));
+
+  const [response] = (await once(request, "response")) as [IncomingMessage];
+  const answer = await text(response);
+  if ((response.statusCode ?? 500) >= 400)
+    throw new Error(`Docker refused ${method} ${path}: ${answer.trim()}`);
+  return JSON.parse(answer || "null") as T;
 }
 
 /** Returns the first of these paths that a container writes to, or above or below. */
@@ -62,17 +84,6 @@ export async function pathWrittenBy(
     }
   }
   return undefined;
-}
-
-async function askDocker(runDirectory: string, path: string): Promise<unknown> {
-  const request = get({
-    socketPath: `${runDirectory}/docker.sock`,
-    path,
-    agent: false,
-    signal: AbortSignal.timeout(TIMEOUT_MS),
-  }).on("error", () => undefined);
-  const [response] = (await once(request, "response")) as [IncomingMessage];
-  return json(response);
 }
 
 /** A connection to the socket would make systemd start a stopped Docker, and its containers. */

@@ -3,12 +3,7 @@
 import { join } from "node:path";
 import { deleteOp } from "../../state/writes/registry.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
-import {
-  PROJECT_LEFTOVERS,
-  type ProjectLeftovers,
-  type Projects,
-  projectsFeature,
-} from "../projects/index.js";
+import { PROJECT_LEFTOVERS, type ProjectLeftovers, type Projects, projectsFeature } from "../projects/index.js";
 import { volumesFeature } from "../volumes/index.js";
 import { dockerVolumeRoutes } from "./docker-volumes.js";
 import { dockerWriterFindings, dockerWriterRoutes } from "./docker-writers.js";
@@ -20,7 +15,9 @@ import { overrideRoutes } from "./override-routes.js";
 import { LOCAL_PATH_KINDS } from "./records.js";
 import { projectPathRoutes } from "./routes.js";
 import { uploadWriteRoutes } from "./upload-writes.js";
+import { guardFindings } from "./docker-guard.js";
 
+export { removeGuardFromDocker } from "./docker-guard.js";
 export { overridesOf } from "./overrides.js";
 
 interface Needs extends Readonly<Record<string, Feature>> {
@@ -45,6 +42,7 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
           ...(await hiddenWriteFindings(context, signal)),
           ...(await missingOverrideFindings(context)),
           ...(await dockerWriterFindings(context)),
+          ...(await guardFindings(context)),
         ],
       },
       start({ router }) {

@@ -1,5 +1,6 @@
 import { reportFailure, runUp, type Up } from "@flotilla/deploy/internal";
 import { interruptibly } from "../../../local-process/on-interrupt.js";
+import { refuseReturned } from "../../../migrate/guard/returned.js";
 import { deployContext } from "../../../projects/deploy-context.js";
 import { type Invocation, loadWithSelection, projectNameOf } from "../../../projects/invocation.js";
 import { warnOfOtherDirectory } from "../../../projects/source/other-directory.js";
@@ -48,6 +49,7 @@ async function parse(
     const settings = settingsOf(options);
     const selection = await loadWithSelection(invocation, names);
     await warnOfOtherDirectory(invocation, selection.project);
+    await refuseReturned(invocation, selection.project);
     return { selection, settings, beganMs };
   } catch (error) {
     const failed = { findProject: () => projectNameOf(invocation), services: names, error };

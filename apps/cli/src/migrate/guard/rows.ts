@@ -1,0 +1,58 @@
+// The plan's rows for the guard: what it installs, what it cannot stop, and the jobs that are affected.
+import { existsSync } from "node:fs";
+import { originalOf, readWrapper, wrapperPaths } from "@flotilla/internal/docker-guard";
+import { nameOf, projectOf } from "../docker/labels.js";
+import type { DockerContainer } from "../docker/types.js";
+import type { MovedProject } from "../journal/records.js";
+import { hostJobRows } from "../plan/host-jobs/index.js";
+import { isOneOff } from "../plan/inventory.js";
+import type { SavedNetwork } from "../plan/networks.js";
+import { note, type Row, someOf } from "../plan/rows.js";
+import type { Session } from "../session.js";
+import { escapesBlocks } from "./old-containers.js";
+import { wrappablePaths } from "./projects.js";
+
+const SUBJECT = "this server";
+
+/** Describes the guard of these projects and their networks. `all` has Docker's containers. */
+export async function guardRows(
+  session: Session,
+  projects: readonly MovedProject[],
+  networks: readonly SavedNetwork[],
+  all: readonly DockerContainer[],
+): Promise<Row[]> {
+  const wrappable = await wrappablePaths(session);
+  const rows: Row[] = [];
+  for (const path of wrapperPaths())
+    rows.push(wrappable.includes(path) ? await wrapperRow(path) : unwrappedRow(path));
+
+  const names = networks.map(({ network }) => network.Name);
+  if (names.length > 0) {
+    const text = `Docker gets empty networks named ${someOf(names)}, on which no container can start`;
+    rows.push({ action: "guard", subject: SUBJECT, text });
+  }
+
+  const blocked = [...session.journal.state.networks, ...networks];
+  for (const { name } of projects) {
+    const own = all.filter((container) => projectOf(container) === name && !isOneOff(container));
+    const exposed = own.filter((container) => escapesBlocks(container, blocked)).map(nameOf);
+    if (exposed.length === 0) continue;
+    const text = `no moved network blocks ${someOf(exposed)}, so docker run or another Compose, as in a user's ~/.docker or a container, can create a second one`;
+    rows.push(note(name, text, "flotilla doctor reports a second container of Compose"));
+  }
+
+  const dockerRoot = session.info.DockerRootDir;
+  return [...rows, ...(await hostJobRows({ projects, containers: all, dockerRoot }))];
+}
+
+async function wrapperRow(path: string): Promise<Row> {
+  const isTaken = existsSync(path) && (await readWrapper(path)) === undefined;
+  const kept = isTaken ? `; the present program is kept as ${originalOf(path)}` : "";
+  const text = `${path} will send Compose commands for moved projects to Flotilla${kept}`;
+  return { action: "guard", subject: SUBJECT, text };
+}
+
+function unwrappedRow(path: string): Row {
+  const text = `the move cannot write ${path}, so Compose commands will not reach Flotilla`;
+  return note(SUBJECT, text, "write flotilla compose in your scripts");
+}

@@ -1,0 +1,181 @@
+import { spawnSync } from "node:child_process";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { removeWrappers, wrapperPaths } from "@flotilla/internal/docker-guard";
+import { beforeEach, describe, expect, it } from "vitest";
+import { writeWrapper } from "./wrappers.js";
+
+/** It prints its name and arguments. Its `config` names the project as the first file does. */
+const recorder = (name) => `#!/bin/sh
+case " $* " in *" -f - config "*) exec cat ;; *" config "*) exec cat compose.yaml ;; esac
+printf '%s' ${name}; printf ' [%s]' "$@"; echo
+[ -z "$ECHO" ] || { cat; echo "$name$FLOTILLA_ENDPOINT$FLOTILLA_CONTEXT"; }
+exit "\${CODE:-0}"
+`;
+
+let root: string;
+let plugin: string;
+
+function write(path, text) {
+  mkdirSync(dirname(join(root, path)), { recursive: true });
+  writeFileSync(join(root, path), text, { mode: 0o755 });
+}
+
+async function install(settings = {}) {
+  for (const path of wrapperPaths(root)) {
+    await writeWrapper(path, {
+      moved: ["shop", "my-blog"],
+      moving: ["wiki"],
+      dockerSocket: "/run/docker.sock",
+      program: [join(root, "it's flotilla")],
+      endpoint: `unix://${root}/api.sock`,
+      ...settings,
+    });
+  }
+}
+
+/** Runs a shell command in which `docker` calls the plug-in as Docker does. */
+function sh(command) {
+  const env = { PATH: `${root}/bin:${root}/usr/bin:/usr/bin:/bin` };
+  const { status, stdout, stderr } = spawnSync("sh", ["-c", command], {
+    cwd: root,
+    env,
+    input: "",
+  });
+  return { status, output: `${stdout}${stderr}`.trim() };
+}
+
+beforeEach(() => {
+  root = realpathSync(mkdtempSync(join(tmpdir(), "wrappers-")));
+  plugin = wrapperPaths(root)[0];
+  write(
+    "bin/docker",
+    `#!/bin/sh
+    case "$*" in
+      "context inspect "*remote) echo ssh://far ;;
+      "context inspect "*) echo unix:///run/docker.sock ;;
+      *) exec ${plugin} "$@" ;;
+    esac`,
+  );
+  write(plugin.slice(root.length), recorder("real"));
+  write("usr/bin/docker-compose", recorder("standalone"));
+  write("it's flotilla", recorder("flotilla"));
+  write("api.sock", "");
+  write("shop/compose.yaml", "name: shop");
+  write("other/compose.yaml", "name: other");
+  // Compose 1 prints no name.
+  write("My-Blog/compose.yaml", "services:");
+  write("renamed/compose.yaml", "services:");
+  write("renamed/.env", 'COMPOSE_PROJECT_NAME="shop" # the old name\n');
+  return () => rmSync(root, { recursive: true });
+});
+
+describe("a wrapper", () => {
+  beforeEach(() => install());
+
+  it.each([
+    ["cd other; docker compose up -d", "real [compose] [up] [-d]"],
+    ["cd shop; docker compose -p sho down -v", "real [compose] [-p] [sho] [down] [-v]"],
+    ["cd shop; docker compose ls", "real [compose] [ls]"],
+    ["cd shop; docker docker-cli-plugin-metadata", "real [docker-cli-plugin-metadata]"],
+    ["cd shop; FLOTILLA_GUARD=off docker compose up", "real [compose] [up]"],
+    ["cd shop; DOCKER_HOST=tcp://far:2376 docker compose up", "real [compose] [up]"],
+    [
+      "cd shop; docker -Hunix:///run/user.sock compose up",
+      "real [-Hunix:///run/user.sock] [compose] [up]",
+    ],
+    ["cd shop; docker -c remote compose up", "real [-c] [remote] [compose] [up]"],
+    [
+      "cd other; docker-compose exec db sh -c \"echo 'a  b'\"",
+      "standalone [exec] [db] [sh] [-c] [echo 'a  b']",
+    ],
+    ["cd shop; docker -l debug --tls compose down", "flotilla [docker] [compose] [down]"],
+    [
+      "docker compose -pshop --profile '' ps",
+      "flotilla [docker] [compose] [-p] [shop] [--profile] [] [ps]",
+    ],
+    [
+      "COMPOSE_PROJECT_NAME=shop docker compose exec db \"it's \\$(id)\" ''",
+      "flotilla [docker] [compose] [exec] [db] [it's $(id)] []",
+    ],
+    ["cd My-Blog; docker-compose stop", "flotilla [docker] [compose] [stop]"],
+    ["cd renamed; docker-compose stop", "flotilla [docker] [compose] [stop]"],
+    [
+      "cd shop; docker compose up -d --always-recreate-deps --no-attach db -t 5 web",
+      "flotilla [docker] [compose] [up] [-d] [-t] [5] [web]",
+    ],
+    [
+      "cd shop; docker compose up web",
+      "flotilla [docker] [compose] [up] [web]\nflotilla [docker] [compose] [wait] [web]",
+    ],
+  ])("routes %s", (command, output) => {
+    expect(sh(command)).toEqual({ status: 0, output });
+  });
+
+  it("passes on the input, the variables and the exit code", () => {
+    const call = "ECHO=1 CODE=7 name=mine FLOTILLA_CONTEXT=far docker compose -f - ps";
+    expect(sh(`echo 'name: other' | ${call}`)).toEqual({
+      status: 7,
+      output: "real [compose] [-f] [-] [ps]\nname: other\nminefar",
+    });
+    expect(sh(`echo 'name: shop' | ${call}`)).toEqual({
+      status: 7,
+      output: `flotilla [docker] [compose] [-f] [-] [ps]\nname: shop\nmineunix://${root}/api.sock`,
+    });
+  });
+
+  it.each([
+    ["docker compose -p shop down -v", /either copy/],
+    ["docker compose -p shop down --rmi all", /either copy/],
+    ["docker compose -p wiki up -d", /being moved/],
+    ["rm api.sock; docker compose -p shop up -d", /cannot be reached/],
+    ["rm it*; docker compose -p shop up -d", /cannot be run/],
+  ])("refuses %s, and serves the others", (command, reason) => {
+    const { status, output } = sh(command);
+    expect([status, output]).toEqual([1, expect.stringMatching(reason)]);
+    expect(output).not.toContain("[compose]");
+    expect(sh("cd other; docker compose ps").output).toBe("real [compose] [ps]");
+  });
+});
+
+it("puts back a link, and keeps each program that the user has installed", async () => {
+  mkdirSync(join(root, "usr/local/bin"));
+  const linked = join(root, "usr/local/bin/docker-compose");
+  symlinkSync("../../bin/docker-compose", linked);
+  await install();
+  await install();
+  expect(sh(`cd other; ${linked} ps`).output).toBe("standalone [ps]");
+
+  rmSync(plugin);
+  write(plugin.slice(root.length), recorder("upgraded"));
+  await install();
+  expect(sh("cd other; docker compose ps").output).toBe("upgraded [compose] [ps]");
+
+  await removeWrappers(root);
+  expect(readlinkSync(linked)).toBe("../../bin/docker-compose");
+  expect(readdirSync(join(root, "usr/bin"))).toEqual(["docker-compose"]);
+  const plugins = readdirSync(dirname(plugin)).sort();
+  expect(plugins.map((name) => readFileSync(join(dirname(plugin), name), "utf8"))).toEqual([
+    recorder("upgraded"),
+    recorder("real"),
+  ]);
+});
+
+it("leaves no directory that it has made", async () => {
+  rmSync(join(root, "usr/local/lib/docker"), { recursive: true });
+  await install();
+  await removeWrappers(root);
+  expect(existsSync(join(root, "usr/local/lib/docker"))).toBe(false);
+});

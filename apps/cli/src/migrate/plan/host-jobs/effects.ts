@@ -1,0 +1,88 @@
+// Decides what a move does to one line of a script.
+
+/** What moves, and what stays in Docker. */
+export interface Moving {
+  /** The names of the containers and volumes that move. */
+  readonly names: readonly string[];
+  readonly stayingNames: readonly string[];
+  /** Docker's data directory. */
+  readonly dockerRoot: string;
+}
+
+/** The text follows the place of a line. */
+export interface Effect {
+  readonly text: string;
+  readonly hint?: string;
+}
+
+/** Docker's command or a variable for it, and its own options. */
+const DOCKER = String.raw`(?<!flotilla +)(?:(?<![\w.-])docker|\$\{?DOCKER\w*\}?)"?(?: +-\S+)*`;
+const COMPOSE = new RegExp(`${DOCKER}(?: +|-)compose(?![\\w.-])(.*)`);
+const CONTAINER_VERB = new RegExp(
+  `${DOCKER} +(?:container +)?(exec|cp|logs|inspect|start|stop|restart|kill|pause|unpause)\\b`,
+);
+const RUN = new RegExp(`${DOCKER} +(?:container +)?run\\b`);
+const PRUNE = new RegExp(`${DOCKER} +(?:system|container|volume) +prune\\b`);
+const COPYING_PROGRAM = /\b(?:borg|cp|duplicity|kopia|rclone|restic|rsync|tar|zip)\b/;
+
+const BACKUP_HINT = "use flotilla volume backup, or turn on backups with flotilla backup configure";
+
+/** Returns the effects of a move on a line, which has no comment. */
+export function effectsOf(line: string, moving: Moving): Effect[] {
+  const words = line.split(/[^\w.-]+/);
+  const namesMoved = words.some((word) => moving.names.includes(word));
+  // A line that names neither side, as one with a variable does, may mean a moved container.
+  const mayMeanMoved = namesMoved || !words.some((word) => moving.stayingNames.includes(word));
+  const effects: Effect[] = [];
+
+  const composeArguments = COMPOSE.exec(line)?.[1];
+  if (composeArguments !== undefined) effects.push(composeEffect(composeArguments));
+
+  const verb = CONTAINER_VERB.exec(line)?.[1];
+  if (verb !== undefined && mayMeanMoved) effects.push(verbEffect(verb));
+
+  const mountsUnknown = /--volumes-from|(?:-v|--volume)[ =]"?\$\{?\w+\}?"?:/.test(line);
+  if (RUN.test(line) && (namesMoved || (mountsUnknown && mayMeanMoved))) {
+    const text = "calls docker run, which will get Docker's old copy of a moved volume";
+    effects.push({ text, hint: "write flotilla docker run" });
+  }
+
+  if (readsVolumes(line, moving.dockerRoot) && mayMeanMoved) {
+    const text = "reads Docker's volume directory, which will keep the data from before the move";
+    effects.push({ text, hint: BACKUP_HINT });
+  }
+
+  if (PRUNE.test(line)) {
+    const text = "prunes Docker, which deletes the old containers and the files in their layers";
+    effects.push({ text, hint: "copy such files first; to-docker creates new containers" });
+  }
+  return effects;
+}
+
+function composeEffect(rest: string): Effect {
+  if (/ down\b[^;&|]* (?:-v|--volumes|--rmi)\b/.test(rest)) {
+    const text = "deletes volumes or images with Compose, which is refused for a moved project";
+    return { text, hint: "write flotilla compose down, if it should delete them in Flotilla" };
+  }
+  if (/ (?:un)?pause\b/.test(rest)) {
+    const text = "pauses containers with Compose, which fails for a moved project";
+    return { text, hint: "write stop and start instead" };
+  }
+  return { text: "calls Compose, which the guard keeps from running a moved project in Docker" };
+}
+
+function verbEffect(verb: string): Effect {
+  const text = `calls docker ${verb}, which will not reach a moved container`;
+  const replacement = { kill: "stop -t 0", pause: "stop", unpause: "start" }[verb] ?? verb;
+  return { text, hint: `write flotilla docker ${replacement}` };
+}
+
+function readsVolumes(line: string, dockerRoot: string): boolean {
+  const included = line.replace(/--exclude[ =]\S+/g, "");
+  const paths = included.split(/[\s"'=:,;]+/).map((word) => word.replace(/\/+$/, ""));
+  const roots = [dockerRoot, "/var/lib/docker"];
+  const isInVolumes = (path: string): boolean =>
+    roots.some((root) => `${path}/`.startsWith(`${root}/volumes/`));
+  const copiesRoot = COPYING_PROGRAM.test(line) && paths.some((path) => roots.includes(path));
+  return copiesRoot || paths.some(isInVolumes);
+}

@@ -1,0 +1,48 @@
+// Names the server's cron jobs and systemd units that a move affects.
+import { nameOf, projectOf } from "../../docker/labels.js";
+import type { DockerContainer } from "../../docker/types.js";
+import type { MovedProject } from "../../journal/records.js";
+import { note, type Row } from "../rows.js";
+import { effectsOf, type Moving } from "./effects.js";
+import { readJobFiles } from "./job-files.js";
+
+/** The facts of a move that decide which jobs it affects. */
+export interface JobFacts {
+  readonly projects: readonly Pick<MovedProject, "name" | "containers">[];
+  /** All containers of Docker. */
+  readonly containers: readonly DockerContainer[];
+  readonly dockerRoot: string;
+}
+
+/** Returns a note for each effect on a job or on a script that it runs. `root` is the file system's. */
+export async function hostJobRows(facts: JobFacts, root = "/"): Promise<Row[]> {
+  const moving = movingOf(facts);
+  const rows: Row[] = [];
+  for (const { path, job, lines } of await readJobFiles(root)) {
+    const reported = new Set<string>();
+    for (const { number, text } of lines) {
+      for (const effect of effectsOf(text, moving)) {
+        if (reported.has(effect.text)) continue;
+        reported.add(effect.text);
+        const place = job === path ? `${path}:${number}` : `${path}:${number}, which ${job} uses,`;
+        rows.push(note("this server", `${place} ${effect.text}`, effect.hint));
+      }
+    }
+  }
+  return rows;
+}
+
+function movingOf({ projects, containers, dockerRoot }: JobFacts): Moving {
+  const ids = projects.flatMap((project) => project.containers.map(({ id }) => id));
+  const own = containers.filter(
+    (one) => ids.includes(one.Id) || projects.some(({ name }) => name === projectOf(one)),
+  );
+  const others = containers.filter((one) => !own.includes(one));
+  const volumesOf = (some: readonly DockerContainer[]): string[] =>
+    some.flatMap(({ Mounts }) => Mounts.flatMap(({ Name }) => Name ?? []));
+  return {
+    names: [...own.map(nameOf), ...volumesOf(own)],
+    stayingNames: [...others.map(nameOf), ...volumesOf(others)],
+    dockerRoot,
+  };
+}

@@ -1,0 +1,97 @@
+import { expect, it } from "vitest";
+import { untilFinished } from "../support.js";
+import { canRunLightServer, LightServer } from "./light-server.js";
+import type { Server } from "./server.js";
+import { LONG, migrate, notes, OverlapWatch, runningInDocker, runningNotes } from "./sides.js";
+
+const PLUGINS = "/usr/local/lib/docker/cli-plugins";
+/** It stands for any Compose that the guard has not wrapped. */
+const REAL = "FLOTILLA_GUARD=off docker compose";
+
+const guardFinding = async (server: Server) =>
+  JSON.parse((await server.attempt("flotilla doctor -o json")).output).find(
+    ({ code }) => code === "docker-guard-missing",
+  );
+
+it.runIf(canRunLightServer)(
+  "Docker cannot run a moved project until it is back",
+  LONG,
+  async () => {
+    const server = untilFinished(await LightServer.start());
+    await server.dockerUp("shop", {
+      services: { web: notes("shop", { volumes: ["named:/named", "./bound:/bound"] }) },
+      volumes: { named: {} },
+    });
+    await server.dockerUp("lan", {
+      services: {
+        host: notes("host", { network_mode: "host" }),
+        bridge: notes("bridge", { network_mode: "bridge" }),
+      },
+    });
+    await server.dockerUp("other", { services: { web: notes("other") } });
+    const all = ["bridge", "host", "other", "shop"];
+    const overlaps = untilFinished(new OverlapWatch(server));
+    // The user has installed a plug-in of their own.
+    const own = '#!/bin/sh\nexec /usr/libexec/docker/cli-plugins/docker-compose "$@"';
+    server.write({ own });
+    await server.sh(`install -D own ${PLUGINS}/docker-compose`);
+
+    const plan = await server.sh(migrate("from-docker", "shop", "lan"));
+    expect(plan).toMatch(/guard .*cli-plugins\/docker-compose.*kept as \S+original-docker-compose/);
+    expect(plan).toMatch(/note +lan +no moved network blocks lan-\w+-1, lan-\w+-1/);
+    expect(await guardFinding(server)).toBeUndefined();
+    expect(await server.sh("docker info")).not.toMatch(/not valid/);
+
+    // Each project's commands reach its own engine.
+    const processes = "pgrep -f '^/bin/sh /bin/serve'";
+    const before = await server.sh(processes);
+    await server.sh("for name in shop other; do (cd $name; docker compose up -d); done");
+    expect(await server.sh(processes)).toBe(before);
+    await server.sh("cd shop; echo new | docker compose exec -T web tee /named/file");
+    await server.sh("for name in shop other; do docker compose -f $name/compose.yaml down; done");
+    expect(runningNotes(server)).toEqual(["bridge", "host"]);
+    await server.sh("for name in shop other; do (cd $name; docker compose up -d); done");
+    expect(await runningInDocker(server)).toEqual(["other-web-1"]);
+
+    // 0.6.0 has printed this command for deleting Docker's old copy.
+    expect(await server.fails("docker compose -p shop down --volumes --rmi all")).toMatch(/either/);
+
+    // The engine refuses the callers that bypass the plug-in.
+    for (const name of ["shop-web-1", "lan-host-1", "lan-bridge-1"])
+      await server.fails(`docker start ${name}`);
+    await server.sh(`cd shop; ${REAL} down; docker network prune --force`);
+    await server.cutPower();
+    await server.fails(`cd shop; ${REAL} up -d`);
+    await server.fails(`cd lan; ${REAL} up -d`);
+    expect(await runningInDocker(server)).toEqual(["other-web-1"]);
+
+    // This is the state that 0.6.0 leaves, after a script has made the network again.
+    await server.sh(`install own ${PLUGINS}/docker-compose; docker network rm shop_default
+    cd shop; docker compose create`);
+    const { hint } = await guardFinding(server);
+    await server.sh(`${/run (.*)/.exec(hint)[1]} --yes`);
+    expect(await guardFinding(server)).toBeUndefined();
+    await server.fails(`cd shop; ${REAL} up -d`);
+    expect(await runningInDocker(server)).toEqual(["other-web-1"]);
+
+    // The way back frees one project at a time.
+    await server.sh(migrate("to-docker", "shop"));
+    expect(await server.sh("docker compose -p shop exec -T web cat /named/file")).toBe("new");
+    await server.sh("cd lan; docker compose up -d");
+    expect(await runningInDocker(server)).toEqual(["other-web-1", "shop-web-1"]);
+    await server.sh(migrate("to-docker"));
+    expect(await server.sh(`cat ${PLUGINS}/docker-compose`)).toBe(own);
+    expect(await server.sh("docker network ls -qf label=flotilla.guard")).toBe("");
+    expect(runningNotes(server)).toEqual(all);
+
+    // Flotilla does not start its old copy.
+    expect(await server.fails("cd lan; flotilla compose up")).toMatch(/gone back to Docker/);
+    await server.sh("cd shop; docker compose down");
+    const refusal = await server.fails("cd shop; flotilla compose up");
+    await server.sh(
+      `cd shop; ${/run (flotilla volume rm .*)/.exec(refusal)[1]}; flotilla compose up`,
+    );
+    expect(runningNotes(server)).toEqual(all);
+    overlaps.expectNone();
+  },
+);

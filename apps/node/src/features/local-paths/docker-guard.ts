@@ -1,0 +1,109 @@
+// Checks and removes the guard with which `flotilla migrate` keeps Docker from running a moved project.
+import { readFile } from "node:fs/promises";
+import type { KnownFinding } from "@flotilla/client";
+import {
+  BLOCK_LABEL,
+  MISSING_NETWORK,
+  readWrapper,
+  writablePaths,
+} from "@flotilla/internal/docker-guard";
+import type { FeatureContext } from "../feature.js";
+import { askDocker, runningInDocker } from "./docker-containers.js";
+
+const JOURNAL = "/var/lib/flotilla-migrate/journal.json";
+
+/** The fields of the move's journal that this file reads. */
+interface Journal {
+  readonly projects: readonly {
+    readonly name: string;
+    readonly definedNetworks: readonly string[];
+    readonly externalNetworks: readonly string[];
+  }[];
+  readonly networks: readonly { readonly network: { readonly Name: string } }[];
+  readonly move?: unknown;
+}
+
+/** An entry of the Engine API's `GET /networks`. */
+interface Network {
+  readonly Id: string;
+  readonly Name: string;
+  readonly Labels: Readonly<Record<string, string>> | null;
+}
+
+/** Reports the moved projects whose guard lacks a part. A Docker that is stopped starts nothing. */
+export async function guardFindings(context: FeatureContext): Promise<KnownFinding[]> {
+  const journal = await readJournal();
+  if (journal === undefined || journal.projects.length === 0 || journal.move) return [];
+  const networks = await askDocker<Network[]>("GET", "/networks").catch(() => undefined);
+  if (networks === undefined) return [];
+
+  // The user may have taken a project back to Docker by hand.
+  const inDocker = (await runningInDocker()).map(({ project }) => project);
+  const deployed = deployedProjects(context);
+  const moved = journal.projects.filter(
+    ({ name }) => deployed.has(name) || !inDocker.includes(name),
+  );
+
+  const unguarded = new Set<string>();
+  for (const path of await writablePaths()) {
+    const wrapper = await readWrapper(path);
+    for (const { name } of moved) if (!wrapper?.moved.includes(name)) unguarded.add(name);
+  }
+  const open = journal.networks
+    .map(({ network }) => network.Name)
+    .filter((name) => isOpen(networks.find(({ Name }) => Name === name)));
+  for (const { name, definedNetworks, externalNetworks } of moved) {
+    const own = [...definedNetworks, ...externalNetworks];
+    if (own.some((network) => open.includes(network))) unguarded.add(name);
+  }
+  if (unguarded.size === 0) return [];
+
+  const names = [...unguarded].sort();
+  const machine = context.config.name;
+  return [
+    {
+      severity: "warning",
+      code: "docker-guard-missing",
+      where: machine,
+      what: `a script's docker compose up could start a second copy of ${names.join(", ")}, which moved from Docker`,
+      hint: `on ${machine}, run flotilla migrate from-docker ${names.join(" ")}`,
+    },
+  ];
+}
+
+/** Removes the guard's networks from Docker, and from its old containers. Throws if Docker is stopped. */
+export async function removeGuardFromDocker(): Promise<void> {
+  const networks = await askDocker<Network[]>("GET", "/networks");
+  for (const { Id, Labels } of networks) {
+    if (Labels?.[BLOCK_LABEL] !== undefined) await askDocker("DELETE", `/networks/${Id}`);
+  }
+
+  const query = new URLSearchParams({
+    all: "1",
+    filters: JSON.stringify({ network: [MISSING_NETWORK] }),
+  });
+  for (const { Id } of await askDocker<{ Id: string }[]>("GET", `/containers/json?${query}`)) {
+    const body = { Container: Id, Force: true };
+    await askDocker("POST", `/networks/${MISSING_NETWORK}/disconnect`, { body });
+  }
+}
+
+/** Tells whether a moved network's name is free, or Compose has made that network again. */
+function isOpen(namesake: Network | undefined): boolean {
+  return namesake === undefined || namesake.Labels?.["com.docker.compose.project"] !== undefined;
+}
+
+function deployedProjects({ view, models }: FeatureContext): Set<string | undefined> {
+  const units = [...view.units];
+  return new Set(units.map(([name, unit]) => models.get(name, unit.value).compose?.project));
+}
+
+async function readJournal(): Promise<Journal | undefined> {
+  try {
+    const journal = JSON.parse(await readFile(JOURNAL, "utf8")) as Journal & { version: number };
+    return journal.version === 1 ? journal : undefined;
+  } catch {
+    // Most machines have none, and `flotilla migrate` reports a damaged one.
+    return undefined;
+  }
+}
