@@ -5,6 +5,7 @@ import { VolumeTransfer } from "../data/index.js";
 import { nameOf } from "../docker/labels.js";
 import { containersOfProjects, retire } from "../docker/lifecycle.js";
 import { failureLines } from "../failure.js";
+import { addBlocks } from "../guard/blocks.js";
 import {
   type Arrival,
   type Departure,
@@ -29,6 +30,7 @@ export async function runArrival(session: Session, plan: ArrivalPlan): Promise<v
   // One that another container still uses stays, and the way back names it.
   for (const { Id } of plan.standIns)
     await session.docker.call("DELETE", `/networks/${Id}`).catch(() => undefined);
+  if (plan.standIns.length > 0) await addBlocks(session.docker, session.journal.state.networks);
 }
 
 /** Continues a switch that was interrupted. */

@@ -6,16 +6,22 @@ import { VolumeTransfer } from "../data/index.js";
 import { requireRestorable } from "../docker/network-request.js";
 import { noteNewMembers, readPresent } from "../docker/networks.js";
 import { failureLines } from "../failure.js";
+import { closeEngine } from "../guard/engine.js";
+import { rerouteProjects } from "../guard/projects.js";
 import { exportImages, settleSharedTags } from "../images/index.js";
-import { type Departure, hasReached, isSwitching, networksOf, newMoveId } from "../journal/records.js";
+import {
+  type Departure,
+  hasReached,
+  isSwitching,
+  networksOf,
+  newMoveId,
+} from "../journal/records.js";
 import { beginStep, outlastTerminal, type Session } from "../session.js";
 import { verifyMove } from "../verify/index.js";
 import { recordFlotilla } from "./baseline.js";
 import { keepLayers } from "./containers.js";
 import type { DeparturePlan } from "./plan.js";
 import { closeDeparture, involvesFlotilla, startsOf, switchToDocker } from "./switch.js";
-import { closeEngine } from "../guard/engine.js";
-import { rerouteProjects } from "../guard/projects.js";
 
 /** Carries out a plan. If it fails while Flotilla still has the containers, those start again. */
 export async function runDeparture(

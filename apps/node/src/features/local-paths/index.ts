@@ -3,8 +3,14 @@
 import { join } from "node:path";
 import { deleteOp } from "../../state/writes/registry.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
-import { PROJECT_LEFTOVERS, type ProjectLeftovers, type Projects, projectsFeature } from "../projects/index.js";
+import {
+  PROJECT_LEFTOVERS,
+  type ProjectLeftovers,
+  type Projects,
+  projectsFeature,
+} from "../projects/index.js";
 import { volumesFeature } from "../volumes/index.js";
+import { guardFindings } from "./docker-guard.js";
 import { dockerVolumeRoutes } from "./docker-volumes.js";
 import { dockerWriterFindings, dockerWriterRoutes } from "./docker-writers.js";
 import { EditTracker } from "./edits.js";
@@ -15,7 +21,6 @@ import { overrideRoutes } from "./override-routes.js";
 import { LOCAL_PATH_KINDS } from "./records.js";
 import { projectPathRoutes } from "./routes.js";
 import { uploadWriteRoutes } from "./upload-writes.js";
-import { guardFindings } from "./docker-guard.js";
 
 export { removeGuardFromDocker } from "./docker-guard.js";
 export { overridesOf } from "./overrides.js";
