@@ -1,5 +1,5 @@
 import { isOneOf } from "@flotilla/internal";
-import { parseUnitName } from "@flotilla/units";
+import { parseUnitName, withoutManagedKeys } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { claimFence, claimsByName } from "../../../state/data/claims.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
@@ -160,8 +160,15 @@ function revertTo(
     return undefined;
 
   const back = newRollback(unit, last, view);
-  const restored = back.contents[back.before[unit] ?? ""] ?? "";
-  return versionOf(restored) === versionOf(content) ? back : undefined;
+  const restoredHash = back.before[unit] ?? "";
+  const restored = back.contents[restoredHash] ?? "";
+  if (versionOf(restored) === versionOf(content)) return back;
+
+  // The rollback may keep a protection that the update has added, so its own file is restored.
+  const isSameContainer =
+    versionOf(withoutManagedKeys(restored)) === versionOf(withoutManagedKeys(content));
+  if (!isSameContainer || unitHash(content) === last.hash) return undefined;
+  return withRevertFiles(back, { [restoredHash]: content });
 }
 
 /** Starts a rolling restart, once no earlier one is in progress. */

@@ -326,6 +326,40 @@ describe("a new protected route whose release fails", () => {
     expect(world.view.records.ingressHold.size).toBe(1);
   });
 
+  describe("and may be migrating data", () => {
+    const lines = "Volume=shop_data:/data";
+    const hanging = serving("web", ["a.test 80", ADMIN_PATH], { lines, act: "migrate" });
+
+    async function startHanging() {
+      const world = await start();
+      await world.up([serving("web", ["a.test 80"], { lines })]);
+      const { id } = await world.submit({ action: "up", services: [hanging] });
+      for (let ticks = 0; ticks < 6; ticks++) await world.tick();
+      expect(world.files()["shop-web@1.service"]).toContain("ACT=migrate");
+      await world.deployer.cancel("shop", id);
+      return world;
+    }
+
+    it("is rolled back at once, and is never open", async () => {
+      const world = await startHanging();
+      const beganMs = world.clock.ms;
+      const { phase, answers } = await world.watch("a.test/admin", { action: "rollback" });
+      expect([phase, answers]).toEqual(["done", [`${WEB} basic-auth`]]);
+      expect(world.clock.ms - beganMs).toBeLessThan(30_000);
+      expect(world.files()["shop-web@1.service"]).toMatch(/ACT=serve.*basic-auth=users/s);
+    });
+
+    it("is never open if it is reverted while the next up waits for it", async () => {
+      const world = await startHanging();
+      const rollout = world.view.rollouts.get(WEB).value;
+      const strategy = { ...rollout.strategy, deadlineMs: 10_000 };
+      await world.put("rollout", WEB, { ...rollout, strategy });
+      const services = [serving("web", ["a.test 80", ADMIN_PATH], { lines, version: 3 })];
+      const { phase, answers } = await world.watch("a.test/admin", { action: "up", services });
+      expect([phase, answers]).toEqual(["done", [`${WEB} basic-auth`]]);
+    });
+  });
+
   it("is served as before if it was meant for another service", async () => {
     const world = await start();
     await world.up([web, service("office")]);

@@ -7,6 +7,7 @@ import {
   type Claim,
   claimsIn,
   compareRoutes,
+  exposes,
   type Hold,
   isProtected,
   newProtectedRules,
@@ -30,6 +31,8 @@ export interface PresentRoutes {
   readonly former: readonly Route[];
   /** The holds that the deployment does not decide about. Some may be its project's. */
   readonly holds: readonly Hold[];
+  /** The other holds, which the deployment replaces with its own. */
+  readonly replacedHolds: readonly Hold[];
 }
 
 /** The effect of a program on the cluster's routes. */
@@ -101,6 +104,10 @@ export function reviewRoutes(
   const leaving = rulesToHold(compareRoutes(project, present.routes, after), destroyed);
   const routesOfUnits = buildRoutes(present.claims).routes;
   const added = newProtectedRules(project, routesOfUnits, after);
+  // An earlier update may still revert to a file without the protection that this deployment keeps.
+  const continued = present.replacedHolds
+    .map(({ rule }) => rule)
+    .filter((rule) => isKeptBy(routeFor(after, rule), rule));
   const lasting = holdsAfter.filter((hold) => hold.project === project);
 
   const rulesAfter = after.filter((route) => route.project === project).map(({ rule }) => rule);
@@ -111,13 +118,20 @@ export function reviewRoutes(
     ...lasting.filter(({ isNew }) => isNew).map(({ rule }) => rule),
   ];
   const held = {
-    rules: distinct([...leaving, ...added]),
+    rules: distinct([...continued, ...leaving, ...added]),
     earlier: distinct(lasting.map(({ rule }) => rule)),
     newRoutes: [...new Set(newRules.map(routeName))],
   };
 
   const before = [...present.former, ...present.routes].sort(byMatchingOrder);
   return { changes: riskyChanges(compareRoutes(project, before, after)), held };
+}
+
+/** Tells whether a route has all protections of a rule, with the same users. */
+function isKeptBy(route: Route | undefined, rule: IngressRule): boolean {
+  if (route === undefined || route.rule.redirect !== undefined || exposes(rule, route))
+    return false;
+  return rule.basicAuth === undefined || rule.basicAuth === route.rule.basicAuth;
 }
 
 /** Tells whether a rule's requests go to a service that declares a shorter path or a wildcard. */

@@ -116,7 +116,8 @@ export class RouteGuard {
       hold.project === project && (coversProject(request) || stated.includes(routeName(hold.rule)));
     const holds = allHolds.filter((hold) => !isReplaced(hold));
     const claims = this.#routes.claims();
-    const present = { claims, routes: this.#routes.table().routes, former, holds };
+    const replacedHolds = allHolds.filter(isReplaced);
+    const present = { claims, routes: this.#routes.table().routes, former, holds, replacedHolds };
 
     const { changes, held } = reviewRoutes(program, state, present, {
       action: request.action,
