@@ -1,6 +1,7 @@
 import { checkResources, checkServices } from "./assemble/consistency.js";
 import { applyProjectDefaults } from "./assemble/defaults.js";
 import { discover } from "./assemble/discover.js";
+import { applyEngineDefaults } from "./assemble/engine-defaults.js";
 import { applyEnvFiles } from "./assemble/env-files.js";
 import { mergeDocuments } from "./assemble/merge-files.js";
 import { projectName } from "./assemble/project-name.js";
@@ -42,6 +43,7 @@ export async function loadProject(given: LoadOptions): Promise<Project> {
       hint: 'add a "services:" section',
     });
   }
+  applyEngineDefaults(root, scope);
   applyProjectDefaults(root, name, scope.lookup);
   checkResources(root);
 

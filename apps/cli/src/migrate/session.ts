@@ -36,6 +36,9 @@ export async function openSession({ context, environment }: Invocation): Promise
   }
 
   const journal = await Journal.read(migrateDirectory(environment));
+  for (const { name, adopted } of journal.state.projects) {
+    if (adopted) docker.adopted.set(adopted.id, name);
+  }
   const say = (line: string): void => {
     context.output.say(`${printable(line)}\n`).catch(() => undefined);
   };

@@ -3,8 +3,15 @@ import { expect, it } from "vitest";
 import { untilFinished } from "../support.js";
 import { canRunLightServer, LightServer } from "./light-server.js";
 import { observeMove } from "./observed-move.js";
-import type { Server } from "./server.js";
-import { dockerState, LONG, migrate, notes, runningInDocker, runningNotes } from "./sides.js";
+import {
+  changedByUp,
+  dockerState,
+  LONG,
+  migrate,
+  notes,
+  runningInDocker,
+  runningNotes,
+} from "./sides.js";
 
 const DRY_RUN = "flotilla migrate from-docker --dry-run";
 const SECRET = `hunter2 "$x"`;
@@ -35,14 +42,6 @@ const SHOP = {
   configs: { inline: { content: "a $$b\n" } },
   networks: { default: { ipam: { config: [{ subnet: "10.91.0.0/24" }] } } },
 };
-
-/** Returns the services whose containers an `up` would create or replace. */
-async function changedByUp(server: Server, folder: string, options = ""): Promise<string[]> {
-  const plan = await server.sh(
-    `cd ${folder}; flotilla compose ${options} up --dry-run -o json 2>/dev/null`,
-  );
-  return JSON.parse(plan).containers.map(({ unit }) => unit.replace(/@.*/, ""));
-}
 
 it.runIf(canRunLightServer)("moves edited projects as they run", LONG, async () => {
   const server = untilFinished(await LightServer.start());
@@ -111,7 +110,12 @@ it.runIf(canRunLightServer)("moves edited projects as they run", LONG, async () 
   await server.sh("cd shop; flotilla compose up");
   expect(await inWeb(settings)).toBe("new\nafter\nnew-key");
   expect(await inWeb(files)).toBe("data\nnamed\nbound\nscratch");
-  expect(runningNotes(server)).toContain("orphan");
+
+  // The services that those files lack return to their old containers.
+  await server.sh(migrate("to-docker"));
+  const after = ["added", "after", ...running.slice(1)];
+  expect(runningNotes(server)).toEqual(after);
+  expect(await server.sh(`docker exec shop-web-1 ${files}`)).toBe("data\nnamed\nbound\nscratch");
 });
 
 it.runIf(canRunLightServer)("moves projects without usable files", LONG, async () => {

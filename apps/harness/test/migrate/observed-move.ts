@@ -26,6 +26,7 @@ export async function observeMove(
   server: LightServer,
   direction: Direction,
   observe: Observer,
+  projects: readonly string[] = [],
 ): Promise<Outcome> {
   const directory = mkdtempSync(join(server.scratch, "proxy-"));
   const [docker, flotilla] = [join(directory, "docker.sock"), join(directory, "api.sock")];
@@ -50,7 +51,7 @@ export async function observeMove(
   ];
   try {
     const variables = `DOCKER_HOST=unix://${docker} FLOTILLA_ENDPOINT=unix://${flotilla}`;
-    command = server.launch(`${variables} exec ${migrate(direction)}`);
+    command = server.launch(`${variables} exec ${migrate(direction, ...projects)}`);
     const { code } = await command.exited;
     await observed;
     if (process.env["VERBOSE"]) process.stderr.write(`$ ${direction}\n${command.output()}\n`);

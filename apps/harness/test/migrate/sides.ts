@@ -85,3 +85,11 @@ export class OverlapWatch implements AsyncDisposable {
     }
   }
 }
+
+/** Returns the services whose containers an `up` would create or replace. */
+export async function changedByUp(server: Server, folder: string, options = ""): Promise<string[]> {
+  const plan = await server.sh(
+    `cd ${folder}; flotilla compose ${options} up --dry-run -o json 2>/dev/null`,
+  );
+  return JSON.parse(plan).containers.map(({ unit }) => unit.replace(/@.*/, ""));
+}

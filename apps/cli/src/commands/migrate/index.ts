@@ -19,7 +19,10 @@ export function addMigrate(program: Command, context: ContextOf, environment: En
       .option("-y, --yes", "do not ask for confirmation")
       .addOption(formatOption());
 
-  add("from-docker", "move projects from Docker, with their images and data (default: all)")
+  add(
+    "from-docker",
+    "move projects, or named containers of docker run, from Docker (default: all projects)",
+  )
     .option("--except <project>", "leave a project in Docker; repeatable", collect)
     .action(action(async () => (await import("./actions.js")).fromDocker));
   add("to-docker", "hand projects back with their present data (default: all that moved)").action(

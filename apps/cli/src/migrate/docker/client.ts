@@ -6,6 +6,7 @@ import { BLOCK_LABEL } from "@flotilla/internal/docker-guard";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
 import { SILENCE_LIMITS, type SilenceLimits, silenceError, silenceLimitOf } from "./time-limits.js";
+import { asMemberOf, matchesMember } from "./adopted.js";
 import type {
   DockerContainer,
   DockerImage,
@@ -52,6 +53,8 @@ export function dockerSocketOf(environment: Environment): string {
 export class DockerClient {
   readonly socket: string;
   readonly limits: SilenceLimits;
+  /** By ID, the project of each container of `docker run` that moves. It is inspected as a member of that. */
+  readonly adopted: Map<string, string> = new Map();
 
   constructor(socket: string, limits: SilenceLimits = SILENCE_LIMITS) {
     this.socket = socket;
@@ -102,15 +105,21 @@ export class DockerClient {
     const query = { all: "1", filters: JSON.stringify(filters) };
     const listed = await this.json<{ Id: string }[]>("GET", "/containers/json", { query });
     const containers: DockerContainer[] = [];
-    for (const { Id } of listed) {
-      const container = await this.container(Id);
+    const { label } = filters;
+    const adopted = [...this.adopted].filter(
+      ([, project]) => label && matchesMember(project, label),
+    );
+    for (const id of new Set([...listed.map(({ Id }) => Id), ...adopted.map(([id]) => id)])) {
+      const container = await this.container(id);
       if (container) containers.push(container);
     }
     return containers;
   }
 
-  container(id: string): Promise<DockerContainer | undefined> {
-    return this.#find(`/containers/${encodeURIComponent(id)}/json`);
+  async container(id: string): Promise<DockerContainer | undefined> {
+    const found = await this.#find<DockerContainer>(`/containers/${encodeURIComponent(id)}/json`);
+    const project = found && this.adopted.get(found.Id);
+    return found && project ? asMemberOf(project, found) : found;
   }
 
   image(reference: string): Promise<DockerImage | undefined> {

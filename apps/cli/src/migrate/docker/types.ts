@@ -136,6 +136,7 @@ export interface DockerHostConfig {
   readonly GroupAdd?: readonly string[] | null;
   /** Mount options, by path. Those of Compose's long syntax are in `Mounts`. */
   readonly Tmpfs?: Labels | null;
+  readonly Binds?: readonly string[] | null;
   readonly Mounts?: readonly MountRequest[] | null;
   readonly Memory?: number;
   readonly MemoryReservation?: number;

@@ -3,15 +3,22 @@ import { posix } from "node:path";
 import { loadProject, type Mount, type Project } from "@flotilla/compose";
 import { migrateDirectory, type Remembered } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
+import { readDaemonSettings } from "../docker/daemon-settings.js";
 import { nameOf } from "../docker/labels.js";
 import { readContainerFile } from "../docker/read-file.js";
-import type { DockerContainer } from "../docker/types.js";
-import { requireImage } from "../images/index.js";
+import type { DockerContainer, DockerInfo } from "../docker/types.js";
+import { completeImage } from "../images/index.js";
 import { generatedFolder, type PlannedFiles } from "../journal/as-run.js";
 import { type Additions, optionsOf, writeAdditions } from "../journal/folders.js";
 import { composeText, ORIGIN_KEY } from "../plan/as-run/compose-text.js";
 import { fileUsesOf } from "../plan/as-run/file-uses.js";
 import { type RunningProject, runningProject } from "../plan/as-run/running-project.js";
+import {
+  type DaemonDefaults,
+  daemonDefaults,
+  hasDefaultGpus,
+  withDaemonDefaults,
+} from "../plan/daemon-defaults.js";
 import { serviceOf } from "../plan/inventory.js";
 import type { Location } from "../plan/locate.js";
 import type { Observed } from "../plan/observed.js";
@@ -39,7 +46,9 @@ export async function define(
 ): Promise<Definition> {
   const { docker, environment: shell } = session;
   const { inventory, scratch } = survey;
-  const inspected = await Promise.all(containers.map((one) => observe(session, one)));
+  const settings = await readDaemonSettings(docker.socket, session.info);
+  const defaults = daemonDefaults(settings ?? {}, session.info);
+  const inspected = await Promise.all(containers.map((one) => observe(session, one, defaults)));
   const readInside = ({ Id }: DockerContainer, path: string): Promise<string | undefined> =>
     readContainerFile(docker, Id, path);
   const sources = await loadSources(
@@ -51,7 +60,8 @@ export async function define(
   const additions: Additions[] = [];
   const projects: Project[] = [];
   for (const source of sources.loaded) {
-    const added = { variables: source.variables, services: mountOverrides(source, containers) };
+    const services = withGpus(mountOverrides(source, containers), source, containers, session.info);
+    const added = { variables: source.variables, services, defaults };
     additions.push(added);
     projects.push(await loadWithAdditions(scratch, source, added));
   }
@@ -92,7 +102,7 @@ export async function define(
     written,
     profiles,
     remembered: sources.loaded[0]?.remembered ?? rememberedAt(name, location, false),
-    additions: { variables, services: withPlacement(services, written, machine) },
+    additions: { variables, services: withPlacement(services, written, machine), defaults },
     asRun: composeText(pinned, { directory: location.directory, extensions }),
     inputs: written && isAsWritten(running, written) ? inputs : undefined,
   };
@@ -132,15 +142,27 @@ function rememberedAt(name: string, location: Location, isDefault: boolean): Rem
   return { name, directory, files, envFiles, ...defaults, identity: {} };
 }
 
-async function observe(session: Session, found: DockerContainer): Promise<Observed> {
+async function observe(
+  session: Session,
+  inspected: DockerContainer,
+  defaults: DaemonDefaults,
+): Promise<Observed> {
+  const found = withDaemonDefaults(inspected, defaults);
   // An earlier move may have turned its restart policy off.
   const { HostConfig } = found;
   const saved = session.journal.state.policies[found.Id];
   const RestartPolicy =
     (HostConfig.RestartPolicy.Name === "no" && saved) || HostConfig.RestartPolicy;
+  const isIdleDefault =
+    session.info.DefaultRuntime === "nvidia" &&
+    HostConfig.Runtime === "nvidia" &&
+    !hasDefaultGpus(found, session.info);
+  const Runtime = isIdleDefault ? "runc" : (HostConfig.Runtime ?? "");
+  const image = await completeImage(session.docker, found);
   return {
-    container: { ...found, HostConfig: { ...HostConfig, RestartPolicy } },
-    image: (await requireImage(session.docker, found)).Config ?? {},
+    container: { ...found, HostConfig: { ...HostConfig, RestartPolicy, Runtime } },
+    image: image ? (image.Config ?? {}) : found.Config,
+    lacksImage: image === undefined,
     dropsMemoryLimits: session.info.MemoryLimit === false,
   };
 }
@@ -150,7 +172,7 @@ async function loadWithAdditions(
   { remembered, profiles, project }: Source,
   additions: Additions,
 ): Promise<Project> {
-  if (Object.keys(additions.services).length === 0) return project;
+  if (Object.keys({ ...additions.services, ...additions.defaults }).length === 0) return project;
   const trial = await writeAdditions(scratch, remembered, additions);
   const { directory, ...options } = optionsOf({ remembered: trial, profiles });
   const environment = { ...remembered.identity, PWD: directory };
@@ -215,6 +237,21 @@ function mountOverrides(
     return volumes.length > 0 ? [[name, { volumes }]] : [];
   });
   return Object.fromEntries(overrides);
+}
+
+/** Names the runtime for each service that has its GPUs from the daemon's default. */
+function withGpus(
+  overrides: Additions["services"],
+  { project }: Source,
+  containers: readonly DockerContainer[],
+  info: DockerInfo,
+): Additions["services"] {
+  const users = containers
+    .filter((container) => hasDefaultGpus(container, info))
+    .map(serviceOf)
+    .filter((name) => project.services[name] && !project.services[name].runtime);
+  const named = users.map((name) => [name, { ...overrides[name], runtime: "nvidia" }]);
+  return { ...overrides, ...Object.fromEntries(named) };
 }
 
 /** In a larger cluster, services stay on this machine, which has their ports and files. */

@@ -55,7 +55,12 @@ export async function describe(
 }
 
 /** Says where a project's definition comes from, if that is not simply its files. */
-function fileNotes({ moved: { name }, definition, location, filesProblem }: Candidate): Row[] {
+function fileNotes({
+  moved: { name, adopted },
+  definition,
+  location,
+  filesProblem,
+}: Candidate): Row[] {
   const { sources, isGenerated } = definition;
   const rows = sources.broken.map(({ reason }) =>
     note(
@@ -72,6 +77,10 @@ function fileNotes({ moved: { name }, definition, location, filesProblem }: Cand
     const text = `it has no Compose file, and gets ${location.files[0]}`;
     rows.push(note(name, text, "use flotilla compose in that folder; its .env has the variables"));
   }
+  if (adopted?.twinName) {
+    const text = `its --rm deletes the files outside its mounts at the stop; Docker keeps a copy of ${adopted.name} without --rm, with its volumes`;
+    rows.push(note(name, text, "turn off any service or script that would run it again"));
+  }
   return rows;
 }
 
@@ -79,11 +88,13 @@ function fileNotes({ moved: { name }, definition, location, filesProblem }: Cand
 function driftNotes({ moved: { name }, definition }: Candidate): Row[] {
   const { running, written, isGenerated, sources } = definition;
   const rows: Row[] = [];
-  for (const { name: service, files, changes, unsupported } of running.services) {
+  for (const { name: service, files, changes, unsupported, leader } of running.services) {
     const add = (text: string, hint?: string): void =>
       void rows.push(note(name, `${service} ${text}`, hint));
     if (files && changes.length > 0)
       add(`moves as it runs, and the next up will change its ${changes.join(", ")}`);
+    if (leader.lacksImage)
+      add("gets an image of its container's files, because Docker cannot save its own");
     if (unsupported.length > 0)
       add(`loses its present ${unsupported.join(", ")}, which Flotilla cannot give it`);
 

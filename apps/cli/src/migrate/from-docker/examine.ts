@@ -11,6 +11,8 @@ import {
   requireInPlace,
   unitsOf,
 } from "../cluster/projects.js";
+import { nameOf } from "../docker/labels.js";
+import type { DockerContainer } from "../docker/types.js";
 import { runningOptionsOf, type StoredFiles, storeBeside } from "../journal/as-run.js";
 import { optionsOf } from "../journal/folders.js";
 import { type MovedProject, savedContainer } from "../journal/records.js";
@@ -85,6 +87,7 @@ export async function examine(session: Session, name: string, survey: Survey): P
     profiles,
     replicas,
     containers: all.map(savedContainer),
+    ...adoptionOf(session, containers),
     ...unitStates(pairs, read.services),
     volumes: { ...written?.volumes, ...declaredVolumesOf(read) },
     ...networkRolesOf(read.project),
@@ -92,6 +95,17 @@ export async function examine(session: Session, name: string, survey: Survey): P
     images: [],
   };
   return { moved, definition, location, read, pairs, filesProblem };
+}
+
+function adoptionOf(
+  { docker }: Session,
+  containers: readonly DockerContainer[],
+): Pick<MovedProject, "adopted"> {
+  const container = containers.find(({ Id }) => docker.adopted.has(Id));
+  if (container === undefined) return {};
+  const adopted = { id: container.Id, name: nameOf(container) };
+  const twinName = `${adopted.name}-${adopted.id.slice(0, 12)}`;
+  return { adopted: container.HostConfig.AutoRemove ? { ...adopted, twinName } : adopted };
 }
 
 /** Converts a project's files if they agree with its containers and Flotilla accepts them, or else its as-run file. */

@@ -6,11 +6,13 @@ import { allUpHave } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import { projectOfUnit } from "../cluster/projects.js";
 import { planSpace, planVolumes, type VolumeMove } from "../data/index.js";
+import { readDaemonSettings } from "../docker/daemon-settings.js";
 import { nameOf, projectOf } from "../docker/labels.js";
 import type { DockerContainer, DockerNetwork } from "../docker/types.js";
 import { guardRows } from "../guard/rows.js";
 import { type ImageMove, planImages } from "../images/index.js";
 import type { JournalState } from "../journal/records.js";
+import { daemonRows } from "../plan/daemon-defaults.js";
 import { refuseCompanions, withCompanions } from "../plan/groups.js";
 import { type Identities, identityNote, planIdentities } from "../plan/identities.js";
 import { type Inventory, stateRefusals, takeInventory } from "../plan/inventory.js";
@@ -26,6 +28,7 @@ import {
 } from "../plan/rows.js";
 import { stayingRows } from "../plan/staying.js";
 import type { Session } from "../session.js";
+import { adoptNamed } from "./adoption.js";
 import { describe } from "./describe.js";
 import { type Candidate, examine } from "./examine.js";
 import { placementRefusals } from "./placement.js";
@@ -51,11 +54,12 @@ export async function planArrival(
   except: readonly string[] = [],
 ): Promise<ArrivalPlan> {
   const { api, docker } = session;
+  const wanted = await adoptNamed(session, names);
   const containers = await docker.containers();
   const moved = await movedProjects(session, containers);
   const inventory = takeInventory(containers, moved);
   const dockerVolumes = await docker.volumes();
-  const selected = selectProjects({ names, except }, inventory, moved, dockerVolumes);
+  const selected = selectProjects({ names: wanted, except }, inventory, moved, dockerVolumes);
   const selection = withCompanions(selected, inventory.ties, except);
   const arrived = arrivedWith(session.journal.state, moved);
 
@@ -118,6 +122,11 @@ export async function planArrival(
     rows.push({ action: "stay", subject: name, text: "it has already moved to Flotilla" });
   for (const candidate of candidates) rows.push(...(await describe(docker, candidate, volumes)));
   if (candidates.length > 0) rows.push(...managers.map(managerRow), spaceRow(space));
+
+  if (candidates.length > 0) {
+    const settings = await readDaemonSettings(docker.socket, session.info);
+    rows.push(...daemonRows(settings, session.info, inventory.all));
+  }
 
   const projects = candidates.map(({ moved }) => moved.name);
   const arriving = candidates.map(({ moved }) => moved);

@@ -20,6 +20,7 @@ import { outlastTerminal, type Session } from "../session.js";
 import { resumeDeparture } from "../to-docker/run.js";
 import type { ArrivalPlan } from "./plan.js";
 import { type EarlyPlans, newArrival, prepareArrival } from "./prepare.js";
+import { replaceSelfRemoving } from "./self-removing.js";
 import { restartedContainers, switchToFlotilla } from "./switch.js";
 import { requireWayBack } from "./way-back.js";
 
@@ -72,6 +73,7 @@ export async function undoArrival(
   failure?: readonly string[],
 ): Promise<void> {
   await requireWayBack(session, move, failure);
+  await replaceSelfRemoving(session, move);
   // The networks of earlier moves stay in Flotilla.
   const ownNetworks = move.networks.map(({ network }) => network.Name);
   const projects: LeavingProject[] = [];
@@ -162,7 +164,8 @@ export function cleanupCommands(
     allMoved.some(({ remembered }) => remembered.directory.includes(`/volumes/${dockerName}/`)),
   );
   const compose = "FLOTILLA_GUARD=off docker compose";
-  return projects.map(({ name }) => {
+  return projects.map(({ name, adopted }) => {
+    if (adopted) return `docker rm --volumes ${adopted.name}`;
     const kept = withFiles.find(({ project }) => project === name);
     return kept
       ? `${compose} -p ${name} down --rmi all  # ${kept.dockerName} has Compose files that are in use`

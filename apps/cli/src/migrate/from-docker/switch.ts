@@ -10,7 +10,13 @@ import { CliError } from "../../errors.js";
 import { allSettled, bothSettled, forProjects } from "../all-settled.js";
 import { keepIdentities } from "../cluster/identities.js";
 import { createNetworks, releaseSubnets } from "../cluster/networks.js";
-import { createProject, signatureOf, startProject, stopProject } from "../cluster/projects.js";
+import {
+  createProject,
+  projectOfUnit,
+  signatureOf,
+  startProject,
+  stopProject,
+} from "../cluster/projects.js";
 import type { VolumeTransfer } from "../data/index.js";
 import { nameOf } from "../docker/labels.js";
 import { containersOfProjects, existingContainers, retire } from "../docker/lifecycle.js";
@@ -27,6 +33,7 @@ import { beginStep, type Session } from "../session.js";
 import { differingAddresses, verifyMove } from "../verify/index.js";
 import { deployableOf } from "./examine.js";
 import type { EarlyPlans } from "./prepare.js";
+import { replaceSelfRemoving } from "./self-removing.js";
 import { withSocketAccess } from "./socket-access.js";
 
 /** Switches to Flotilla, or continues that. Each step can be repeated. Throws if the result differs. */
@@ -117,9 +124,10 @@ async function stopDocker(session: Session, move: Arrival): Promise<void> {
     ...(await existingContainers(docker, move.managers)),
     ...containers.filter(isManager),
   ]);
+  await replaceSelfRemoving(session, move);
   await retire(
     session,
-    containers.filter((container) => !isManager(container)),
+    containers.filter((container) => !isManager(container) && !container.HostConfig.AutoRemove),
   );
 
   const stopped = await containersOfProjects(docker, move.projects);
@@ -184,7 +192,10 @@ async function createProjects(session: Session, move: Arrival, plans: EarlyPlans
     await remember(environment, project.remembered);
     await forgetReturn(environment, project.name);
   }
+  const units = await api.units();
   await allSettled(arriving, async (project) => {
+    const own = units.filter((unit) => projectOfUnit(unit) === project.name);
+    project.unitHashes = Object.fromEntries(own.map(({ name, hash }) => [name, hash]));
     project.signature = await signatureOf(api, project.name);
   });
 }

@@ -12,16 +12,21 @@ const IMAGE_PIN = "image:";
 
 /**
  * Gives Docker the images of a project's units, under the names that its Compose uses. Docker's projects
- * share their tags, so the project's containers must be created before the next call.
+ * share their tags, so the project's containers must be created before the next call. If its services have
+ * different versions of a tag, that of the `created` ones wins.
  */
 export async function exportImages(
   sides: Sides,
   project: string,
   known: readonly MovedImage[] = [],
+  created: readonly string[] = [],
 ): Promise<MovedImage[]> {
   const { api, docker } = sides;
   const moved: MovedImage[] = [];
-  for (const { service, content } of await deployedUnits(api, project)) {
+  const units = (await deployedUnits(api, project)).sort(
+    (a, b) => Number(created.includes(a.service)) - Number(created.includes(b.service)),
+  );
+  for (const { service, content } of units) {
     const { reference, digest } = pinnedImage(content);
     const image = await api.images.inspect(digest);
     const isBuilt = reference === `${generatedImageName(project, service)}:latest`;

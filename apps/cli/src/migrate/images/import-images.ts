@@ -1,6 +1,9 @@
+import { join } from "node:path";
+import { Readable } from "node:stream";
 import { familiarImage } from "@flotilla/client/docker";
 import { CliError } from "../../errors.js";
 import type { Sides } from "../sides.js";
+import { containerArchive } from "./container-archive.js";
 import type { ImageMove, MovedImage } from "./plan-images.js";
 import { sendArchive } from "./send-archive.js";
 
@@ -11,9 +14,11 @@ export async function importImages(
 ): Promise<MovedImage[]> {
   const moved: MovedImage[] = [];
   for (const image of images) {
-    const { project, reference, dockerId, isBuilt } = image;
+    const { project, reference, dockerId, isBuilt, exportedContainer } = image;
+    const isSame = (earlier: MovedImage): boolean =>
+      earlier.dockerId === dockerId && earlier.exportedContainer === exportedContainer;
     const digest =
-      moved.find((earlier) => earlier.dockerId === dockerId)?.digest ??
+      moved.find(isSame)?.digest ??
       (await findImported(sides, image)) ??
       (await load(sides, image));
     const tag = { source: digest, target: reference, built: isBuilt === true };
@@ -38,14 +43,18 @@ async function findImported(
 }
 
 /** An archive that is saved by ID has no tags, so loading it moves none. */
-async function load(sides: Sides, { reference, dockerId }: ImageMove): Promise<string> {
+async function load(
+  sides: Sides,
+  { reference, dockerId, exportedContainer }: ImageMove,
+): Promise<string> {
   const name = familiarImage(reference);
-  const [image] = await sendArchive(
-    sides,
-    name,
-    () => sides.docker.stream("GET", `/images/${dockerId}/get`),
-    (archive) => sides.api.images.load(archive),
-  );
+  const save = async (): Promise<Readable> => {
+    if (exportedContainer === undefined)
+      return sides.docker.stream("GET", `/images/${dockerId}/get`);
+    const directory = join((await sides.docker.info()).DockerRootDir, "tmp", "flotilla-export");
+    return Readable.from(containerArchive(sides.docker, exportedContainer, directory));
+  };
+  const [image] = await sendArchive(sides, name, save, (archive) => sides.api.images.load(archive));
   if (image === undefined) throw new CliError(`cannot copy ${name}: Docker's archive is empty`);
   return image.digest;
 }

@@ -2,12 +2,25 @@ import { expect, it } from "vitest";
 import type { Pair, Sides } from "../sides.js";
 import { planImages } from "./plan-images.js";
 
-const docker = { image: async (id: string) => (id === "gone" ? undefined : { Size: 10 }) };
+const RootFS = { Layers: ["sha256:1"] };
+const IMAGES = {
+  v1: { Size: 10, RootFS },
+  v2: { Size: 10, RootFS },
+  partial: { Size: 1, RootFS: {} },
+};
+const docker = { image: async (id: string) => IMAGES[id], json: async () => ({ SizeRootFs: 30 }) };
 const plan = (...pairs: Pair[]) => planImages({ docker } as unknown as Sides, pairs);
 
 function pair(name: string, tag: string, Image: string, Running = true): Pair {
   const [project, service] = name.split("-");
-  const container = { Name: name, Image, Created: "", State: { Running }, Config: { Image: tag } };
+  const container = {
+    Id: name,
+    Name: name,
+    Image,
+    Created: "",
+    State: { Running },
+    Config: { Image: tag },
+  };
   const content = `[Container]\nImage=${tag}\n`;
   return { project, service, unit: `${name}@1.service`, content, container } as Pair;
 }
@@ -38,8 +51,9 @@ it("prefers the running version to that of a stopped container, and says so", as
   });
 });
 
-it("refuses a container whose image was deleted", async () => {
-  await expect(plan(pair("a-web", "notes", "gone"))).rejects.toThrow("no longer has the image");
+it.each(["gone", "partial"])("exports a container whose image is %s", async (id) => {
+  const { images } = await plan(pair("a-web", "notes", id));
+  expect(images).toMatchObject([{ exportedContainer: "a-web", bytes: 30 }]);
 });
 
 it.each([
@@ -52,7 +66,7 @@ it.each([
     true,
   ],
 ])("tells whether %s may have been built here", async (_, image, isBuilt) => {
-  const sides = { docker: { image: async () => image } };
+  const sides = { docker: { image: async () => ({ ...image, RootFS }) } };
   const { images } = await planImages(sides, [pair("a-web", "notes", "v1")]);
   expect(images).toMatchObject([{ isBuilt }]);
 });

@@ -1,8 +1,6 @@
 import { formatReference, parseReference } from "@flotilla/image/reference";
-import { CliError } from "../../errors.js";
 import { nameOf } from "../docker/labels.js";
 import type { DockerContainer, DockerImage } from "../docker/types.js";
-import { serviceOf } from "../plan/inventory.js";
 import { type Pair, type Remark, type Sides, sectionOf } from "../sides.js";
 
 /** The image that one name stands for in one project. */
@@ -16,6 +14,8 @@ export interface ImageMove {
   readonly bytes: number;
   /** It may have been built on this server, so a registry's image of the same name may be unrelated. */
   readonly isBuilt?: boolean;
+  /** Present if Docker cannot save it: the ID of the container whose files take its place. */
+  readonly exportedContainer?: string;
 }
 
 /** An image that both sides have. */
@@ -44,25 +44,38 @@ export async function planImages(
     const dockerId = container.Image;
     remarks.push(...otherVersions(users));
 
-    const image = await requireImage(docker, container);
+    const image = await completeImage(docker, container);
     const services = [...new Set(users.pairs.map((pair) => pair.service))];
+    const move = { project, services, reference: users.reference, dockerId };
+    if (image === undefined) {
+      const bytes = await fileSystemBytes(docker, container);
+      images.push({ ...move, bytes, isBuilt: true, exportedContainer: container.Id });
+      continue;
+    }
     const bytes = images.some((earlier) => earlier.dockerId === dockerId) ? 0 : image.Size;
-    const { reference } = users;
-    images.push({ project, services, reference, dockerId, bytes, isBuilt: mayBeLocalBuild(image) });
+    images.push({ ...move, bytes, isBuilt: mayBeLocalBuild(image) });
   }
   return { images, remarks };
 }
 
-/** Returns a container's image. With containerd's store, a new build of the same tag deletes it. */
-export async function requireImage(
+/**
+ * Returns a container's image, if Docker has all of it. With containerd's store, a new build of the same
+ * tag deletes it, and a pull may leave out a layer that another image has.
+ */
+export async function completeImage(
   docker: Sides["docker"],
   container: DockerContainer,
-): Promise<DockerImage> {
+): Promise<DockerImage | undefined> {
   const image = await docker.image(container.Image);
-  if (image !== undefined) return image;
-  throw new CliError(`Docker no longer has the image of ${nameOf(container)}`, {
-    hint: `docker compose up -d ${serviceOf(container)} recreates it from the present image`,
+  return image?.RootFS.Layers?.length ? image : undefined;
+}
+
+async function fileSystemBytes(docker: Sides["docker"], { Id }: DockerContainer): Promise<number> {
+  const query = { size: "1" };
+  const sized = await docker.json<{ SizeRootFs?: number }>("GET", `/containers/${Id}/json`, {
+    query,
   });
+  return Math.max(0, sized.SizeRootFs ?? 0);
 }
 
 /**

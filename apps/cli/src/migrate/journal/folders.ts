@@ -20,6 +20,8 @@ export interface Additions {
   readonly variables: Readonly<Record<string, string>>;
   /** Compose keys, by service. */
   readonly services: Readonly<Record<string, object>>;
+  /** Compose keys for each service that does not state them, also for later ones. */
+  readonly defaults?: object;
 }
 
 /**
@@ -29,7 +31,7 @@ export interface Additions {
 export async function writeAdditions(
   directory: string,
   project: Remembered,
-  { variables, services }: Additions,
+  { variables, services, defaults = {} }: Additions,
 ): Promise<Remembered> {
   const { uid } = await stat(project.directory);
   async function write(extension: string, text: string): Promise<string> {
@@ -39,11 +41,14 @@ export async function writeAdditions(
   }
 
   const lines = envText(variables);
-  const override = JSON.stringify({ services }, undefined, 2).replaceAll("$", () => "$$");
+  const hasDefaults = Object.keys(defaults).length > 0;
+  const model = hasDefaults ? { services, "x-flotilla-engine-defaults": defaults } : { services };
+  const hasOverride = hasDefaults || Object.keys(services).length > 0;
+  const override = JSON.stringify(model, undefined, 2).replaceAll("$", () => "$$");
   return {
     ...project,
     ...(lines.length > 0 && { variablesFile: await write("env", lines) }),
-    ...(Object.keys(services).length > 0 && { overrideFile: await write("yaml", override) }),
+    ...(hasOverride && { overrideFile: await write("yaml", override) }),
   };
 }
 

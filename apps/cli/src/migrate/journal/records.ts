@@ -71,7 +71,14 @@ export interface MovedProject {
   /** The number of containers, for each service that has any. */
   readonly replicas: Readonly<Record<string, number>>;
   /** Its containers in Docker, as they were before the move. */
-  readonly containers: readonly SavedContainer[];
+  containers: readonly SavedContainer[];
+  /** Present if it is a container of `docker run`. */
+  adopted?: {
+    readonly id: string;
+    readonly name: string;
+    /** Present if it had `--rm`: the temporary name of the container that replaces it. */
+    readonly twinName?: string;
+  };
   /** The units to start. */
   readonly running: readonly string[];
   /** The units of the jobs that have done their work. */
@@ -89,6 +96,8 @@ export interface MovedProject {
   images: readonly MovedImage[];
   /** A digest of its units after the move. While it is the same, Docker's containers are current. */
   signature?: string;
+  /** The hash of each unit after the move. */
+  unitHashes?: Readonly<Record<string, string>>;
 }
 
 /** A project on its way back to Docker. */

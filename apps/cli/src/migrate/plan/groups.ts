@@ -83,7 +83,7 @@ export function refuseCompanions(
   const tied = reach(staying, ties).filter(({ owner }) => projects.includes(owner));
   return tied.map(({ owner, tie, from }) => {
     const hint = isLone(from)
-      ? "stop that container, or make it a service of a Compose project"
+      ? `stop that container, or add ${from.replace(/.* /, "")} to the command to move it too`
       : undefined;
     return refusal(owner, `it shares ${tie} with ${from}, which stays`, hint);
   });

@@ -78,8 +78,11 @@ export function stateRefusals(project: string, containers: readonly DockerContai
 function stayRow(container: DockerContainer): Row {
   const swarmService = container.Config.Labels?.["com.docker.swarm.service.name"];
   const row = { action: "stay", subject: nameOf(container) } as const;
-  if (swarmService === undefined)
-    return { ...row, text: "it was started by docker run, without a Compose file" };
+  if (swarmService === undefined) {
+    const hint = `flotilla migrate from-docker ${row.subject} moves it, and generates one`;
+    const text = "it was started by docker run, without a Compose file";
+    return isManager(container) ? { ...row, text } : { ...row, text, hint };
+  }
   const hint = "deploy the stack's file with flotilla compose up";
   return { ...row, text: `it is a task of the Swarm service ${swarmService}`, hint };
 }

@@ -4,6 +4,8 @@ import type { DockerContainer, ProcessConfig } from "../docker/types.js";
 export interface Observed {
   readonly container: DockerContainer;
   readonly image: ProcessConfig;
+  /** Docker cannot read the image. `image` then has the container's own settings, any of which may be a default. */
+  readonly lacksImage?: boolean;
   /** The kernel lacks the memory controller, as on Raspberry Pi OS, so Docker discards such limits. */
   readonly dropsMemoryLimits?: boolean;
   /** The secrets and configs that Compose has copied into the container, by path. */

@@ -3,6 +3,9 @@ import { posix } from "node:path";
 import type { Service } from "@flotilla/compose";
 import type { DockerHostConfig } from "../docker/types.js";
 
+/** The size of /dev/shm if nothing sets another. */
+export const DEFAULT_SHM_BYTES: number = 64 * 2 ** 20;
+
 /** By Compose key, the value that the file gives and the one that the container has. */
 export type Comparisons = Record<string, readonly [wanted: unknown, actual: unknown]>;
 
@@ -23,14 +26,23 @@ export function memoryLimitsOf(service: Service, host: DockerHostConfig): Compar
   };
 }
 
-/** Returns the other limits of both. Docker fills in some that a file leaves out, which are not compared. */
+/** Returns the other limits of both. */
 export function limitsOf(service: Service, host: DockerHostConfig): Comparisons {
   const { limits } = service.deploy?.resources ?? {};
   const cpus = limits?.cpus || service.cpus || 0;
-  const ulimits = Object.entries(service.ulimits ?? {}).map(([name, value]) => {
-    const { soft = 0, hard = 0 } = typeof value === "number" ? { soft: value, hard: value } : value;
+  const names = [
+    ...Object.keys(service.ulimits ?? {}),
+    ...(host.Ulimits ?? []).map(({ Name }) => Name),
+  ];
+  const ulimits = names.map((name) => {
+    const value = service.ulimits?.[name];
+    const wanted = typeof value === "number" ? { soft: value, hard: value } : value;
     const actual = host.Ulimits?.find(({ Name }) => Name === name);
-    return [`ulimit ${name}`, [`${soft}:${hard}`, `${actual?.Soft}:${actual?.Hard}`]] as const;
+    const pair = [
+      wanted && [wanted.soft ?? 0, wanted.hard ?? 0],
+      actual && [actual.Soft, actual.Hard],
+    ];
+    return [`ulimit ${name}`, pair] as const;
   });
 
   return {
@@ -42,7 +54,10 @@ export function limitsOf(service: Service, host: DockerHostConfig): Comparisons 
     cpuset: [service.cpuset ?? "", host.CpusetCpus ?? ""],
     "pids limit": [limit(limits?.pids) || limit(service.pids_limit), limit(host.PidsLimit)],
     oom_score_adj: [service.oom_score_adj ?? 0, host.OomScoreAdj ?? 0],
-    shm_size: [limit(service.shm_size) || limit(host.ShmSize), limit(host.ShmSize)],
+    shm_size: [
+      limit(service.shm_size) || DEFAULT_SHM_BYTES,
+      limit(host.ShmSize) || DEFAULT_SHM_BYTES,
+    ],
     ...Object.fromEntries(ulimits),
   };
 }
@@ -78,6 +93,7 @@ export function isolationOf(service: Service, host: DockerHostConfig): Compariso
     security_opt: [wantedOptions, actualOptions],
     pid: [namespaceOf(service.pid), namespaceOf(host.PidMode)],
     ipc: [namespaceOf(service.ipc), namespaceOf(host.IpcMode)],
+    runtime: [service.runtime === "nvidia" || host.Runtime !== "nvidia", true],
     userns_mode: [service.userns_mode ?? "", host.UsernsMode ?? ""],
     device_cgroup_rules: [new Set(service.device_cgroup_rules), new Set(host.DeviceCgroupRules)],
     group_add: [new Set(service.group_add), new Set(host.GroupAdd)],

@@ -131,6 +131,7 @@ describe("drift", () => {
     ["ipc", {}, withHost({ IpcMode: "container:abc" })],
     ["group_add", { group_add: [44] }, {}],
     ["tmpfs", { tmpfs: "/a:size=2m" }, withHost({ Tmpfs: { "/a": "size=1m" } })],
+    ["ulimit nofile", {}, withHost({ Ulimits: [{ Name: "nofile", Soft: 1, Hard: 2 }] })],
     ["restart", { restart: "always" }, {}],
     ["init", {}, withHost({ Init: true })],
     ["healthcheck", { healthcheck: { interval: "5s" } }, {}],
@@ -148,7 +149,6 @@ describe("drift", () => {
 
   it.each([
     [{}, { IpcMode: "shareable", PidsLimit: -1, ShmSize: 64 << 20 }],
-    [{}, { Ulimits: [{ Name: "nofile", Soft: 1, Hard: 2 }] }],
     [{ privileged: true }, { Privileged: true, SecurityOpt: ["label=disable"] }],
     [{ cpus: 0.3 }, { NanoCpus: 300_000_011 }],
     [{ mem_limit: "1k" }, { Memory: 1_024, MemorySwap: -1 }],

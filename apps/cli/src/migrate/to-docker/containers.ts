@@ -40,10 +40,23 @@ export async function updateContainers(session: Session, project: LeavingProject
   if (recreation === undefined) return;
 
   // Another project may have moved a shared tag.
-  project.images = await exportImages(session, name, project.images);
+  project.images = await exportImages(
+    session,
+    name,
+    project.images,
+    Object.keys(recreation.replicas),
+  );
+  await removeAdopted(session, project);
   await composeUp(session, recreation, ["--no-start"], Object.keys(recreation.replicas));
   await finishRenames(session, project);
   await settleSharedTags(session.docker, project.images);
+}
+
+/** Compose does not replace a container of `docker run`, whose name it needs. The volumes stay. */
+async function removeAdopted({ docker }: Session, project: LeavingProject): Promise<void> {
+  for (const { Id } of await containersOfProjects(docker, [project])) {
+    if (docker.adopted.has(Id)) await docker.call("DELETE", `/containers/${Id}`);
+  }
 }
 
 /** Starts a project in Docker. Only Compose's own start gives new containers their inline configs and secrets. */

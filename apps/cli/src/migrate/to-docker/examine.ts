@@ -24,6 +24,7 @@ import { isPredefined } from "../plan/groups.js";
 import { loadWithProfiles } from "../plan/recover-project.js";
 import { note, type Row } from "../plan/rows.js";
 import type { Session } from "../session.js";
+import { pairDeployed } from "../sides.js";
 import { refuseCopy, refuseRemotePaths } from "./guards.js";
 
 /** A project that Docker can run. */
@@ -124,26 +125,29 @@ async function planRecreation(
     envFiles,
     environment: shell,
   };
-  const inputs = (await loadWithProfiles(loading, services)).inputs?.();
+  const loaded = await loadWithProfiles(loading, services);
+  const inputs = loaded.inputs?.();
   const options = { name, directory, files, envFiles, profiles: inputs?.profiles ?? [] };
-  const replicas = countByService(services);
+  const replicas = countByService(
+    services.filter((service) => Object.hasOwn(loaded.services, service)),
+  );
   const read = await convert(context, { options, environment: shell, replicas });
 
   const plan = await api.deployments.plan(
     name,
     upRequest({ ...read, recreates: () => false }, CREATE_ONLY),
   );
-  const differing = [...plan.services.filter(differs), ...read.orphans].map(
-    ({ service }) => service,
-  );
+  const differing = plan.services.filter(differs).map(({ service }) => service);
   if (differing.length > 0) {
     throw new CliError(
       `its files or variables differ from what Flotilla runs, for ${differing.join(", ")}`,
       {
-        hint: `undo the edits, or apply them: ${composeCommand(name, source)} up --remove-orphans`,
+        hint: `undo the edits, or apply them: ${composeCommand(name, source)} up`,
       },
     );
   }
+  const orphans = containers.filter(({ service }) => !Object.hasOwn(replicas, service));
+  await requireOldContainers(session, name, orphans, moved);
   requireInPlace(read);
   await dockerCompose(docker, options, shell, ["config", "--quiet"]);
 
@@ -162,6 +166,26 @@ async function planRecreation(
     },
     read,
   };
+}
+
+/** A service that the files lack can return only to the container that it has moved from. */
+async function requireOldContainers(
+  session: Session,
+  name: string,
+  orphans: readonly Detailed[],
+  moved: MovedProject | undefined,
+): Promise<void> {
+  const paired = (await pairDeployed(session, name)).map(({ unit }) => unit);
+  const homeless = orphans.find(
+    ({ unit }) => !paired.includes(unit.name) || moved?.unitHashes?.[unit.name] !== unit.hash,
+  );
+  if (homeless === undefined) return;
+  throw new CliError(
+    `the files of its last up lack ${homeless.service}, and Docker has no such container`,
+    {
+      hint: `run up with an -f for each of the project's files; or, if you no longer need the service, with --remove-orphans`,
+    },
+  );
 }
 
 function differs({ action, changed }: ServicePlan): boolean {

@@ -13,11 +13,11 @@ import type { DockerContainer, DockerHostConfig } from "../../docker/types.js";
 import { assignments, isPredefined } from "../groups.js";
 import { serviceOf } from "../inventory.js";
 import type { Observed } from "../observed.js";
+import { DEFAULT_SHM_BYTES } from "../process-drift.js";
 import { mountsOf } from "./container-mounts.js";
 import { aliasesOf, chosenHostname, chosenName } from "./container-names.js";
 import { omit, stated } from "./keys.js";
 
-const DEFAULT_SHM_BYTES = 64 * 2 ** 20;
 const ENGINE_LABEL = /^(?:com\.docker\.compose|desktop\.docker)\./;
 const LOCAL_LOG_DRIVER = /^(?:json-file|local|journald|none)$/;
 const SECURITY_OPTION =
@@ -36,9 +36,10 @@ export interface ContainerService {
  * are the containers of its project, to which it may refer.
  */
 export function containerService(
-  observed: Observed,
+  given: Observed,
   siblings: readonly DockerContainer[],
 ): ContainerService {
+  const observed = given.lacksImage ? { ...given, image: {} } : given;
   const { container, image } = observed;
   const ofImage = Object.keys(image.Volumes ?? {});
   const volumes = mountsOf(container).filter(

@@ -48,21 +48,21 @@ export function runningProject(
   return { name, services: linked, resources };
 }
 
-/** A tag names one image in a project, so a service that runs an older version of it needs its own name. */
+/** Names an image that its tag must not stand for: an older version than a sibling's, or a substitute. */
 function privateImageName(
   project: string,
   replicas: readonly Observed[],
   all: readonly Observed[],
 ): string | undefined {
-  const [{ container }] = replicas.toSorted(byRank) as [Observed];
-  const id = container.Image?.replace("sha256:", "") ?? "";
+  const [{ container, lacksImage }] = replicas.toSorted(byRank) as [Observed];
+  const id = container.Image.replace("sha256:", "");
   const tag = container.Config.Image;
   const [newest] = all
     .filter((other) => familiar(other.container.Config.Image) === familiar(tag))
     .sort(byRank);
   const isOlder = container.State.Running && newest?.container.Image !== container.Image;
-  const isId = id.startsWith(tag.replace("sha256:", ""));
-  if (!isOlder && !isId) return undefined;
+  const isId = /^(?:sha256:)?[\da-f]{12,}$/.test(tag);
+  if (!isOlder && !isId && !lacksImage) return undefined;
   const words = `${project} ${serviceOf(container)}`.toLowerCase().match(/[a-z\d]+/g) ?? [];
   return `localhost/moved/${words.join("-")}:${id.slice(0, 12)}`;
 }

@@ -60,7 +60,7 @@ export function runningService(
 
   const differences = files && written ? findDrift(files, written, leader) : [];
   const drift = differences.filter((key) => !unsupported.some((other) => other === key));
-  const isWritten = written !== undefined && drift.length === 0;
+  const isWritten = written !== undefined && drift.length === 0 && !leader.lacksImage;
   let service = actual;
   if (isWritten) service = written;
   else if (files && written) {

@@ -1,0 +1,142 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: These are Compose's variables.
+import { loadProject } from "@flotilla/compose";
+import { expect, it } from "vitest";
+import { bind, dockerContainer } from "../../../../test/docker-container.js";
+import { folderWith } from "../../../../test/folder.js";
+import { envText } from "../../journal/folders.js";
+import { findDrift } from "../drift.js";
+import { composeText } from "./compose-text.js";
+import { containerService } from "./container-service.js";
+import { runningProject } from "./running-project.js";
+
+const OWN = { "com.docker.compose.project": "shop" };
+const NETWORK = {
+  Name: "shop_default",
+  Driver: "bridge",
+  Internal: false,
+  Labels: OWN,
+  IPAM: { Config: [{ Subnet: "10.9.0.0/24" }] },
+};
+const volume = (Name, Destination) => ({ Type: "volume", Name, Destination, RW: true });
+
+function observe(service, fields = {}, image = {}) {
+  const defaults = { Name: `/shop-${service}-1`, Image: "sha256:1" };
+  return { container: dockerContainer(`shop/${service}`, { ...defaults, ...fields }), image };
+}
+
+/** Describes containers by a file, and loads that. `model` is the user's file, if there is one. */
+async function describeAndLoad(observed, model?, { volumes = [], network = NETWORK } = {}) {
+  const directory = folderWith({ "compose.yaml": JSON.stringify(model ?? {}), ".env": "V=v" });
+  const sources = model ? [await loadProject({ cwd: directory, name: "shop" })] : [];
+  const containers = observed(directory).map(({ container }) => container);
+  const engine = { containers, networks: [network], volumes };
+  const running = runningProject("shop", observed(directory), sources, engine);
+  const { text, variables } = composeText(running, { directory, extensions: {} });
+  const folder = folderWith({ "a.yaml": text, "a.env": envText(variables) });
+  const options = { files: ["a.yaml"], envFiles: [`${folder}/a.env`], projectDirectory: directory };
+  const project = await loadProject({ cwd: folder, ...options });
+  return { running, text, project, written: sources[0] };
+}
+
+it("describes a container so that nothing differs from it", async () => {
+  const image = { Env: ["PATH=/bin"], Cmd: ["serve"], Volumes: { "/data": {} } };
+  const web = observe(
+    "web",
+    {
+      Name: "/renamed",
+      Config: {
+        Env: ["PATH=/bin", 'odd.name=hunter2 "$a"\n\\', "odd_name=no", "EMPTY="],
+        Entrypoint: ["sh", "-c"],
+        Cmd: ["echo $HOME", ""],
+        Labels: { on: "yes", rule: "Host(`a`) ${b}" },
+        Hostname: "1e3",
+        StopTimeout: 0,
+        Healthcheck: { Test: ["CMD", "true"], Interval: 1.5e9, Retries: 2 },
+      },
+      HostConfig: {
+        RestartPolicy: { Name: "on-failure", MaximumRetryCount: 3 },
+        PortBindings: { "53/udp": [{ HostIp: "::1", HostPort: "53" }] },
+        ExtraHosts: ["six:fd00::1"],
+        Memory: 1_024,
+        MemorySwap: 4_096,
+        NanoCpus: 3e8,
+        Ulimits: [{ Name: "memlock", Soft: -1, Hard: -1 }],
+        Tmpfs: { "/a": "size=1m", "/b": "" },
+        Devices: [{ PathOnHost: "/dev/dri" }],
+        DeviceRequests: [{ Count: -1, Capabilities: [["gpu"]] }],
+        SecurityOpt: ["no-new-privileges"],
+      },
+      Mounts: [
+        { ...bind("/srv/$a", "/bound"), RW: false },
+        volume("shared", "/shared"),
+        volume("a".repeat(64), "/data"),
+        volume("b".repeat(64), "/scratch"),
+      ],
+    },
+    image,
+  );
+  const { project, text } = await describeAndLoad(() => [web]);
+  expect(findDrift(project, project.services.web, web)).toEqual([]);
+  expect(project.volumes.shared).toMatchObject({ name: "shared", external: true });
+  expect(text).not.toMatch(/hunter2|PATH/);
+});
+
+it("keeps an unchanged service as its file spells it", async () => {
+  const same = {
+    image: "app",
+    environment: { PLAIN: "p", PRIVATE: "${V}" },
+    volumes: ["./a:/a"],
+    depends_on: { extra: { condition: "service_started", required: false } },
+  };
+  const model = { services: { same, extra: { image: "app", profiles: ["extra"] } } };
+  const { project, written, running } = await describeAndLoad((directory) => {
+    const Config = { Env: ["PLAIN=p", "PRIVATE=v"] };
+    return [observe("same", { Config, Mounts: [bind(`${directory}/a`, "/a")] })];
+  }, model);
+  const path = (...keys) => ["services", "same", ...keys];
+  expect(running.services).toMatchObject([{ changes: [] }]);
+  expect(project.services.same).toEqual(written.services.same);
+  expect(project.isRelativePath(path("volumes", 0))).toBe(true);
+  expect(project.isFromOutside(path("environment", "PLAIN"))).toBe(false);
+  expect(project.isFromOutside(path("environment", "PRIVATE"))).toBe(true);
+});
+
+it("takes an edited network or volume from Docker", async () => {
+  const model = {
+    services: { web: { image: "app", volumes: ["data:/data"] } },
+    networks: { default: { internal: true, ipam: { config: [{ subnet: "10.8.0.0/24" }] } } },
+    volumes: { data: { driver_opts: { type: "nfs", device: ":/new" } } },
+  };
+  const { project, running } = await describeAndLoad(
+    () => [observe("web", { Mounts: [volume("shop_data", "/data")] })],
+    model,
+    { volumes: [{ Name: "shop_data", Labels: OWN, Options: null }] },
+  );
+  expect([...running.resources.changes]).toEqual(["network shop_default", "volume shop_data"]);
+  expect(project.volumes).toEqual({ data: { name: "shop_data" } });
+  expect(project.networks).toEqual({
+    default: { name: "shop_default", ipam: { config: [{ subnet: "10.9.0.0/24" }] } },
+  });
+});
+
+it("does not wait for a health check that only the file has", async () => {
+  const db = { image: "app", healthcheck: { test: "true" } };
+  const web = { image: "app", depends_on: { db: { condition: "service_healthy" } } };
+  const observed = () => [observe("web"), observe("db")];
+  const { project } = await describeAndLoad(observed, { services: { db, web } });
+  expect(project.services.web.depends_on).toBeUndefined();
+  expect(project.services.db.healthcheck).toBeUndefined();
+});
+
+it.each([
+  ["network_mode", { NetworkMode: "container:stranger" }],
+  ["external_links", { Links: ["/db:/web/db"] }],
+  ["security_opt", { SecurityOpt: ['seccomp={"syscalls":[]}'] }],
+  ["logging", { LogConfig: { Type: "syslog" } }],
+  ["runtime", { Runtime: "runsc" }],
+  ["blkio_config", { BlkioDeviceReadBps: [{}] }],
+])("names %s as a setting that Flotilla cannot give", (key, HostConfig) => {
+  const { service, unsupported } = containerService(observe("web", { HostConfig }), []);
+  expect(unsupported).toEqual([key]);
+  expect(service).not.toHaveProperty(key);
+});

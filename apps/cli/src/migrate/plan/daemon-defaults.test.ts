@@ -1,0 +1,46 @@
+import { loadProject } from "@flotilla/compose";
+import { expect, it } from "vitest";
+import { dockerContainer } from "../../../test/docker-container.js";
+import { folderWith } from "../../../test/folder.js";
+import { settingsOfFlags } from "../docker/daemon-settings.js";
+import { writeAdditions } from "../journal/folders.js";
+import { daemonDefaults, daemonRows, hasDefaultGpus } from "./daemon-defaults.js";
+
+it("gives each service the defaults that it does not state itself", async () => {
+  const args = "dockerd --dns 10.0.0.1 --default-ulimit=nofile=1:2 --default-ulimit core=0";
+  const info = { SecurityOptions: ["name=no-new-privileges"] };
+  const defaults = daemonDefaults(settingsOfFlags(args.split(" ")), info);
+  const own = { dns: ["10.0.0.2"], security_opt: ["no-new-privileges:false"] };
+  const services = {
+    plain: { image: "app" },
+    own: { image: "app", ...own, ulimits: { nofile: 9 } },
+    side: { image: "app", network_mode: "service:plain" },
+  };
+  const directory = folderWith({ "compose.yaml": JSON.stringify({ services }) });
+  const additions = { variables: {}, services: {}, defaults };
+  const { overrideFile } = await writeAdditions(directory, { name: "shop", directory }, additions);
+
+  const files = ["compose.yaml", overrideFile];
+  const loaded = (await loadProject({ cwd: directory, name: "shop", files })).services;
+  expect(loaded.plain).toMatchObject({
+    dns: ["10.0.0.1"],
+    security_opt: ["no-new-privileges"],
+    ulimits: { nofile: { soft: 1, hard: 2 } },
+  });
+  expect(loaded.own).toMatchObject({ ...own, ulimits: { nofile: 9, core: {} } });
+  expect(loaded.side.dns).toBeUndefined();
+});
+
+it("names a remote log driver and another runtime", () => {
+  const rows = daemonRows({}, { LoggingDriver: "syslog", DefaultRuntime: "runsc" }, []);
+  expect(rows).toMatchObject([{ text: expect.stringMatching(/syslog, default-runtime runsc/) }]);
+});
+
+it.each([
+  [["NVIDIA_VISIBLE_DEVICES=all"], true],
+  [["NVIDIA_VISIBLE_DEVICES=void"], false],
+  [[], false],
+])("knows whether NVIDIA's default runtime gives GPUs to %j", (Env, expected) => {
+  const container = dockerContainer("web", { Config: { Env }, HostConfig: { Runtime: "nvidia" } });
+  expect(hasDefaultGpus(container, { DefaultRuntime: "nvidia" })).toBe(expected);
+});
