@@ -5,8 +5,8 @@ import { messageOf } from "@flotilla/internal";
 import { BLOCK_LABEL } from "@flotilla/internal/docker-guard";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
-import { SILENCE_LIMITS, type SilenceLimits, silenceError, silenceLimitOf } from "./time-limits.js";
 import { asMemberOf, matchesMember } from "./adopted.js";
+import { SILENCE_LIMITS, type SilenceLimits, silenceError, silenceLimitOf } from "./time-limits.js";
 import type {
   DockerContainer,
   DockerImage,

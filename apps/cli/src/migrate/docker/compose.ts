@@ -1,11 +1,13 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { homedir } from "node:os";
+import { migrateDirectory } from "@flotilla/deploy/internal/light";
 import { messageOf } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
 import type { ProjectOptions } from "../journal/records.js";
 import type { DockerClient } from "./client.js";
+import { readableOptions } from "./snap-files.js";
 import { silenceError } from "./time-limits.js";
 
 const SHOWN_LINES = 5;
@@ -14,10 +16,12 @@ const KEPT_CHARACTERS = 16_384;
 /** Runs `docker compose` for a project. Only its own containers satisfy a later `docker compose up`. */
 export async function dockerCompose(
   docker: DockerClient,
-  { name, directory, files, envFiles, profiles }: ProjectOptions,
+  project: ProjectOptions,
   environment: Environment,
   args: readonly string[],
 ): Promise<void> {
+  const readable = await readableOptions(project, migrateDirectory(environment));
+  const { name, directory, files, envFiles, profiles } = readable;
   const options = [
     `--project-name=${name}`,
     `--project-directory=${directory}`,

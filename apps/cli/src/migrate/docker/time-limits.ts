@@ -19,7 +19,7 @@ export const SILENCE_LIMITS: SilenceLimits = {
 };
 
 const BULK_PATH =
-  /^\/(?:commit|images\/(?:create|load|.+\/(?:get|history))|containers\/.+\/(?:archive|changes)|system\/df)$/;
+  /^\/(?:commit|images\/(?:create|load|.+\/(?:get|history))|containers\/.+\/(?:archive|changes|export)|system\/df)$/;
 const DEFAULT_GRACE_SECONDS = 10;
 
 /** Returns the time for which Docker may stay silent during a request. */

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { CliError } from "../../errors.js";
 import type { DockerClient } from "../docker/client.js";
 import { nameOf } from "../docker/labels.js";
+import { graceMsOf } from "../docker/time-limits.js";
 import type { DockerContainer } from "../docker/types.js";
 import type { Arrival, MovedProject } from "../journal/records.js";
 import { isAnonymous } from "../plan/as-run/container-mounts.js";
@@ -90,7 +91,7 @@ async function stopAndAwaitRemoval(
   docker: DockerClient,
   container: DockerContainer,
 ): Promise<void> {
-  await docker.call("POST", `/containers/${container.Id}/stop`);
+  await docker.call("POST", `/containers/${container.Id}/stop`, { graceMs: graceMsOf(container) });
   const deadline = performance.now() + REMOVAL_MS;
   while (await docker.container(container.Id)) {
     if (performance.now() > deadline)
