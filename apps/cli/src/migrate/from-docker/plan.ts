@@ -13,10 +13,10 @@ import { guardRows } from "../guard/rows.js";
 import { type ImageMove, planImages } from "../images/index.js";
 import type { JournalState } from "../journal/records.js";
 import { daemonRows } from "../plan/daemon-defaults.js";
-import { refuseCompanions, withCompanions } from "../plan/groups.js";
+import { refuseCompanions, withCompanions, withoutIdle } from "../plan/groups.js";
 import { type Identities, identityNote, planIdentities } from "../plan/identities.js";
 import { type Inventory, stateRefusals, takeInventory } from "../plan/inventory.js";
-import { planNetworks, type SavedNetwork } from "../plan/networks.js";
+import { isRestricted, planNetworks, type SavedNetwork } from "../plan/networks.js";
 import { leavesFirewallAlone } from "../plan/port-addresses.js";
 import {
   type Plan,
@@ -88,13 +88,21 @@ export async function planArrival(
     ...planNetworks(projectsOf(examined.candidates), facts).rows,
     ...[...data.remarks, ...software.remarks].map(rowOfRemark),
   ];
-  const staying = new Set([...refusedIn(findings), ...except]);
-  findings.push(...refuseCompanions(selection.projects, staying, inventory.ties));
+  const refuseTied = (): void => {
+    const staying = new Set([...refusedIn(findings), ...except]);
+    const idle = [...staying].filter((name) =>
+      inventory.projects.get(name)?.every(({ State }) => !State.Running),
+    );
+    const restricted = facts.networks.filter(isRestricted).map(({ Name }) => Name);
+    const ties = withoutIdle(inventory.ties, idle, restricted);
+    findings.push(...refuseCompanions(selection.projects, staying, ties));
+  };
+  refuseTied();
 
   // Place the remaining projects together.
   const remaining = examined.candidates.filter(({ moved }) => !refusedIn(findings).has(moved.name));
   findings.push(...(await placementRefusals(session, remaining, facts)));
-  findings.push(...refuseCompanions(selection.projects, refusedIn(findings), inventory.ties));
+  refuseTied();
 
   // Keep the projects that nothing has refused.
   const refused = refusedIn(findings);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { dockerContainer } from "../../../test/docker-container.js";
-import { refuseCompanions, withCompanions } from "./groups.js";
+import { refuseCompanions, withCompanions, withoutIdle } from "./groups.js";
 import { takeInventory } from "./inventory.js";
 import { planNetworks } from "./networks.js";
 
@@ -33,6 +33,19 @@ describe("groups", () => {
 
   it("stay as a whole", () => {
     expect(refusedWith([], ["edge"])).toEqual(["site", "sync", "db"]);
+  });
+
+  it("leave a stopped project behind, unless it shares a volume or a restricted network", () => {
+    const { projects, ties } = takeInventory(containers, []);
+    const heldBy = (idle, restricted = []) =>
+      refuseCompanions(
+        [...projects.keys()],
+        new Set([idle]),
+        withoutIdle(ties, [idle], restricted),
+      );
+    expect(heldBy("db")).toEqual([]);
+    expect(heldBy("db", ["shared"])).toHaveLength(3);
+    expect(heldBy("site").map(({ subject }) => subject)).toEqual(["sync", "db"]);
   });
 
   it("stay with a running container of docker run, but not with a stopped one or a manager", () => {

@@ -73,6 +73,24 @@ export function withCompanions(
   };
 }
 
+/**
+ * Frees the others from these staying projects, of which nothing runs. Those can follow later. They keep
+ * their volumes, and the `restricted` networks, whose settings only their files may have.
+ */
+export function withoutIdle(
+  ties: Ties,
+  idle: readonly string[],
+  restricted: readonly string[],
+): Ties {
+  const lasts = (tie: string): boolean =>
+    tie.startsWith("volume ") || restricted.some((name) => tie === `network ${name}`);
+  const entries = [...ties].map(([owner, own]) => {
+    const kept = idle.includes(owner) ? new Set([...own].filter(lasts)) : own;
+    return [owner, kept] as const;
+  });
+  return new Map(entries);
+}
+
 /** Refuses the projects that are tied to a refused or excepted project, or to a container that cannot move. */
 export function refuseCompanions(
   projects: readonly string[],
