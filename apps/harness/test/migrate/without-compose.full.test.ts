@@ -1,4 +1,5 @@
 // Settings and containers that no Compose file describes.
+import { DOCKER_ROOT } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { untilFinished } from "../support.js";
 import { canRunLightServer, IMAGE_STORES, LightServer } from "./light-server.js";
@@ -14,6 +15,7 @@ import {
   runningNotes,
 } from "./sides.js";
 
+const CTR = `${DOCKER_ROOT}/usr/bin/ctr --address /run/docker/containerd/containerd.sock --namespace moby`;
 const DAEMON = {
   ...IMAGE_STORES.containerd,
   "no-new-privileges": true,
@@ -84,7 +86,8 @@ it.runIf(canRunLightServer)("keeps the daemon's defaults, and a lost image", LON
   await server.dockerUp("partial", { services: { web: notes("partial", { image }) } });
   await server.sh(`cd /var/lib/docker/containerd/daemon/io.containerd.content.v1.content/blobs/sha256
     for blob in *; do
-      if [ "$(tar -xzOf $blob version 2>/dev/null)" = 3 ]; then rm $blob; fi
+      if [ "$(tar -xzOf $blob version 2>/dev/null)" != 3 ]; then continue; fi
+      ${CTR} content rm sha256:$blob
     done`);
   const expected = await server.sh(`docker exec shop-web-1 ${DEFAULTS}`);
   expect(expected).toMatch(/^NoNewPrivs:\s1\nlan.example\n1234\n32768$/);
