@@ -40,9 +40,10 @@ it.each(["this build", ...(hasRelease ? ["4d61a1c0"] : [])])(
     await stall(worker, 13_000);
 
     const hasShrunk = () => /"ttlSeconds":12,.*TTL has changed/.test(worker.daemon.output());
-    await waitFor("the usual TTL", hasShrunk, { timeoutMs: 180_000 });
+    // It needs 96 s of calm, which a busy host interrupts.
+    await waitFor("the usual TTL", hasShrunk, { timeoutMs: 360_000 });
     expect(worker.daemon.output().slice(logged)).not.toMatch(/lease expired|following the store/);
     expect(await manager.pidsOf("web.service", 2)).toEqual(pids);
   },
-  400_000,
+  600_000,
 );

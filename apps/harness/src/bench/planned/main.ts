@@ -70,14 +70,16 @@ async function measureCell(site: Site, cell: Cell, round: number): Promise<void>
     console.error(`Round ${round}, ${labels.join(", ")}, ${text}`);
 
   const { shop, upMs } = await firstUp(site, cell);
-  const run: Run = { labels, upMs, ownRestartMs: await ownRestartMs(shop), results: [] };
+  const run: Run = { labels, upMs, ownRestartMs: Number.NaN, results: [] };
   runs.push(run);
-  print(`first up ${seconds(upMs)}, own stop and start ${seconds(run.ownRestartMs)}`);
-
   for await (const result of runOperations(shop, wanted)) {
     run.results.push(result);
     print(formatResult(result));
   }
+
+  // This comes last, because Traefik sends requests to its container too.
+  run.ownRestartMs = await ownRestartMs(shop);
+  print(`first up ${seconds(upMs)}, own stop and start ${seconds(run.ownRestartMs)}`);
   await site.cli("compose", "down", "--volumes");
 }
 

@@ -6,7 +6,8 @@ export interface Run {
   /** The names of the side, the server and the check. */
   readonly labels: readonly string[];
   readonly upMs: number;
-  readonly ownRestartMs: number;
+  /** NaN until it is measured. */
+  ownRestartMs: number;
   readonly results: Result[];
 }
 

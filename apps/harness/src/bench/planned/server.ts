@@ -1,5 +1,5 @@
-import { mkdtempSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, mkdtempSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import type { TestHost, TestNetwork } from "@flotilla/test-support";
 import { ownPaths, SystemdHost } from "../../cluster/systemd-host.js";
 import { moveAway } from "../docker/distance.js";
@@ -64,10 +64,18 @@ export class Server implements AsyncDisposable {
     if (roundTripMs !== undefined) {
       this.#distantLink = await moveAway(this.host, network, roundTripMs);
     }
-    const binds = [...new Set([...ownPaths(), release, programs])];
+    const binds = [...new Set([...ownPaths(), ...modulesAbove(release), release, programs])];
     const options = { containers: true, binds, server: this.host };
     this.#system = await SystemdHost.boot(this.#directory, options);
     await this.#system.sh("mount --make-rshared / && systemctl start multi-user.target");
     return this.#system;
   }
+}
+
+/** Returns the `node_modules` above a release, in which its build finds the packages of others. */
+function modulesAbove(release: string): string[] {
+  const parent = dirname(release);
+  if (parent === release) return [];
+  const modules = join(parent, "node_modules");
+  return existsSync(modules) ? [modules] : modulesAbove(parent);
 }
