@@ -144,7 +144,7 @@ it("gives a finished container's fixed address to another one that names it", ()
   const networks = [
     { name: "home", ip: "172.20.0.2", pool: { subnet: "172.20.0.0/24", gateway: "172.20.0.1" } },
   ];
-  const view = { records: { networkPeer: new Map() } };
+  const view = { records: { networkPeer: new Map(), keptIdentity: new Map() } };
   const units = new Map();
   let leases = new Map();
   function holdersAfter(name, isFinished) {

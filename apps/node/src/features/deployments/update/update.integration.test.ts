@@ -94,9 +94,10 @@ describe("a check for newer images", () => {
       [],
     );
     world.registry.digest = SECOND;
-    expect(await check(world)).toMatchObject([{ status: "available" }]);
     world.registry.lacks = IMAGE;
     expect(await check(world)).toMatchObject([{ status: "skipped" }]);
+    world.registry.lacks = undefined;
+    expect(await check(world)).toMatchObject([{ status: "available" }]);
   });
 });
 
