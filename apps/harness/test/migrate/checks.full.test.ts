@@ -122,7 +122,7 @@ describe.runIf(canRunLightServer)("the checks before a switch", LONG, () => {
     withGateway("192.0.2.1");
     await expectRefusal(/could not create the network shop_default again/);
     withGateway("172.18.0.1/16");
-    // An old container starts without its image.
+    // An old container starts without its image's tag.
     await server.sh(`docker rmi -f localhost/zeros; ${migrate("to-docker")}`);
     expect(await dockerState(server)).toBe(before);
     expect(await server.sh("docker network ls")).not.toContain("trial");

@@ -1,5 +1,6 @@
 // Refuses the projects whose containers Docker would not create or start.
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
+import { basename, dirname } from "node:path";
 import type { Detailed } from "../../containers/details.js";
 import { nameOf, projectOf } from "../docker/labels.js";
 import { findStartProblems, type Start } from "../docker/start-problems.js";
@@ -27,7 +28,10 @@ export async function startRefusals(
       // Flotilla's containers match the files from which Compose will create Docker's.
       const regular = containersOf(name).filter(({ isOneOff }) => !isOneOff);
       rows.push(...nameRefusals(name, regular, existing));
-      starting = regular.filter(({ unit }) => running.includes(unit.name)).map(asDocker);
+      starting = regular
+        .filter(({ unit }) => running.includes(unit.name))
+        .map(asDocker)
+        .map(withHostFiles);
     } else {
       const successors = await successorsOf(session, project);
       starting = existing.filter(({ Id }) =>
@@ -44,6 +48,17 @@ export async function startRefusals(
   rows.push(...problems.map(({ project, text, hint }) => refusal(project, text, hint)));
   rows.push(...starts.flatMap(emptyMountRefusals));
   return rows;
+}
+
+/** Flotilla describes a local file that it tracks as the entry `content` below that file's path. */
+function withHostFiles(container: DockerContainer): DockerContainer {
+  const Mounts = container.Mounts.map((mount) => {
+    if (!mount.Name || basename(mount.Source) !== "content") return mount;
+    const parent = dirname(mount.Source);
+    const isBelowDirectory = existsSync(parent) && statSync(parent).isDirectory();
+    return isBelowDirectory ? mount : { ...mount, Source: parent };
+  });
+  return { ...container, Mounts };
 }
 
 function nameRefusals(
