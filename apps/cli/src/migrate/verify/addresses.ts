@@ -1,10 +1,10 @@
 import type { Client } from "@flotilla/client";
-import type { MovedProject } from "../journal/records.js";
+import type { Identities } from "../plan/identities.js";
 
 /** Describes each connected container that has another address than the plan has promised. */
 export async function differingAddresses(
   api: Pick<Client, "network">,
-  projects: readonly Pick<MovedProject, "identities">[],
+  projects: readonly { readonly identities?: Identities }[],
 ): Promise<string[]> {
   const kept = new Map(projects.flatMap(({ identities = {} }) => Object.entries(identities)));
   const { attachments } = await api.network();
