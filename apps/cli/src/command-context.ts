@@ -12,8 +12,6 @@ export interface Context {
   readonly connect: () => Connection;
   /** The node is reached through a unix socket of this computer. */
   readonly isLocal?: boolean;
-  /** The endpoints of `api`. */
-  readonly endpoints?: readonly string[];
   /** Tells whether an answer came from a machine that has no contact with the store. */
   readonly isStale?: () => boolean;
   /** The PEM files that verify the nodes and the store, and that authenticate this client. */

@@ -84,7 +84,6 @@ export function createContext(
     connect: () => new Connection(connection),
     isLocal:
       ssh.tunnel === undefined && connection.endpoints.every((one) => one.startsWith("unix:")),
-    endpoints: connection.endpoints,
     isStale: () => hasWarned,
     files: credentialFiles(global),
     ssh,

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { deployProject, followDeployment, planProject } from "./index.js";
-import { folderRecordPath } from "./project/remembered.js";
+import { folderRecordPath, rememberedOptions } from "./project/remembered.js";
 
 const VALID = "services: { web: { image: localhost/app } }";
 
@@ -104,6 +104,15 @@ it("loads a moved project with its remembered options, also through a link", asy
   expect(read).toHaveBeenCalledWith("moved");
   // An unset variable would cause a warning.
   expect(onEvent).not.toHaveBeenCalled();
+
+  // The guard forwards a script's command, which may name the project in other ways.
+  const forwarded = { ...environment, FLOTILLA_GUARD: "forwarded" };
+  for (const given of [
+    { projectDirectory: directory, environment: forwarded },
+    { environment: { ...forwarded, COMPOSE_FILE: moved.files[0] } },
+  ])
+    expect(rememberedOptions({ cwd: moves, ...given }).files).toContain(moved.overrideFile);
+  expect(rememberedOptions({ cwd: moves, projectDirectory: directory, environment })).toEqual({});
 
   writeFileSync(record, "{");
   await expect(planProject(client, options)).rejects.toMatchObject({ code: "unreadable-options" });

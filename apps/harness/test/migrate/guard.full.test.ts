@@ -1,3 +1,4 @@
+import { waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { untilFinished } from "../support.js";
 import { canRunLightServer, LightServer } from "./light-server.js";
@@ -52,6 +53,14 @@ it.runIf(canRunLightServer)(
     expect(runningNotes(server)).toEqual(["bridge", "host"]);
     await server.sh("for name in shop other; do (cd $name; docker compose up -d); done");
     expect(await runningInDocker(server)).toEqual(["other-web-1"]);
+
+    // An attached up lasts as long as the containers, as a systemd service expects.
+    const attached = server.launch("cd shop; docker compose up");
+    await waitFor("the attached up", () => attached.output().includes("up to date"));
+    await server.sh("cd shop; docker compose stop");
+    await attached.exited;
+    expect(attached.output()).toMatch(/shop-web-1.*(exited with|is not running)/);
+    await server.sh("cd shop; docker compose start");
 
     // 0.6.0 has printed this command for deleting Docker's old copy.
     expect(await server.fails("docker compose -p shop down --volumes --rmi all")).toMatch(/either/);

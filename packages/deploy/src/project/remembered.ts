@@ -1,7 +1,7 @@
 // A move from Docker edits none of the user's files. It remembers how each project was started instead.
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { delimiter, dirname, join, resolve } from "node:path";
 import type { LoadOptions } from "@flotilla/compose";
 import { messageOf } from "@flotilla/internal";
 import type { Environment } from "../context.js";
@@ -67,11 +67,20 @@ export function hasMoved(
 
 /** Returns the options that a move from Docker has remembered, as far as the caller gives none. */
 export function rememberedOptions(given: LoadOptions): Partial<LoadOptions> {
-  const { environment = {}, files = [] } = given;
-  if (given.projectDirectory || environment["COMPOSE_FILE"]) return {};
+  const { environment = {}, cwd, projectDirectory } = given;
+  const listed = environment["COMPOSE_FILE"];
+  // A script's `docker compose` means the moved project, however it names that.
+  const isForwarded = environment["FLOTILLA_GUARD"] === "forwarded";
+  if ((projectDirectory || listed) && !isForwarded) return {};
+
+  const separator = environment["COMPOSE_PATH_SEPARATOR"] || delimiter;
+  const named = given.files?.length || !listed ? (given.files ?? []) : listed.split(separator);
+  const files = named.map((file) => resolve(realPathOf(resolve(cwd)), file));
   const name = given.name || environment["COMPOSE_PROJECT_NAME"];
-  const moved = findRemembered(environment, realPathOf(resolve(given.cwd)), { files, name });
+  const folder = realPathOf(resolve(cwd, projectDirectory ?? ""));
+  const moved = findRemembered(environment, folder, { files, name });
   if (moved === undefined) return {};
+  if (projectDirectory && realPathOf(moved.directory) !== folder) return {};
 
   const needsFiles = !moved.hasDefaultFiles || moved.overrideFile !== undefined;
   const envFiles = given.envFiles ?? environment["COMPOSE_ENV_FILES"]?.split(",");

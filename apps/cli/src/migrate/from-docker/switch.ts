@@ -22,7 +22,7 @@ import { nameOf } from "../docker/labels.js";
 import { containersOfProjects, existingContainers, retire } from "../docker/lifecycle.js";
 import type { DockerContainer } from "../docker/types.js";
 import { closeEngine } from "../guard/engine.js";
-import { routeProjects } from "../guard/projects.js";
+import { installWrappers, reroute } from "../guard/projects.js";
 import { forgetReturn } from "../guard/returned.js";
 import { remember } from "../journal/folders.js";
 import { type Arrival, hasReached, isSwitching } from "../journal/records.js";
@@ -71,7 +71,7 @@ export async function switchToFlotilla(
   await forProjects(session, move.projects, ({ name, running, completed }) =>
     startProject(context, name, running, completed),
   );
-  await routeProjects(session, move.projects, "flotilla");
+  await reroute(session, move.projects, { from: "neither", to: "flotilla" });
 
   await beginStep(session, move, "verify", "Comparing the services with the record");
   const images = move.projects.flatMap((project) => project.images);
@@ -116,7 +116,7 @@ async function stopDocker(session: Session, move: Arrival): Promise<void> {
   }
 
   await beginStep(session, move, "stop-docker", "Stopping Docker's containers");
-  await routeProjects(session, move.projects, "neither");
+  await installWrappers(session, move.projects, "neither");
   // Someone may have started the containers that an interrupted move had created.
   if (move.hasCreated)
     await allSettled(move.projects, ({ name }) => stopProject(session.context, name));

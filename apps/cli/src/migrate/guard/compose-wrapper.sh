@@ -221,7 +221,7 @@ run_in_flotilla() {
     export FLOTILLA_ENDPOINT="$_endpoint"
   fi
   # The PATH of cron may lack Node.js.
-  export PATH="$_node_directory:$PATH" COMPOSE_PROJECT_NAME="$_name"
+  export PATH="$_node_directory:$PATH" COMPOSE_PROJECT_NAME="$_name" FLOTILLA_GUARD=forwarded
 
   _compose="$_flotilla docker compose $_options"
   if [ "$_verb" = up ] && [ -z "$_detaches" ]; then

@@ -1,4 +1,6 @@
 // Keeps the wrappers' lists of projects. The wrappers are the record, so they outlast a lost journal.
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
 import {
   type GuardedProjects,
   readWrapper,
@@ -7,63 +9,65 @@ import {
 } from "@flotilla/internal/docker-guard";
 import { ownProgram } from "../../local-process/own-program.js";
 import type { Session } from "../session.js";
-import { writeWrapper } from "./wrappers.js";
+import { hasWrapper, updateWrapper, type WrapperSettings, writeWrapper } from "./wrappers.js";
 
 /** The side that gets a project's `docker compose` commands. During a switch, neither does. */
 export type Route = "flotilla" | "neither" | "docker";
 
-/** Finding the program takes a process, which must not add to the downtime. */
-const programs = new WeakMap<Session, string[]>();
+type Projects = readonly { readonly name: string }[];
 
 /** Returns the paths that get a wrapper. A move with its own directory leaves the system's alone. */
 export async function wrappablePaths({ environment }: Session): Promise<string[]> {
   return environment["FLOTILLA_MIGRATE_DIR"] ? [] : await writablePaths();
 }
 
-/** Returns the words with which the wrappers run `flotilla`. */
-export function programOf(session: Session): string[] {
-  const program = programs.get(session) ?? ownProgram(session.environment);
-  programs.set(session, program);
-  return program;
-}
-
-/** Sends these projects' commands to one side. The wrappers are removed with their last project. */
-export async function routeProjects(
+/** Installs the wrappers or renews them, and gives these projects a route. */
+export async function installWrappers(
   session: Session,
-  projects: readonly { readonly name: string }[],
-  route: Route,
+  projects: Projects,
+  route: Exclude<Route, "docker">,
 ): Promise<void> {
   const paths = await wrappablePaths(session);
-  if (paths.length === 0) return;
+  const settings = await settingsOf(session, withRoute(await guardedAt(paths), projects, route));
+  for (const path of paths) await writeWrapper(path, settings);
+}
 
-  const names = projects.map(({ name }) => name);
+/** Tells whether {@link installWrappers} has nothing to change for these moved projects. */
+export async function areWrapped(session: Session, projects: Projects): Promise<boolean> {
+  const paths = await wrappablePaths(session);
+  const guarded = withRoute(await guardedAt(paths), projects, "flotilla");
+  const settings = await settingsOf(session, guarded);
+  const results = await Promise.all(paths.map((path) => hasWrapper(path, settings)));
+  return results.every(Boolean);
+}
+
+/**
+ * Gives those of these projects a new route that have the route `from`. It needs no daemon. The
+ * wrappers are removed with their last project.
+ */
+export async function reroute(
+  session: Session,
+  projects: Projects,
+  { from, to }: { readonly from: Exclude<Route, "docker">; readonly to: Route },
+): Promise<void> {
+  const paths = await wrappablePaths(session);
   const before = await guardedAt(paths);
+  const routed = from === "flotilla" ? before.moved : before.moving;
+  const affected = projects.filter(({ name }) => routed.includes(name));
+  if (affected.length === 0) return;
+
+  const after = withRoute(before, affected, to);
+  if (after.moved.length + after.moving.length === 0) await removeWrappers();
+  else for (const path of paths) await updateWrapper(path, after);
+}
+
+function withRoute(before: GuardedProjects, projects: Projects, route: Route): GuardedProjects {
+  const names = projects.map(({ name }) => name);
   const moved = before.moved.filter((name) => !names.includes(name));
   const moving = before.moving.filter((name) => !names.includes(name));
   if (route === "flotilla") moved.push(...names);
   if (route === "neither") moving.push(...names);
-  if (moved.length + moving.length === 0) {
-    await removeWrappers();
-    return;
-  }
-
-  const { context, docker } = session;
-  const endpoint = context.isLocal ? context.endpoints?.[0] : undefined;
-  const program = programOf(session);
-  for (const path of paths)
-    await writeWrapper(path, { moved, moving, dockerSocket: docker.socket, program, endpoint });
-}
-
-/** Gives those of these projects a new route that have the route `from`. */
-export async function rerouteProjects(
-  session: Session,
-  projects: readonly { readonly name: string }[],
-  { from, to }: { readonly from: Exclude<Route, "docker">; readonly to: Route },
-): Promise<void> {
-  const { moved, moving } = await guardedAt(await wrappablePaths(session));
-  const routed = from === "flotilla" ? moved : moving;
-  const affected = projects.filter(({ name }) => routed.includes(name));
-  if (affected.length > 0) await routeProjects(session, affected, to);
+  return { moved: moved.sort(), moving: moving.sort() };
 }
 
 async function guardedAt(paths: readonly string[]): Promise<GuardedProjects> {
@@ -71,4 +75,19 @@ async function guardedAt(paths: readonly string[]): Promise<GuardedProjects> {
   const moved = new Set(wrappers.flatMap((wrapper) => wrapper?.moved ?? []));
   const moving = new Set(wrappers.flatMap((wrapper) => wrapper?.moving ?? []));
   return { moved: [...moved], moving: [...moving] };
+}
+
+async function settingsOf(
+  { api, docker, environment, machine }: Session,
+  guarded: GuardedProjects,
+): Promise<WrapperSettings> {
+  // The volumes and the socket are both in the daemon's data directory.
+  const { volumes } = await api.volumes.importDirectory(machine);
+  const socket = join(dirname(volumes), "api.sock");
+  return {
+    ...guarded,
+    dockerSocket: docker.socket,
+    program: ownProgram(environment),
+    endpoint: existsSync(socket) ? `unix://${socket}` : undefined,
+  };
 }

@@ -1,6 +1,4 @@
 // Installs the guard for projects that have moved without one, or have lost a part of it.
-import { readFile } from "node:fs/promises";
-import { readWrapper } from "@flotilla/internal/docker-guard";
 import { ownNetwork } from "../docker/network-owners.js";
 import { noteNewMembers, readPresent } from "../docker/networks.js";
 import type { MovedProject } from "../journal/records.js";
@@ -9,7 +7,7 @@ import type { Row } from "../plan/rows.js";
 import type { Session } from "../session.js";
 import { blockedNames } from "./blocks.js";
 import { closeEngine } from "./engine.js";
-import { programOf, routeProjects, wrappablePaths } from "./projects.js";
+import { areWrapped, installWrappers } from "./projects.js";
 import { guardRows } from "./rows.js";
 
 /** The guard that moved projects lack. */
@@ -43,7 +41,7 @@ export async function planRepair(
 
   const blocked = await blockedNames(docker);
   const isBlocked = networks.every(({ network }) => blocked.includes(network.Name));
-  if (isBlocked && (await areWrapped(session, names))) return undefined;
+  if (isBlocked && (await areWrapped(session, projects))) return undefined;
   const rows = await guardRows(session, projects, networks, present.containers);
   return { projects, networks, rows };
 }
@@ -51,21 +49,10 @@ export async function planRepair(
 /** Carries out a repair. It can be repeated. */
 export async function runRepair(session: Session, { projects, networks }: Repair): Promise<void> {
   const { docker, journal, say } = session;
-  await routeProjects(session, projects, "flotilla");
+  await installWrappers(session, projects, "flotilla");
 
   noteNewMembers(networks, await readPresent(docker, projects));
   await journal.save();
   await closeEngine(session, projects, networks);
   say(`The guard now keeps Docker from running ${projects.map(({ name }) => name).join(", ")}.`);
-}
-
-/** Tells whether each wrapper sends these projects to this installation of Flotilla. */
-async function areWrapped(session: Session, names: readonly string[]): Promise<boolean> {
-  for (const path of await wrappablePaths(session)) {
-    const wrapper = await readWrapper(path);
-    if (!names.every((name) => wrapper?.moved.includes(name))) return false;
-    const text = await readFile(path, "utf8");
-    if (!programOf(session).every((word) => text.includes(word))) return false;
-  }
-  return true;
 }

@@ -1,5 +1,5 @@
 // Installs compose-wrapper.sh in place of each Compose that scripts find.
-import { chmod, link, lstat, rename } from "node:fs/promises";
+import { chmod, link, lstat, readFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { type GuardedProjects, originalOf, readWrapper } from "@flotilla/internal/docker-guard";
 import { makeDirectories, replaceFile } from "@flotilla/internal/node";
@@ -16,7 +16,7 @@ export interface WrapperSettings extends GuardedProjects {
   readonly endpoint: string | undefined;
 }
 
-/** Writes or updates the wrapper at a path. A program that is there is kept beside it. */
+/** Writes the wrapper at a path. A program that is there is kept beside it. */
 export async function writeWrapper(path: string, settings: WrapperSettings): Promise<void> {
   const directory = dirname(path);
   const firstCreated = await makeDirectories(directory);
@@ -25,9 +25,25 @@ export async function writeWrapper(path: string, settings: WrapperSettings): Pro
     await chmod(made, 0o755);
 
   if ((await readWrapper(path)) === undefined) await keepOriginal(path);
+  await replaceScript(path, wrapperText(path, settings));
+}
+
+/** Replaces only the projects of the wrapper at a path. It leaves any other file alone. */
+export async function updateWrapper(path: string, guarded: GuardedProjects): Promise<void> {
+  if ((await readWrapper(path)) === undefined) return;
+  await replaceScript(path, withProjects(await readFile(path, "utf8"), guarded));
+}
+
+/** Tells whether a path has this release's wrapper, with these settings. */
+export async function hasWrapper(path: string, settings: WrapperSettings): Promise<boolean> {
+  if ((await readWrapper(path)) === undefined) return false;
+  return (await readFile(path, "utf8")) === wrapperText(path, settings);
+}
+
+function replaceScript(path: string, text: string): Promise<void> {
   // Docker would take docker-compose.new for a plug-in.
-  const temporary = `${directory}/.docker-compose.new`;
-  await replaceFile(path, wrapperText(path, settings), { exactMode: 0o755, temporary });
+  const temporary = `${dirname(path)}/.docker-compose.new`;
+  return replaceFile(path, text, { exactMode: 0o755, temporary });
 }
 
 /** Gives a program its second name, so that its path always has a Compose. */
@@ -44,8 +60,6 @@ async function keepOriginal(path: string): Promise<void> {
 
 function wrapperText(path: string, settings: WrapperSettings): string {
   const values: Readonly<Record<string, string>> = {
-    moved: settings.moved.join(" "),
-    moving: settings.moving.join(" "),
     original: originalOf(path),
     is_plugin: path.includes("/cli-plugins/") ? "1" : "",
     docker_socket: settings.dockerSocket,
@@ -53,8 +67,15 @@ function wrapperText(path: string, settings: WrapperSettings): string {
     node_directory: dirname(process.execPath),
     endpoint: settings.endpoint ?? "",
   };
-  return TEMPLATE.replace(
+  const text = TEMPLATE.replace(
     /^_(\w+)=''$/gm,
     (_, name: string) => `_${name}=${quoted(values[name] ?? "")}`,
   );
+  return withProjects(text, settings);
+}
+
+function withProjects(text: string, { moved, moving }: GuardedProjects): string {
+  return text
+    .replace(/^_moved=.*/m, () => `_moved=${quoted(moved.join(" "))}`)
+    .replace(/^_moving=.*/m, () => `_moving=${quoted(moving.join(" "))}`);
 }

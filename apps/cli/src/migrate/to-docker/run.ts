@@ -7,7 +7,7 @@ import { requireRestorable } from "../docker/network-request.js";
 import { noteNewMembers, readPresent } from "../docker/networks.js";
 import { failureLines } from "../failure.js";
 import { closeEngine } from "../guard/engine.js";
-import { rerouteProjects } from "../guard/projects.js";
+import { reroute } from "../guard/projects.js";
 import { exportImages, settleSharedTags } from "../images/index.js";
 import {
   type Departure,
@@ -149,7 +149,7 @@ async function restartFlotilla(session: Session, move: Departure): Promise<void>
     await reclaimSubnets(api, networks);
   }
   await allSettled(move.projects, ({ name, running }) => startProject(context, name, running));
-  await rerouteProjects(session, move.projects, { from: "neither", to: "flotilla" });
+  await reroute(session, move.projects, { from: "neither", to: "flotilla" });
   await journal.endMove();
 }
 

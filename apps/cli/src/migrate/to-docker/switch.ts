@@ -18,7 +18,7 @@ import { containersOfProjects, retire, revive } from "../docker/lifecycle.js";
 import { noteNewMembers, readPresent, restoreNetworks } from "../docker/networks.js";
 import { restoreSocketSetting } from "../from-docker/socket-access.js";
 import { openEngine } from "../guard/engine.js";
-import { rerouteProjects, routeProjects } from "../guard/projects.js";
+import { reroute } from "../guard/projects.js";
 import { recordReturn } from "../guard/returned.js";
 import { forget } from "../journal/folders.js";
 import { type Departure, hasReached, networksOf } from "../journal/records.js";
@@ -34,7 +34,7 @@ export async function switchToDocker(
 ): Promise<void> {
   if (!hasReached(move, "remove")) {
     await beginStep(session, move, "stop-flotilla", "Stopping Flotilla's containers");
-    await rerouteProjects(session, move.projects, { from: "flotilla", to: "neither" });
+    await reroute(session, move.projects, { from: "flotilla", to: "neither" });
     await stopBothSides(session, move);
 
     await beginStep(session, move, "networks", "Restoring Docker's networks");
@@ -63,7 +63,7 @@ export async function switchToDocker(
 
   await beginStep(session, move, "start", "Starting Docker's containers");
   await forProjects(session, move.projects, (project) => startSuccessors(session, project));
-  await routeProjects(session, move.projects, "docker");
+  await reroute(session, move.projects, { from: "neither", to: "docker" });
 }
 
 /** Removes the projects from the journal, and starts the managers once no project is left. */

@@ -68,7 +68,10 @@ function composeEffect(rest: string): Effect {
     const text = "pauses containers with Compose, which fails for a moved project";
     return { text, hint: "write stop and start instead" };
   }
-  return { text: "calls Compose, which the guard keeps from running a moved project in Docker" };
+  return {
+    text: "calls Compose, which the guard keeps from running a moved project in Docker",
+    hint: "run it as root, because other users cannot reach Flotilla",
+  };
 }
 
 function verbEffect(verb: string): Effect {
