@@ -75,7 +75,13 @@ export const AREAS = {
     ],
   },
   "the move from Docker": {
-    sources: [cli("migrate"), commands("migrate"), packages("internal/src/tree-copy")],
+    sources: [
+      cli("migrate"),
+      commands("migrate"),
+      packages("internal/src/tree-copy internal/src/docker-guard"),
+      features("local-paths/docker-guard"),
+      daemon("daemon/uninstall/docker-guard"),
+    ],
     tests: [harnessTests("migrate")],
   },
   "Docker's API": {
