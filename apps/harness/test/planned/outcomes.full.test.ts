@@ -26,13 +26,13 @@ it.runIf(canRunNetworkCluster && canRunIngress)(
     writeFileSync(users, ANN);
 
     const compose = (...args: string[]) => machine.flotilla("compose", "-f", file, ...args);
-    function up(script: string, ingress: object[]) {
+    function up(script: string, ingress: object[], retries = 3) {
       const web = {
         image: BUSYBOX,
         command: ["sh", "-c", script],
         stop_signal: "SIGKILL",
         volumes: ["data:/data"],
-        healthcheck: { test: "wget -qO- http://127.0.0.1/", interval: "2s" },
+        healthcheck: { test: "wget -qO- http://127.0.0.1/", interval: "2s", retries },
         "x-flotilla": { ingress },
       };
       const parts = { volumes: { data: {} }, secrets: { users: { file: users } } };
@@ -80,7 +80,7 @@ it.runIf(canRunNetworkCluster && canRunIngress)(
     await expectProtectedAdmin();
 
     // A release works, but starts slowly. It has a volume, so it cannot start first.
-    const slow = await up(`sleep ${WAIT_SECONDS + 4}; ${SERVE}`, [SITE, ADMIN]);
+    const slow = await up(`sleep ${WAIT_SECONDS + 4}; ${SERVE}`, [SITE, ADMIN], 60);
     const restarted = await compose("restart");
     for (const { stderr } of [slow, restarted]) {
       const [, seconds] =
