@@ -64,7 +64,7 @@ export class Server implements AsyncDisposable {
     if (roundTripMs !== undefined) {
       this.#distantLink = await moveAway(this.host, network, roundTripMs);
     }
-    const binds = [...new Set([...ownPaths(), ...modulesAbove(release), release, programs])];
+    const binds = [...new Set([...ownPaths(), ...checkoutAbove(release), release, programs])];
     const options = { containers: true, binds, server: this.host };
     this.#system = await SystemdHost.boot(this.#directory, options);
     await this.#system.sh("mount --make-rshared / && systemctl start multi-user.target");
@@ -72,10 +72,9 @@ export class Server implements AsyncDisposable {
   }
 }
 
-/** Returns the `node_modules` above a release, in which its build finds the packages of others. */
-function modulesAbove(release: string): string[] {
+/** Returns the checkout that contains a release, if any. The release uses its installed packages. */
+function checkoutAbove(release: string): string[] {
   const parent = dirname(release);
   if (parent === release) return [];
-  const modules = join(parent, "node_modules");
-  return existsSync(modules) ? [modules] : modulesAbove(parent);
+  return existsSync(join(parent, "node_modules")) ? [parent] : checkoutAbove(parent);
 }
