@@ -1,5 +1,6 @@
 // Decides what a project is deployed from: its own files, or a file that describes its containers.
 import { posix } from "node:path";
+import type { MachineInfo } from "@flotilla/client";
 import { loadProject, type Mount, type Project } from "@flotilla/compose";
 import { migrateDirectory, type Remembered } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
@@ -19,13 +20,22 @@ import {
   hasDefaultGpus,
   withDaemonDefaults,
 } from "../plan/daemon-defaults.js";
-import { serviceOf } from "../plan/inventory.js";
+import { type Inventory, serviceOf } from "../plan/inventory.js";
 import type { Location } from "../plan/locate.js";
 import type { Observed } from "../plan/observed.js";
 import { withStatedAddresses } from "../plan/port-addresses.js";
 import { loadSources, type Source, type Sources } from "../plan/sources.js";
 import type { Session } from "../session.js";
-import type { Survey } from "./examine.js";
+
+/** The facts that all projects are examined with. */
+export interface Survey {
+  readonly inventory: Inventory;
+  readonly machines: readonly MachineInfo[];
+  /** The host's firewall applies to Docker's published ports. */
+  readonly filtersPorts: boolean;
+  /** A private temporary directory. */
+  readonly scratch: string;
+}
 
 /** A project as Docker runs it, and its files. */
 export interface Definition extends PlannedFiles {

@@ -1,5 +1,4 @@
 // Decides whether one project can move, and with which settings.
-import type { MachineInfo } from "@flotilla/client";
 import type { ReadProject } from "@flotilla/deploy/internal";
 import { checkOwners } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
@@ -17,13 +16,13 @@ import { runningOptionsOf, type StoredFiles, storeBeside } from "../journal/as-r
 import { optionsOf } from "../journal/folders.js";
 import { type MovedProject, savedContainer } from "../journal/records.js";
 import { networkRolesOf } from "../plan/creation-order.js";
-import { type Inventory, isOneOff, serviceOf } from "../plan/inventory.js";
+import { isOneOff, serviceOf } from "../plan/inventory.js";
 import type { Location } from "../plan/locate.js";
 import { isManager } from "../plan/roles.js";
 import { refusalOfError } from "../plan/rows.js";
 import type { Session } from "../session.js";
 import { type Pair, pairContainers } from "../sides.js";
-import { type Definition, define } from "./definition.js";
+import { type Definition, define, type Survey } from "./definition.js";
 import { planSocketAccess } from "./socket-access.js";
 
 /** A project that Flotilla can run. */
@@ -37,16 +36,6 @@ export interface Candidate {
   readonly pairs: readonly Pair[];
   /** The reason for which an `up` would refuse its files as they are now. */
   readonly filesProblem?: string | undefined;
-}
-
-/** The facts that all projects are examined with. */
-export interface Survey {
-  readonly inventory: Inventory;
-  readonly machines: readonly MachineInfo[];
-  /** The host's firewall applies to Docker's published ports. */
-  readonly filtersPorts: boolean;
-  /** A private temporary directory. */
-  readonly scratch: string;
 }
 
 /** Returns the files and replicas with which a moved project is deployed. */
