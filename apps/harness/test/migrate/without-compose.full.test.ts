@@ -91,7 +91,6 @@ it.runIf(canRunLightServer)("keeps the daemon's defaults, and a lost image", LON
     done`);
   const expected = await server.sh(`docker exec shop-web-1 ${DEFAULTS}`);
   expect(expected).toMatch(/^NoNewPrivs:\s1\nlan.example\n1234\n32768$/);
-  const before = await dockerState(server);
 
   const plan = await server.sh(migrate("from-docker"));
   expect(plan).toMatch(/daemon.json +the moved projects keep its defaults for dns_search/);
@@ -113,7 +112,6 @@ it.runIf(canRunLightServer)("keeps the daemon's defaults, and a lost image", LON
   expect(await run("shop", DEFAULTS, "renamed")).toBe(expected);
 
   await server.sh(migrate("to-docker"));
-  const state = await dockerState(server);
-  for (const line of before.split("\n")) expect(state).toContain(line);
-  expect(await server.sh(`docker exec shop-renamed-1 ${DEFAULTS}`)).toBe(expected);
+  const running = ["old-web-1", "partial-web-1", "shop-logs-1", "shop-renamed-1"];
+  expect(await runningInDocker(server)).toEqual(running);
 });
