@@ -15,7 +15,7 @@ run_in_turn() {
 }
 
 # The last two share a Debian installation, which only one of them may create.
-run_in_turn shares debian debian-server &
+run_in_turn shares debian debian-server debian-migrate &
 run_in_turn libraries debian-11 os-image arm64 &
 wait
 cat "$summary"

@@ -22,6 +22,21 @@ export const DEBIAN_13: Guest = {
   packages: [...SERVER, "apparmor", "ca-certificates", "firewalld", ...hostPackageNames("apt")],
 };
 
+/** A server that runs its applications with Debian's own Docker. */
+export const DEBIAN_13_DOCKER: Guest = {
+  suite: "trixie",
+  architecture: "amd64",
+  packages: [
+    ...SERVER,
+    "apparmor",
+    "cron",
+    "docker.io",
+    "docker-cli",
+    "docker-compose",
+    ...hostPackageNames("apt"),
+  ],
+};
+
 export const DEBIAN_11: Guest = {
   suite: "bullseye",
   architecture: "amd64",

@@ -5,7 +5,7 @@ import { FLOTILLA, type RealProcess, waitFor } from "../../src/index.js";
 import type { Engine } from "../applications/engines.js";
 import { serveImages } from "../applications/images.js";
 import { Site } from "../membership/machines.js";
-import { DEBIAN_13, installDebian } from "./debian-disk.js";
+import { DEBIAN_13, type Guest, installDebian } from "./debian-disk.js";
 import { createSshKey, GUEST_IP, HOST_IP, Lan, SLOW, VirtualMachine } from "./virtual-machine.js";
 
 const CREDENTIALS = ["caFile", "certFile", "keyFile"];
@@ -14,20 +14,20 @@ const CREDENTIALS = ["caFile", "certFile", "keyFile"];
 export class GuestEngine implements Engine {
   readonly #site = new Site();
   readonly root = this.#site.root;
-  #lan: Lan;
   #registry: RealProcess | undefined;
+  lan: Lan;
   vm: VirtualMachine;
 
   /** Boots the guest. It has Flotilla's files, and no cluster yet. */
-  async boot(): Promise<void> {
+  async boot(guest: Guest = DEBIAN_13): Promise<void> {
     const { root } = this;
-    this.#lan = await Lan.create(root);
+    this.lan = await Lan.create(root);
     const archive = await buildArchive(root, process.execPath);
     const sshKey = createSshKey(root);
-    const install = (directory) => installDebian(DEBIAN_13, directory, archive, `${sshKey}.pub`);
+    const install = (directory) => installDebian(guest, directory, archive, `${sshKey}.pub`);
     this.vm = new VirtualMachine({
       parent: root,
-      lan: this.#lan,
+      lan: this.lan,
       sshKey,
       hostname: "debian",
       install,
@@ -64,7 +64,7 @@ export class GuestEngine implements Engine {
   }
 
   get host() {
-    return { ip: GUEST_IP, enter: this.#lan.prefix };
+    return { ip: GUEST_IP, enter: this.lan.prefix };
   }
 
   get enter(): never {
@@ -73,21 +73,21 @@ export class GuestEngine implements Engine {
 
   get cli(): readonly string[] {
     const flotilla = [process.execPath, FLOTILLA, "--request-timeout=600"];
-    return [...this.#lan.prefix, "env", `XDG_CONFIG_HOME=${this.root}`, ...flotilla];
+    return [...this.lan.prefix, "env", `XDG_CONFIG_HOME=${this.root}`, ...flotilla];
   }
 
   /** Reboots the guest, and waits until flotillad is healthy. */
   async reboot(): Promise<void> {
     await this.vm.reboot();
-    const flotilla = this.cli.slice(this.#lan.prefix.length);
-    const isUp = async () => (await this.#lan.run(...flotilla, "machine", "ls")).code === 0;
+    const flotilla = this.cli.slice(this.lan.prefix.length);
+    const isUp = async () => (await this.lan.run(...flotilla, "machine", "ls")).code === 0;
     await waitFor("flotillad", isUp, { ...SLOW, intervalMs: 15_000 });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.vm?.powerOff();
     await this.#registry?.kill();
-    await this.#lan?.[Symbol.asyncDispose]();
+    await this.lan?.[Symbol.asyncDispose]();
     await this.#site[Symbol.asyncDispose]();
   }
 }

@@ -121,18 +121,14 @@ export class VirtualMachine implements AsyncDisposable {
 
   /** Runs a shell script as the user core. */
   ssh(script: string) {
-    const options = [
-      "BatchMode=yes",
-      "ConnectTimeout=60",
-      "ServerAliveInterval=60",
-      "LogLevel=ERROR",
-      // The first key is accepted, and must then survive reboots and updates.
-      "StrictHostKeyChecking=accept-new",
-      `UserKnownHostsFile=${this.#path("known-hosts")}`,
-      "KexAlgorithms=curve25519-sha256",
-    ].map((option) => `-o${option}`);
-    const { lan, sshKey } = this.#options;
-    return lan.run("ssh", "-F", "none", "-i", sshKey, ...options, `core@${GUEST_IP}`, script);
+    return this.#options.lan.run("ssh", ...this.#sshOptions(), `core@${GUEST_IP}`, script);
+  }
+
+  /** Copies a file into the home directory of the user core. */
+  async copy(file: string): Promise<void> {
+    const { lan } = this.#options;
+    const { code, stderr } = await lan.run("scp", ...this.#sshOptions(), file, `core@${GUEST_IP}:`);
+    expect(code, stderr).toBe(0);
   }
 
   /** Runs a shell script that must succeed, and returns its trimmed output. */
@@ -169,6 +165,20 @@ export class VirtualMachine implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.powerOff();
+  }
+
+  #sshOptions(): string[] {
+    const options = [
+      "BatchMode=yes",
+      "ConnectTimeout=60",
+      "ServerAliveInterval=60",
+      "LogLevel=ERROR",
+      // The first key is accepted, and must then survive reboots and updates.
+      "StrictHostKeyChecking=accept-new",
+      `UserKnownHostsFile=${this.#path("known-hosts")}`,
+      "KexAlgorithms=curve25519-sha256",
+    ].map((option) => `-o${option}`);
+    return ["-F", "none", "-i", this.#options.sshKey, ...options];
   }
 
   #path(name: string): string {
