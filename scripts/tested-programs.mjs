@@ -46,7 +46,11 @@ export const PROGRAMS = {
   btrfs: { packageName: "btrfs-progs", builds: [debian12("6.2")] },
   wg: { packageName: "wireguard-tools", builds: [debian12("1.0.20210914")] },
   podman: { builds: [debian12("4.3.1")] },
-  dockerd: { packageName: "docker.io", builds: [forky("28.5.2")] },
+  dockerd: {
+    packageName: "docker.io",
+    builds: [forky("28.5.2")],
+    note: "A move and the way back also run with Debian 12's 20.10 and its docker-compose 1.29.",
+  },
   etcd: {
     packageName: "etcd-server",
     builds: [debian12("3.4.23")],

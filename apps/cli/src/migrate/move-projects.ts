@@ -6,6 +6,7 @@ import { onInterrupt } from "../local-process/on-interrupt.js";
 import type { Invocation } from "../projects/invocation.js";
 import { projectOfUnit } from "./cluster/projects.js";
 import { noRoomError } from "./data/index.js";
+import { hintFor } from "./docker/compose-command.js";
 import { movedProjects, planArrival } from "./from-docker/plan.js";
 import { isSuperseded, resumeArrival, runArrival, undoArrival } from "./from-docker/run.js";
 import { planRepair, runRepair } from "./guard/repair.js";
@@ -94,9 +95,14 @@ async function planAndRun<P extends Plan>(
   { names, dryRun, showPlan, requireConsent }: MoveRequest,
   way: Way<P>,
 ): Promise<MoveResult> {
-  const { context, journal, say } = session;
+  const { compose, context, journal, say } = session;
   await requireCapable(session);
-  const plan = await way.plan(session, names);
+  const planned = await way.plan(session, names);
+  const rows = planned.rows.map((row) => ({
+    ...row,
+    hint: row.hint && hintFor(compose, row.hint),
+  }));
+  const plan = { ...planned, rows };
   if (plan.rows.length > 0) await showPlan(plan.rows);
 
   const refused = [...refusedIn(plan.rows)];

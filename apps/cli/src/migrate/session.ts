@@ -7,6 +7,7 @@ import { printable } from "../output/printable.js";
 import type { Invocation } from "../projects/invocation.js";
 import { ownMachine } from "../projects/own-machine.js";
 import { DockerClient, dockerSocketOf } from "./docker/client.js";
+import { type ComposeCommand, findCompose } from "./docker/compose-command.js";
 import type { DockerInfo } from "./docker/types.js";
 import { Journal } from "./journal/journal.js";
 import type { Move } from "./journal/records.js";
@@ -17,6 +18,7 @@ export interface Session extends Sides {
   readonly context: Context;
   readonly environment: Environment;
   readonly info: DockerInfo;
+  readonly compose: ComposeCommand;
   readonly journal: Journal;
   /** Prints a line. It never fails, because a switch must outlast its terminal. */
   readonly say: (line: string) => void;
@@ -39,11 +41,13 @@ export async function openSession({ context, environment }: Invocation): Promise
   for (const { name, adopted } of journal.state.projects) {
     if (adopted) docker.adopted.set(adopted.id, name);
   }
+  const compose = await findCompose(environment);
   const say = (line: string): void => {
     context.output.say(`${printable(line)}\n`).catch(() => undefined);
   };
   const progress = (line: string): void => say(`  ${line}`);
-  return { api: context.api, context, environment, docker, info, machine, journal, say, progress };
+  const { api } = context;
+  return { api, context, environment, docker, info, compose, machine, journal, say, progress };
 }
 
 /** Records that a step begins, and then announces it. */

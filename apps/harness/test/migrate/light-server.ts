@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { DOCKER_ROOT, dockerUnavailable, type TestHost, waitFor } from "@flotilla/test-support";
 import { expect } from "vitest";
@@ -53,17 +53,22 @@ mount --make-rshared /`;
  * Runs a program with the libraries of Docker's tree. Its later mounts still reach the machine.
  * It keeps the machine's /usr/local and /run/node, so that the guard's plug-in can run `flotilla`.
  */
-const inDockerTree = (program: string) => `exec unshare --mount --propagation unchanged sh -ec '
+const inDockerTree = (
+  tree: string,
+  program: string,
+) => `exec unshare --mount --propagation unchanged sh -ec '
 for d in ${REPLACED}; do mount --make-private $d; done
 mount -t tmpfs tmpfs /opt
 for d in /etc/alternatives /usr; do mount --bind "$0$d" $d; done
 mount --make-private /usr
 mount --bind /run/local /usr/local
-PATH=/usr/sbin:/usr/bin exec ${program} "$@"' '${DOCKER_ROOT}' "$@"`;
+PATH=/usr/sbin:/usr/bin exec ${program} "$@"' '${tree}' "$@"`;
 
 interface LightServerOptions {
   /** Settings of Docker's daemon.json. */
   readonly docker?: object;
+  /** A tree of scripts/unpack-docker.sh. Default: the one with the newest Docker. */
+  readonly dockerTree?: string;
   /** The size of the disk, which is a sparse file. Default: 16 GiB. */
   readonly diskBytes?: number;
 }
@@ -96,7 +101,7 @@ export class LightServer extends Server {
     const cluster = await startNetworkCluster({ machines: 1, diskBytes, prepare: mountSystem });
     const server = new LightServer(cluster);
     try {
-      server.#installCommands();
+      server.#installCommands(options.dockerTree ?? DOCKER_ROOT);
       await server.configureDocker(docker);
       await server.buildNotes();
       return server;
@@ -148,16 +153,23 @@ export class LightServer extends Server {
     await removeCgroups(this.#cgroup);
   }
 
-  #installCommands(): void {
+  #installCommands(tree: string): void {
     const commands = {
-      docker: inDockerTree("docker"),
-      dockerd: inDockerTree("dockerd"),
+      docker: inDockerTree(tree, "docker"),
+      dockerd: inDockerTree(tree, "dockerd"),
       flotilla: `exec /run/node '${FLOTILLA}' "$@"`,
     };
     mkdirSync(join(this.scratch, "bin"));
     for (const [name, script] of Object.entries(commands)) {
       writeFileSync(join(this.scratch, "bin", name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
     }
+
+    // Without the plug-in, Compose is where its package puts it, so that the guard finds it.
+    if (existsSync(join(tree, "usr/libexec/docker/cli-plugins/docker-compose"))) return;
+    const compose = `#!/bin/sh\n${inDockerTree(tree, "docker-compose")}\n`;
+    const path = this.pathOf("/usr/bin/docker-compose");
+    rmSync(path, { force: true });
+    writeFileSync(path, compose, { mode: 0o755 });
   }
 
   async #startDocker(): Promise<void> {

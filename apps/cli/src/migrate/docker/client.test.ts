@@ -8,6 +8,7 @@ import { dockerContainer } from "../../../test/docker-container.js";
 import { folderWith } from "../../../test/folder.js";
 import { DockerClient } from "./client.js";
 import { dockerCompose } from "./compose.js";
+import { PLUGIN } from "./compose-command.js";
 import { graceMsOf } from "./time-limits.js";
 
 const NEVER = 600_000;
@@ -55,7 +56,7 @@ it("kills a silent Compose with the programs that it has started", async () => {
   const docker = await connect({ bulkMs: 100 }, () => undefined);
   const options = { name: "shop", directory, files: [], envFiles: [], profiles: [] };
   const environment = { PATH: `${directory}:${process.env.PATH}` };
-  await expect(dockerCompose(docker, options, environment, ["up"])).rejects.toThrow(
-    "silent for 0.1 s during docker compose up for project shop",
-  );
+  await expect(
+    dockerCompose({ docker, compose: PLUGIN }, options, environment, ["up"]),
+  ).rejects.toThrow("silent for 0.1 s during docker compose up for project shop");
 });

@@ -7,6 +7,7 @@ import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
 import type { ProjectOptions } from "../journal/records.js";
 import type { DockerClient } from "./client.js";
+import type { ComposeCommand } from "./compose-command.js";
 import { readableOptions } from "./snap-files.js";
 import { silenceError } from "./time-limits.js";
 
@@ -15,7 +16,7 @@ const KEPT_CHARACTERS = 16_384;
 
 /** Runs `docker compose` for a project. Only its own containers satisfy a later `docker compose up`. */
 export async function dockerCompose(
-  docker: DockerClient,
+  { docker, compose }: { readonly docker: DockerClient; readonly compose: ComposeCommand },
   project: ProjectOptions,
   environment: Environment,
   args: readonly string[],
@@ -29,7 +30,8 @@ export async function dockerCompose(
     ...envFiles.map((file) => `--env-file=${file}`),
     ...profiles.map((profile) => `--profile=${profile}`),
   ];
-  const child = spawn("docker", ["compose", ...options, ...args], {
+  const [program = "", ...words] = compose.name.split(" ");
+  const child = spawn(program, [...words, ...options, ...args], {
     cwd: directory,
     env: {
       // HOME may be that of the project's owner, whose plug-ins must not run as root.
@@ -58,13 +60,13 @@ export async function dockerCompose(
   });
   child.on("close", () => clearTimeout(silence)).on("error", () => clearTimeout(silence));
 
-  const failure = `docker compose ${args[0]} failed for project ${name}`;
+  const failure = `${compose.name} ${args[0]} failed for project ${name}`;
   const [status] = await once(child, "close").catch((cause: unknown) => {
     const hint = "install Docker's command and its Compose plug-in";
     throw new CliError(`${failure}: ${messageOf(cause)}`, { hint, cause });
   });
   if (isHung)
-    throw silenceError(`docker compose ${args[0]} for project ${name}`, docker.limits.bulkMs);
+    throw silenceError(`${compose.name} ${args[0]} for project ${name}`, docker.limits.bulkMs);
   if (status !== 0)
     throw new CliError(failure, { details: errors.trim().split("\n").slice(-SHOWN_LINES) });
 }

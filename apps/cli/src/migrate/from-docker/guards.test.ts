@@ -1,6 +1,7 @@
 import { tmpdir } from "node:os";
 import { expect, it } from "vitest";
 import { dockerContainer } from "../../../test/docker-container.js";
+import { PLUGIN } from "../docker/compose-command.js";
 import { withStatedAddresses } from "../plan/port-addresses.js";
 import { movedProjects } from "./plan.js";
 import { cleanupCommands, undoArrival } from "./run.js";
@@ -71,7 +72,7 @@ it("names only the moved projects for the cleanup, and spares a volume with Comp
     ],
   };
   const earlier = { remembered: { directory: "/var/lib/docker/volumes/tools_stacks/_data/7" } };
-  expect(cleanupCommands(move, [earlier])).toEqual([
+  expect(cleanupCommands(move, [earlier], PLUGIN)).toEqual([
     "FLOTILLA_GUARD=off docker compose -p shop down --volumes --rmi all",
     "FLOTILLA_GUARD=off docker compose -p tools down --rmi all  # tools_stacks has Compose files that are in use",
   ]);

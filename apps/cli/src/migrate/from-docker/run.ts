@@ -1,7 +1,9 @@
 import { CliError } from "../../errors.js";
+import { quoted } from "../../local-process/own-program.js";
 import { reserveAtBoot } from "../boot-routes.js";
 import { signatureOf } from "../cluster/projects.js";
 import { VolumeTransfer } from "../data/index.js";
+import type { ComposeCommand } from "../docker/compose-command.js";
 import { nameOf } from "../docker/labels.js";
 import { containersOfProjects, retire } from "../docker/lifecycle.js";
 import { failureLines } from "../failure.js";
@@ -140,7 +142,7 @@ async function complete(
   printResult(session, move);
 }
 
-function printResult({ journal, say }: Session, move: Arrival): void {
+function printResult({ compose, journal, say }: Session, move: Arrival): void {
   const { projects, kept } = move;
   say(
     `Flotilla now runs ${projects.map(({ name }) => name).join(", ")}. Use flotilla compose in their folders.`,
@@ -151,24 +153,35 @@ function printResult({ journal, say }: Session, move: Arrival): void {
     "Docker keeps its stopped containers, images and volumes. flotilla migrate to-docker goes back.",
   );
   say("To free that space later, run:");
-  for (const command of cleanupCommands(move, journal.state.projects)) say(`  ${command}`);
+  for (const command of cleanupCommands(move, journal.state.projects, compose)) say(`  ${command}`);
 }
 
 /** Returns the commands that delete what Docker still has of the projects of a move, and of no other. */
 export function cleanupCommands(
   { projects, volumes }: Arrival,
   allMoved: readonly MovedProject[],
+  compose: ComposeCommand,
 ): string[] {
   // A manager such as Portainer keeps the files of its stacks in a volume.
   const withFiles = volumes.filter(({ dockerName }) =>
     allMoved.some(({ remembered }) => remembered.directory.includes(`/volumes/${dockerName}/`)),
   );
-  const compose = "FLOTILLA_GUARD=off docker compose";
-  return projects.map(({ name, adopted }) => {
+  return projects.map(({ name, adopted, remembered }) => {
     if (adopted) return `docker rm --volumes ${adopted.name}`;
+    const words = ["FLOTILLA_GUARD=off", compose.name, "-p", name];
+    if (compose.isVersion1) words.push(...fileOptions(remembered));
+    const down = `${words.join(" ")} down`;
     const kept = withFiles.find(({ project }) => project === name);
     return kept
-      ? `${compose} -p ${name} down --rmi all  # ${kept.dockerName} has Compose files that are in use`
-      : `${compose} -p ${name} down --volumes --rmi all`;
+      ? `${down} --rmi all  # ${kept.dockerName} has Compose files that are in use`
+      : `${down} --volumes --rmi all`;
   });
+}
+
+/** Returns the options with which Compose loads a project's files from any folder. */
+function fileOptions({ files, envFiles }: MovedProject["remembered"]): string[] {
+  return [
+    ...files.map((file) => `-f ${quoted(file)}`),
+    ...envFiles.map((file) => `--env-file ${quoted(file)}`),
+  ];
 }

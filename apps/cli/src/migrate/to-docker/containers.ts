@@ -4,9 +4,10 @@ import { layerFiles } from "../data/index.js";
 import { dockerCompose } from "../docker/compose.js";
 import { nameOf } from "../docker/labels.js";
 import { containersOfProjects, existingContainers, revive } from "../docker/lifecycle.js";
+import type { DockerContainer } from "../docker/types.js";
 import { exportImages, settleSharedTags } from "../images/index.js";
 import type { LeavingProject, SavedContainer } from "../journal/records.js";
-import { serviceOf } from "../plan/inventory.js";
+import { isOneOff, serviceOf } from "../plan/inventory.js";
 import { isManager } from "../plan/roles.js";
 import type { Session } from "../session.js";
 import { pairDeployed } from "../sides.js";
@@ -19,7 +20,8 @@ export async function keepLayers(
 ): Promise<string[]> {
   const { docker } = session;
   const kept: string[] = [];
-  for (const { container } of await pairDeployed(session, name)) {
+  const replaced = (await pairDeployed(session, name)).map(({ container }) => container);
+  for (const container of [...replaced, ...(await removedSinceMove(session, name))]) {
     if ((await layerFiles(docker, container)).length === 0) continue;
     const repo = `localhost/replaced/${nameOf(container)
       .toLowerCase()
@@ -32,6 +34,17 @@ export async function keepLayers(
     kept.push(`the image ${repo}:${tag}`);
   }
   return kept;
+}
+
+/** Returns the old containers whose successors the user has removed from Flotilla. */
+async function removedSinceMove(session: Session, name: string): Promise<DockerContainer[]> {
+  const moved = session.journal.state.projects.find((project) => project.name === name);
+  if (moved === undefined) return [];
+  const paired = (await pairDeployed(session, name)).map(({ container }) => container.Id);
+  const old = await existingContainers(session.docker, moved.containers);
+  return old
+    .filter((container) => !isOneOff(container) && !paired.includes(container.Id))
+    .filter((container) => Object.hasOwn(moved.replicas, serviceOf(container)));
 }
 
 /** Recreates the containers that are outdated. A container that has never run does not start at a boot. */
@@ -47,6 +60,9 @@ export async function updateContainers(session: Session, project: LeavingProject
     Object.keys(recreation.replicas),
   );
   await removeAdopted(session, project);
+  // A later `up` would start them as they are, without their restart policies. The volumes stay.
+  for (const { Id } of await removedSinceMove(session, name))
+    await session.docker.call("DELETE", `/containers/${Id}`);
   await composeUp(session, recreation, ["--no-start"], Object.keys(recreation.replicas));
   await finishRenames(session, project);
   await settleSharedTags(session.docker, project.images);
@@ -77,7 +93,7 @@ export async function startSuccessors(
   await revive(session, containers);
 }
 
-/** Returns the containers that take over. Those of services that are gone stay stopped for good. */
+/** Returns the containers that take over. */
 export async function successorsOf(
   session: Session,
   { name, running }: LeavingProject,
@@ -103,17 +119,19 @@ async function composeUp(
 ): Promise<void> {
   if (services.length === 0) return;
   const scales = services.map((service) => `--scale=${service}=${replicas[service]}`);
+  // Compose 1 pulls only a missing image.
+  const pulling = session.compose.isVersion1 ? [] : ["--pull=never"];
   const args = [
     "up",
     ...flags,
     "--no-deps",
     "--no-build",
-    "--pull=never",
+    ...pulling,
     ...scales,
     "--",
     ...services,
   ];
-  await dockerCompose(session.docker, options, { ...session.environment, ...environment }, args);
+  await dockerCompose(session, options, { ...session.environment, ...environment }, args);
 }
 
 /**

@@ -107,7 +107,7 @@ async function planRecreation(
   containers: readonly Detailed[],
   moved: MovedProject | undefined,
 ): Promise<{ recreation: NonNullable<LeavingProject["recreation"]>; read: ReadProject }> {
-  const { api, context, docker } = session;
+  const { api, context } = session;
   const source = await fetchSourceInfo(api, name);
   if (source === undefined || !source.composeFiles.every((file) => existsSync(file))) {
     const hint = `run flotilla compose -p ${name} checkout FOLDER, and deploy it from there`;
@@ -149,7 +149,7 @@ async function planRecreation(
   const orphans = containers.filter(({ service }) => !Object.hasOwn(replicas, service));
   await requireOldContainers(session, name, orphans, moved);
   requireInPlace(read);
-  await dockerCompose(docker, options, shell, ["config", "--quiet"]);
+  await dockerCompose(session, options, shell, ["config", "--quiet"]);
 
   // An interrupted move may continue in another shell.
   const words = [...(inputs?.contents.values() ?? [])].flatMap((content) =>

@@ -172,7 +172,7 @@ function selectProjects(
     hint:
       known.length > 0
         ? `its projects are ${known.join(", ")}`
-        : "docker compose ls lists Docker's projects",
+        : "docker ps --all lists Docker's containers",
   });
 }
 

@@ -98,7 +98,7 @@ async function complete(
   if (differences.length === 0) return;
   throw new CliError("Docker has the projects, but they differ from what Flotilla ran", {
     details: differences,
-    hint: "docker compose logs may say why; flotilla migrate from-docker moves them again",
+    hint: "docker logs may say why; flotilla migrate from-docker moves them again",
   });
 }
 
