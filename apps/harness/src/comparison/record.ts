@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { waitFor } from "@flotilla/test-support";
-import { containerOf, type History, type Step, targetsOf } from "./history/history.js";
+import { containerOf, type History, type Step, type Target, targetsOf } from "./history/history.js";
 import { engineAfter } from "./history/moves.js";
 import { type Imitation, restartAll } from "./imitations.js";
 import { INTENDED } from "./intended.js";
@@ -66,6 +66,18 @@ function isDown(project: string, { history, results }: Recording): boolean {
   return own.every((target) => results.at(-1)?.containers[containerOf(target)] === undefined);
 }
 
+/**
+ * Whether a `down` of one service would remove the network of a stopped container. Docker then fails
+ * to start that container with "network not found", which is no behaviour to compare with.
+ */
+function strandsContainer({ project, service }: Target, { history, results }: Recording): boolean {
+  const others = targetsOf(history.projects)
+    .filter((target) => target.project === project && target.service !== service)
+    .map((target) => results.at(-1)?.containers[containerOf(target)])
+    .filter((aspects) => aspects !== undefined);
+  return others.length > 0 && others.every((aspects) => aspects["process"] === undefined);
+}
+
 /** Whether a step is possible now. */
 function applies(step: Step, soFar: Recording): boolean {
   switch (step.kind) {
@@ -74,6 +86,8 @@ function applies(step: Step, soFar: Recording): boolean {
     case "failed update":
       return isDeployed(step.project, soFar);
     case "compose":
+      if (step.command === "down" && step.service)
+        return !strandsContainer({ project: step.project, service: step.service }, soFar);
       return step.command !== "create" || isDown(step.project, soFar);
     case "move":
       return step.to !== engineAfter(soFar.history.steps);
