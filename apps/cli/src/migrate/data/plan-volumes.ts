@@ -66,8 +66,10 @@ export async function planVolumes(
     const refuse = (refusal: Refusal) =>
       remarks.push({ project: use.project, ...refusal, refuses: true });
     if ("message" in source) refuse(source);
-    else if ("link" in source) volumes.push({ ...use, ...source, bytes: 0 });
-    else {
+    else if ("link" in source) {
+      volumes.push({ ...use, ...source, bytes: 0 });
+      remarks.push(...linkRemarks(use, inDocker));
+    } else {
       const refusal =
         splitVolume(use, uses) ??
         (await otherUsers(sides, use, copies, moving)) ??
@@ -224,6 +226,16 @@ function writerByPath(
     message: `${nameOf(writer)} writes to volume ${dockerName} by its path, which would not move`,
     hint: "mount the volume by name instead",
   };
+}
+
+/** Names the mount options, such as `ro`, that a link does not have. */
+function linkRemarks({ project, name }: VolumeUse, volume: DockerVolume | undefined): Remark[] {
+  const flags = volume?.Options?.["o"]?.split(",") ?? [];
+  const lost = flags.filter((flag) => !/^(?:r?bind|rw|defaults)$/.test(flag));
+  if (lost.length === 0) return [];
+  const message = `volume ${name} keeps its directory, but loses the options ${lost.join(",")}`;
+  const hint = `write the options of docker volume inspect ${name} as its driver_opts`;
+  return [{ project, message, hint, refuses: false }];
 }
 
 function arrivedRemark({ project, name }: VolumeUse): Remark {

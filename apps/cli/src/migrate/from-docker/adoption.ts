@@ -1,4 +1,5 @@
 // Makes projects of the `docker run` containers that the command names.
+import { projectOfUnit } from "../cluster/projects.js";
 import { nameOf, projectOf } from "../docker/labels.js";
 import type { DockerContainer } from "../docker/types.js";
 import { isManager } from "../plan/roles.js";
@@ -6,7 +7,7 @@ import type { Session } from "../session.js";
 
 /** Replaces each name of such a container with that of its project. A project of that name comes first. */
 export async function adoptNamed(
-  { docker, journal }: Session,
+  { api, docker, journal }: Session,
   names: readonly string[],
 ): Promise<string[]> {
   if (names.length === 0) return [];
@@ -19,6 +20,7 @@ export async function adoptNamed(
   const volumes = await docker.volumes();
   const taken = [
     ...projects,
+    ...(await api.units()).map(projectOfUnit),
     ...volumes.map(({ Labels }) => Labels?.["com.docker.compose.project"]),
   ];
 

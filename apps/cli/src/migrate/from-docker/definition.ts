@@ -23,7 +23,7 @@ import {
 import { type Inventory, serviceOf } from "../plan/inventory.js";
 import type { Location } from "../plan/locate.js";
 import type { Observed } from "../plan/observed.js";
-import { withStatedAddresses } from "../plan/port-addresses.js";
+import { addedAddresses, type BridgeLimits, withStatedAddresses } from "../plan/port-addresses.js";
 import { loadSources, type Source, type Sources } from "../plan/sources.js";
 import type { Session } from "../session.js";
 
@@ -31,8 +31,7 @@ import type { Session } from "../session.js";
 export interface Survey {
   readonly inventory: Inventory;
   readonly machines: readonly MachineInfo[];
-  /** The host's firewall applies to Docker's published ports. */
-  readonly filtersPorts: boolean;
+  readonly limits: BridgeLimits;
   /** A private temporary directory. */
   readonly scratch: string;
 }
@@ -80,23 +79,25 @@ export async function define(
   for (const one of inspected) {
     const service = serviceOf(one.container);
     const files = projects.find(({ services }) => Object.hasOwn(services, service));
-    const container = withStatedAddresses(one.container, files?.services[service], survey);
+    const written = files?.services[service] ?? (sources.broken.length > 0 ? "unknown" : undefined);
+    const container = withStatedAddresses(one.container, written, survey.limits);
+    const limitedPorts = written ? [] : addedAddresses(one.container, container);
     const copiedFiles = await readCopiedFiles(session, container, files);
-    observed.push({ ...one, container, copiedFiles });
+    observed.push({ ...one, container, copiedFiles, limitedPorts });
   }
   const engine = {
     containers: inventory.all,
     networks: await docker.networks(),
     volumes: await docker.volumes(),
   };
-  const running = runningProject(name, observed, projects, engine);
+  const location = sources.loaded[0]?.location ?? sources.broken[0]?.location;
+  const running = runningProject(name, observed, projects, engine, location === undefined);
   refuseUnsupported(session, running);
 
   const machine = survey.machines.length > 1 ? session.machine : undefined;
   const pinned = pinnedTo(machine, running);
   const profiles = [...new Set(sources.loaded.flatMap((source) => source.profiles))];
   const [written] = projects;
-  const location = sources.loaded[0]?.location ?? sources.broken[0]?.location;
   if (location === undefined) return generated(session, pinned, sources);
 
   const extensions = {

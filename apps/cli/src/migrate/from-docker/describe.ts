@@ -28,6 +28,7 @@ export async function describe(
     ...optionNotes(candidate),
     ...fileNotes(candidate),
     ...driftNotes(candidate),
+    ...resourceNotes(candidate),
     ...socketNotes(
       read.project,
       pairs.map(({ container }) => container),
@@ -95,6 +96,11 @@ function driftNotes({ moved: { name }, definition }: Candidate): Row[] {
       add(`moves as it runs, and the next up will change its ${changes.join(", ")}`);
     if (leader.lacksImage)
       add("gets an image of its container's files, because Docker cannot save its own");
+    if (leader.limitedPorts?.length)
+      add(
+        `publishes only ${leader.limitedPorts.join(", ")}, because ufw does not filter Flotilla's ports, and daemon.json does not apply to them`,
+        "to open a port, give it the address 0.0.0.0 in a Compose file, and run flotilla compose up",
+      );
     if (unsupported.length > 0)
       add(`loses its present ${unsupported.join(", ")}, which Flotilla cannot give it`);
 
@@ -103,11 +109,23 @@ function driftNotes({ moved: { name }, definition }: Candidate): Row[] {
     const origin = own ? `comes from ${own.location.files.join(", ")}` : "is in no Compose file";
     add(`${origin}; a plain up leaves it alone, but --remove-orphans would remove it`);
   }
-  for (const resource of running.resources.changes)
-    rows.push(
-      note(name, `the ${resource} moves as it is, and its definition in the files differs`),
-    );
   return rows;
+}
+
+/** Says what the next `up` will do to the networks and volumes. */
+function resourceNotes({ moved: { name }, definition }: Candidate): Row[] {
+  const { changes, switched, unstated } = definition.running.resources;
+  const edited = [...changes].map((resource) => {
+    if (!switched.has(resource))
+      return note(name, `the ${resource} moves as it is, and its definition in the files differs`);
+    const text = `the ${resource} moves as it is, but unlike in Docker, the next up switches it to the storage in its driver_opts, and leaves its data behind`;
+    return note(name, text, "first give it the options of docker volume inspect, or copy the data");
+  });
+  const unknown = [...unstated].map((volume) => {
+    const text = `the volume ${volume} moves as it is, but an up without its driver_opts would leave its data behind`;
+    return note(name, text, `write the options of docker volume inspect ${volume} in the files`);
+  });
+  return [...edited, ...unknown];
 }
 
 function optionNotes({ moved, definition: { additions }, location, read }: Candidate): Row[] {

@@ -23,6 +23,7 @@ import { refusalOfError } from "../plan/rows.js";
 import type { Session } from "../session.js";
 import { type Pair, pairContainers } from "../sides.js";
 import { type Definition, define, type Survey } from "./definition.js";
+import { requireTwinImage } from "./self-removing.js";
 import { planSocketAccess } from "./socket-access.js";
 
 /** A project that Flotilla can run. */
@@ -57,6 +58,8 @@ export async function examine(session: Session, name: string, survey: Survey): P
 
   const all = survey.inventory.projects.get(name) ?? [];
   const containers = all.filter((container) => !isOneOff(container));
+  for (const container of containers.filter(({ Id }) => session.docker.adopted.has(Id)))
+    await requireTwinImage(session.docker, container);
   const replicas = countByService(containers.map(serviceOf));
   const planned = await define(session, name, containers, survey);
   const { definition, read, filesProblem } = await convertEither(

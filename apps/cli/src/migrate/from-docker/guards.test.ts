@@ -3,6 +3,7 @@ import { expect, it } from "vitest";
 import { dockerContainer } from "../../../test/docker-container.js";
 import { PLUGIN } from "../docker/compose-command.js";
 import { withStatedAddresses } from "../plan/port-addresses.js";
+import { adoptNamed } from "./adoption.js";
 import { movedProjects } from "./plan.js";
 import { cleanupCommands, undoArrival } from "./run.js";
 import { refuseChangedStates } from "./switch.js";
@@ -76,4 +77,14 @@ it("names only the moved projects for the cleanup, and spares a volume with Comp
     "FLOTILLA_GUARD=off docker compose -p shop down --volumes --rmi all",
     "FLOTILLA_GUARD=off docker compose -p tools down --rmi all  # tools_stacks has Compose files that are in use",
   ]);
+});
+
+it("does not give a container of docker run the name of a project in Flotilla", async () => {
+  const containers = [dockerContainer("wiki")];
+  const session = {
+    api: { units: async () => [{ name: "wiki-web@1.service", compose: { project: "wiki" } }] },
+    docker: { containers: async () => containers, volumes: async () => [], adopted: new Map() },
+    journal: { state: { projects: [] } },
+  };
+  expect(await adoptNamed(session, ["wiki"])).toEqual(["wiki-run"]);
 });

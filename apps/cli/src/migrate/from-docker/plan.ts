@@ -17,7 +17,7 @@ import { refuseCompanions, withCompanions, withoutIdle } from "../plan/groups.js
 import { type Identities, identityNote, planIdentities } from "../plan/identities.js";
 import { type Inventory, stateRefusals, takeInventory } from "../plan/inventory.js";
 import { isRestricted, planNetworks, type SavedNetwork } from "../plan/networks.js";
-import { leavesFirewallAlone } from "../plan/port-addresses.js";
+import { bridgeLimits } from "../plan/port-addresses.js";
 import {
   type Plan,
   type Row,
@@ -133,7 +133,7 @@ export async function planArrival(
 
   if (candidates.length > 0) {
     const settings = await readDaemonSettings(docker.socket, session.info);
-    rows.push(...daemonRows(settings, session.info, inventory.all));
+    rows.push(...daemonRows(settings, session.info, inventory.all, bridgeLimits(facts.networks)));
   }
 
   const projects = candidates.map(({ moved }) => moved.name);
@@ -192,14 +192,14 @@ async function examineAll(
   inventory: Inventory,
 ): Promise<{ candidates: Candidate[]; rows: Row[] }> {
   const machines = await session.api.machines();
-  const filtersPorts = leavesFirewallAlone(await session.docker.networks());
+  const limits = bridgeLimits(await session.docker.networks());
   const candidates: Candidate[] = [];
   const rows: Row[] = [];
   const scratch = await mkdtemp(join(tmpdir(), "flotilla-migrate-"));
   try {
     for (const name of names) {
       rows.push(...stateRefusals(name, inventory.projects.get(name) ?? []));
-      await examine(session, name, { inventory, machines, filtersPorts, scratch }).then(
+      await examine(session, name, { inventory, machines, limits, scratch }).then(
         (candidate) => candidates.push(candidate),
         (error: unknown) => rows.push(refusalOfError(name, error)),
       );

@@ -13,6 +13,7 @@ import { beginStep, type Session } from "../session.js";
 import { recordBaseline } from "../verify/index.js";
 import { type Candidate, deployableOf } from "./examine.js";
 import type { ArrivalPlan } from "./plan.js";
+import { createTwins } from "./self-removing.js";
 import { reliesOnAutomaticSocket } from "./socket-access.js";
 
 /** The deployments that were planned before the switch, by project. */
@@ -38,13 +39,14 @@ export async function newArrival(
     networks: plan.networks,
     volumes: plan.volumes,
     managers: plan.managers.filter(({ Id }) => !own.includes(Id)).map(savedContainer),
+    standIns: plan.standIns.map(({ Id }) => Id),
     keepsSocketSetting: await reliesOnAutomaticSocket(api),
     hasCreated: false,
     kept: [],
   };
 }
 
-/** Does all that is possible while Docker serves. It changes nothing of Docker's. */
+/** Does all that is possible while Docker serves. It only adds the twins of `--rm` containers to Docker. */
 export async function prepareArrival(
   session: Session,
   plan: ArrivalPlan,
@@ -74,6 +76,7 @@ export async function prepareArrival(
     .filter(({ container }) => !isManager(container));
   move.baseline = await recordBaseline(session, "from-docker", pairs, move.networks);
   await reserveAtBoot([...session.journal.state.networks, ...move.networks], true);
+  await createTwins(session, move);
   return plans;
 }
 

@@ -22,7 +22,7 @@ import { outlastTerminal, type Session } from "../session.js";
 import { resumeDeparture } from "../to-docker/run.js";
 import type { ArrivalPlan } from "./plan.js";
 import { type EarlyPlans, newArrival, prepareArrival } from "./prepare.js";
-import { replaceSelfRemoving } from "./self-removing.js";
+import { removeUnusedTwins, settleSelfRemoving } from "./self-removing.js";
 import { restartedContainers, switchToFlotilla } from "./switch.js";
 import { requireWayBack } from "./way-back.js";
 
@@ -30,10 +30,6 @@ import { requireWayBack } from "./way-back.js";
 export async function runArrival(session: Session, plan: ArrivalPlan): Promise<void> {
   const move = await newArrival(session, plan);
   await complete(session, move, (transfer) => prepareArrival(session, plan, move, transfer));
-  // One that another container still uses stays, and the way back names it.
-  for (const { Id } of plan.standIns)
-    await session.docker.call("DELETE", `/networks/${Id}`).catch(() => undefined);
-  if (plan.standIns.length > 0) await addBlocks(session.docker, session.journal.state.networks);
 }
 
 /** Continues a switch that was interrupted. */
@@ -75,7 +71,7 @@ export async function undoArrival(
   failure?: readonly string[],
 ): Promise<void> {
   await requireWayBack(session, move, failure);
-  await replaceSelfRemoving(session, move);
+  await settleSelfRemoving(session, move);
   // The networks of earlier moves stay in Flotilla.
   const ownNetworks = move.networks.map(({ network }) => network.Name);
   const projects: LeavingProject[] = [];
@@ -102,6 +98,7 @@ export async function undoArrival(
     });
   }
 
+  const managers = move.managers.filter(({ wasRunning }) => wasRunning);
   const departure: Departure = {
     direction: "to-docker",
     step: "stop-flotilla",
@@ -109,7 +106,7 @@ export async function undoArrival(
     projects,
     volumes: hasReached(move, "start") ? move.volumes : [],
     kept: [],
-    undoes: { hasCreated: move.hasCreated, ...(failure && { failure }) },
+    undoes: { hasCreated: move.hasCreated, managers, ...(failure && { failure }) },
   };
   await resumeDeparture(session, departure);
 }
@@ -128,7 +125,8 @@ async function complete(
   } catch (error) {
     if (!isSwitching(move)) {
       await journal.endMove();
-      // A reservation that stays is harmless, and must not hide the error.
+      // A twin or reservation that stays is harmless, and must not hide the error.
+      await removeUnusedTwins(session, move).catch(() => undefined);
       const { networks, projects } = journal.state;
       await reserveAtBoot(networks, projects.length > 0).catch(() => undefined);
       throw error;
@@ -138,8 +136,18 @@ async function complete(
     await journal.releaseSpace();
     return undoArrival(session, move, failure);
   }
+  await blockStandIns(session, move);
   await journal.endMove();
   printResult(session, move);
+}
+
+/** Replaces a move's stand-ins with blocks. One that another container uses stays, and the way back names it. */
+async function blockStandIns(
+  { docker, journal }: Session,
+  { standIns = [] }: Arrival,
+): Promise<void> {
+  for (const id of standIns) await docker.call("DELETE", `/networks/${id}`).catch(() => undefined);
+  if (standIns.length > 0) await addBlocks(docker, journal.state.networks);
 }
 
 function printResult({ compose, journal, say }: Session, move: Arrival): void {

@@ -12,29 +12,76 @@ import type { Session } from "../session.js";
 const REMOVAL_MS = 120_000;
 const POLL_MS = 50;
 
+/** Throws for such a container if Docker could not create its twin. */
+export async function requireTwinImage(
+  docker: DockerClient,
+  container: DockerContainer,
+): Promise<void> {
+  if (!container.HostConfig.AutoRemove || (await docker.image(container.Image))) return;
+  throw new CliError(
+    `the --rm of ${nameOf(container)} would delete it, and Docker no longer has its image for a copy`,
+    { hint: "save the data of its anonymous volumes, and run it again from a present image" },
+  );
+}
+
+/** Creates the twins for {@link replaceSelfRemoving}, while a failure still stops nothing. */
+export async function createTwins({ docker }: Session, move: Arrival): Promise<void> {
+  for (const { adopted } of move.projects) {
+    if (adopted?.twinName) await createTwin(docker, adopted.id, adopted.twinName);
+  }
+}
+
+/** Removes the twins of the containers that the move has not begun to stop. Their volumes stay. */
+export async function removeUnusedTwins({ docker }: Session, move: Arrival): Promise<void> {
+  for (const { adopted } of move.projects) {
+    if (adopted?.twinName === undefined || adopted.isStopping) continue;
+    const original = await docker.container(adopted.id);
+    const twin = await docker.container(adopted.twinName);
+    if (original?.HostConfig.AutoRemove && twin && twin.Id !== original.Id)
+      await docker.call("DELETE", `/containers/${twin.Id}`);
+  }
+}
+
+/** For an undo: completes each replacement that has begun, and leaves the other containers running. */
+export async function settleSelfRemoving(session: Session, move: Arrival): Promise<void> {
+  await removeUnusedTwins(session, move);
+  for (const project of move.projects) {
+    const { adopted } = project;
+    if (adopted?.twinName === undefined) continue;
+    const isIntact = !adopted.isStopping && (await session.docker.container(adopted.id));
+    if (!isIntact) await replace(session, project);
+  }
+}
+
 /**
  * Stops each such container of a move, and puts a stopped twin without `--rm` in its place. The twin
  * holds the volumes, and runs on the way back. It can be repeated after an interruption.
  */
 export async function replaceSelfRemoving(session: Session, move: Arrival): Promise<void> {
-  const { docker, journal } = session;
-  for (const { name: project, adopted } of move.projects) {
-    if (adopted?.twinName === undefined) continue;
-    const { id, name, twinName } = adopted;
-    const present = await docker.container(id);
-    if (present?.HostConfig.AutoRemove) {
-      await createTwin(docker, id, twinName);
-      await stopAndAwaitRemoval(docker, present);
-    }
+  for (const project of move.projects) await replace(session, project);
+}
 
-    const twin = await docker.container(twinName);
-    if (twin === undefined) continue;
-    const records = [...move.projects, ...journal.state.projects];
-    for (const record of records.filter((one) => one.name === project)) succeed(record, twin.Id);
-    docker.adopted.set(twin.Id, project);
+async function replace({ docker, journal }: Session, project: MovedProject): Promise<void> {
+  const { adopted } = project;
+  if (adopted?.twinName === undefined) return;
+  const { id, name, twinName } = adopted;
+  const present = await docker.container(id);
+  if (present?.HostConfig.AutoRemove) {
+    // A prune may have removed the twin.
+    await createTwin(docker, id, twinName);
+    // Docker completes a stop even if this command is killed.
+    project.adopted = { ...adopted, isStopping: true };
     await journal.save();
-    await docker.call("POST", `/containers/${twin.Id}/rename`, { query: { name } });
+    await stopAndAwaitRemoval(docker, present);
   }
+
+  const twin = await docker.container(twinName);
+  if (twin === undefined) return;
+  const recorded = journal.state.projects.filter((one) => one.name === project.name);
+  for (const record of [project, ...recorded]) succeed(record, twin.Id);
+  docker.adopted.set(twin.Id, project.name);
+  await journal.save();
+  await docker.call("POST", `/containers/${twin.Id}/rename`, { query: { name } });
 }
 
 function succeed(project: MovedProject, id: string): void {

@@ -78,6 +78,8 @@ export interface MovedProject {
     readonly name: string;
     /** Present if it had `--rm`: the temporary name of the container that replaces it. */
     readonly twinName?: string;
+    /** The move has begun to stop the container with `--rm`. */
+    readonly isStopping?: boolean;
   };
   /** The units to start. */
   readonly running: readonly string[];
@@ -137,6 +139,8 @@ export interface Arrival extends MoveBase {
   readonly networks: readonly SavedNetwork[];
   /** The managers and updaters to stop, besides those of the moving projects. */
   readonly managers: readonly SavedContainer[];
+  /** The IDs of Docker's networks that only have the names of moved ones. They go after the switch. */
+  readonly standIns?: readonly string[];
   /** Other services rely on the socket's setting `auto`, so the move must restore it. */
   readonly keepsSocketSetting: boolean;
   /** It may have created networks or containers. A resumed move repeats the steps before that. */
@@ -155,6 +159,8 @@ export interface Departure extends MoveBase {
   /** Present if it undoes an unfinished move from Docker. */
   readonly undoes?: {
     hasCreated: boolean;
+    /** The managers that ran until that move stopped them. */
+    readonly managers?: readonly SavedContainer[];
     /** The lines of its error, unless the user has asked to undo it. */
     readonly failure?: readonly string[];
   };

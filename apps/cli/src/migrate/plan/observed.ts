@@ -10,6 +10,8 @@ export interface Observed {
   readonly dropsMemoryLimits?: boolean;
   /** The secrets and configs that Compose has copied into the container, by path. */
   readonly copiedFiles?: Readonly<Record<string, string>>;
+  /** The ports whose address neither it nor a file states, each as `PORT on ADDRESS`. */
+  readonly limitedPorts?: readonly string[];
 }
 
 /** Sorts the containers that run before the others, and then the newest first. */

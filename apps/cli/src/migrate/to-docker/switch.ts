@@ -66,7 +66,7 @@ export async function switchToDocker(
   await reroute(session, move.projects, { from: "neither", to: "docker" });
 }
 
-/** Removes the projects from the journal, and starts the managers once no project is left. */
+/** Removes the projects from the journal, and starts the managers once no project is left, or if it undoes their stop. */
 export async function closeDeparture(session: Session, move: Departure): Promise<void> {
   const { api, environment, journal } = session;
   const { state } = journal;
@@ -77,7 +77,8 @@ export async function closeDeparture(session: Session, move: Departure): Promise
   for (const { remembered } of left) await forget(environment, remembered);
 
   const stayingUnits = await Promise.all(staying.map(({ name }) => unitsOf(api, name)));
-  const managers = stayingUnits.flat().length === 0 ? state.managers : [];
+  const managers =
+    stayingUnits.flat().length === 0 ? state.managers : (move.undoes?.managers ?? []);
   await revive(session, managers);
 
   const networks = networksOf(state, move.projects);
@@ -90,7 +91,9 @@ export async function closeDeparture(session: Session, move: Departure): Promise
     delete state.policies[id];
   state.projects = staying;
   state.networks = stayingNetworks;
-  state.managers = state.managers.filter((manager) => !managers.includes(manager));
+  state.managers = state.managers.filter(
+    ({ id }) => !managers.some((manager) => manager.id === id),
+  );
   await journal.endMove();
 }
 
@@ -119,7 +122,13 @@ async function stopBothSides(session: Session, move: Departure): Promise<void> {
 
   // Docker may still be stopping a container for a killed command, or someone may have started one.
   const isUndisturbed = move.undoes?.failure !== undefined && move.volumes.length === 0;
-  if (!isUndisturbed) await retire(session, await containersOfProjects(docker, move.projects));
+  if (isUndisturbed) return;
+  // A stop would delete a container of `docker run --rm` that the undone move has not replaced.
+  const containers = await containersOfProjects(docker, move.projects);
+  const lasting = containers.filter(
+    ({ Id, HostConfig }) => !(move.undoes && HostConfig.AutoRemove && docker.adopted.has(Id)),
+  );
+  await retire(session, lasting);
 }
 
 async function copyChanges(

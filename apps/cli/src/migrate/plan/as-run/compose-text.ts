@@ -1,6 +1,6 @@
 // Writes a running project as a Compose file that needs no other file but its variables.
 import { posix } from "node:path";
-import type { FileObject, Mapping, Mount, Project, Service } from "@flotilla/compose";
+import type { FileObject, Hook, Mapping, Mount, Project, Service } from "@flotilla/compose";
 import { stringify } from "yaml";
 import { omit, stated } from "./keys.js";
 import type { RunningProject } from "./running-project.js";
@@ -22,6 +22,10 @@ export interface TextOptions {
   /** Further top-level keys. */
   readonly extensions: Mapping<unknown>;
 }
+
+type HookKey = "post_start" | "pre_stop";
+/** Leads from a service to the owner of an `environment`: itself, or one of its hooks. */
+type KeyPath = readonly [] | readonly [HookKey, number];
 
 /** Text in which Compose is to replace a variable. */
 class Reference {
@@ -47,14 +51,25 @@ export function composeText(project: RunningProject, options: TextOptions): Comp
   const sources = services.flatMap(({ files }) => files ?? []);
   const local = sources.filter(({ directory }) => directory === options.directory);
   const definitions = services.map((running) => {
-    const environment = Object.entries(running.service.environment ?? {}).flatMap(
-      ([key, value]) => {
+    const environmentAt = (path: KeyPath, values: Service["environment"]): Mapping => {
+      const entries = Object.entries(values ?? {}).flatMap(([key, value]) => {
         if (value === null) return [];
-        return [[key, isPublic(running, key, value) ? value : hide(running.name, key, value)]];
-      },
-    );
-    const volumes = running.service.volumes?.map((mount) => asWritten(mount, running, local));
-    const own = stated<Service>({ environment: Object.fromEntries(environment), volumes });
+        const owner = [running.name, ...path].join("_");
+        return [[key, isPublic(running, path, key, value) ? value : hide(owner, key, value)]];
+      });
+      return Object.fromEntries(entries);
+    };
+    const hooksOf = (key: HookKey): Hook[] | undefined =>
+      running.service[key]?.map((hook, index) => {
+        if (hook.environment === undefined) return hook;
+        return { ...hook, environment: environmentAt([key, index], hook.environment) };
+      });
+    const own = stated<Service>({
+      environment: environmentAt([], running.service.environment),
+      volumes: running.service.volumes?.map((mount) => asWritten(mount, running, local)),
+      post_start: hooksOf("post_start"),
+      pre_stop: hooksOf("pre_stop"),
+    });
     const service = omit(running.service, ["environment", "label_file", "develop"]);
     return [running.name, { ...withoutBuildInputs(service), ...own }];
   });
@@ -86,9 +101,16 @@ export function composeText(project: RunningProject, options: TextOptions): Comp
 }
 
 /** Tells whether the Compose file itself has a variable's value. The cluster keeps any other as a secret. */
-function isPublic({ name, files }: RunningService, key: string, value: string): boolean {
-  const isWritten = files?.services[name]?.environment?.[key] === value;
-  return isWritten && files.isFromOutside?.(["services", name, "environment", key]) !== true;
+function isPublic(
+  { name, files }: RunningService,
+  path: KeyPath,
+  key: string,
+  value: string,
+): boolean {
+  const service = files?.services[name];
+  const owner = path.length === 0 ? service : service?.[path[0]]?.[path[1]];
+  const isWritten = owner?.environment?.[key] === value;
+  return isWritten && !files?.isFromOutside?.(["services", name, ...path, "environment", key]);
 }
 
 /** Spells a path as the files do, because Flotilla mounts a relative one in another way. */

@@ -13,6 +13,7 @@ import type { DockerContainer, DockerHostConfig } from "../../docker/types.js";
 import { assignments, isPredefined } from "../groups.js";
 import { serviceOf } from "../inventory.js";
 import type { Observed } from "../observed.js";
+import { bindingsOf } from "../port-addresses.js";
 import { DEFAULT_SHM_BYTES } from "../process-drift.js";
 import { mountsOf } from "./container-mounts.js";
 import { aliasesOf, chosenHostname, chosenName } from "./container-names.js";
@@ -161,11 +162,8 @@ function networkKeys(observed: Observed, siblings: readonly DockerContainer[]): 
   });
 }
 
-function portsOf({ Config, HostConfig }: DockerContainer): Port[] {
-  const exposed = HostConfig.PublishAllPorts ? Object.keys(Config.ExposedPorts ?? {}) : [];
-  const anywhere = exposed.map((port) => [port, [{ HostIp: "", HostPort: "" }]] as const);
-  const bindings = { ...Object.fromEntries(anywhere), ...HostConfig.PortBindings };
-  return Object.entries(bindings).flatMap(([port, addresses]) => {
+function portsOf(container: DockerContainer): Port[] {
+  return Object.entries(bindingsOf(container)).flatMap(([port, addresses]) => {
     const [target, protocol = "tcp"] = port.split("/");
     return (addresses ?? []).map(({ HostIp, HostPort }) => {
       const address = stated<Port>({ host_ip: HostIp, published: HostPort });

@@ -23,10 +23,17 @@ export class Resources {
   readonly configs: Record<string, FileObject> = {};
   /** The definitions that differ from the files, such as `network shop_default`. */
   readonly changes: Set<string> = new Set();
+  /** Those of `changes` for which the files name other storage. */
+  readonly switched: Set<string> = new Set();
+  /** The volumes with `driver_opts` that are in none of the user's files that load. */
+  readonly unstated: Set<string> = new Set();
+  readonly #isGenerated: boolean;
   readonly #project: string;
   readonly #engine: Engine;
 
-  constructor(project: string, engine: Engine) {
+  /** `isGenerated` means that the project has no files, and keeps these definitions. */
+  constructor(project: string, engine: Engine, isGenerated: boolean) {
+    this.#isGenerated = isGenerated;
     this.#project = project;
     this.#engine = engine;
   }
@@ -48,25 +55,44 @@ export class Resources {
     return add(this.networks, key ?? this.#keyOf(name), definition);
   }
 
-  /** Adds a named volume. It has the definition of the files, if Docker's agrees with that. */
+  /**
+   * Adds a named volume. It has the definition of the files, if Docker's agrees with that. If only Docker
+   * knows its storage, the definition states none: `planVolumes` then links the volume to that storage, or
+   * refuses it, so that the next `up` does not create an empty one.
+   */
   volume(name: string, files: Project | undefined): string {
     const actual = this.#engine.volumes.find(({ Name }) => Name === name);
     const [key, written] = definitionOf(files?.volumes, name);
-    const options = stated<Volume>({ driver_opts: actual?.Options });
-    const isExternal = !options.driver_opts && !this.#owns(actual?.Labels);
-
-    let definition = written ?? { name, ...options, ...stated<Volume>({ external: isExternal }) };
-    const device = actual?.Options?.["device"];
-    if (actual && written && !written.external && written.driver_opts?.["device"] !== device) {
-      definition = { name, ...options };
-      this.changes.add(`volume ${name}`);
-    }
+    const definition = written ? this.#compared(written, actual) : this.#unwritten(name, actual);
     return add(this.volumes, key ?? this.#keyOf(name), definition);
   }
 
   /** Adds a secret or config, under this key if it is free. */
   file(section: "secrets" | "configs", key: string, definition: FileObject): string {
     return add(this[section], key, definition);
+  }
+
+  #compared(written: Volume, actual: DockerVolume | undefined): Volume {
+    if (actual === undefined || written.external) return written;
+    const wanted = written.driver_opts ?? {};
+    const present = actual.Options ?? {};
+    const isUnstated = !wanted["device"] && present["device"] && present["type"] !== "tmpfs";
+    if (isUnstated || isDeepStrictEqual({ ...wanted }, { ...present })) return written;
+
+    this.changes.add(`volume ${actual.Name}`);
+    if (storageOf(wanted) !== storageOf(present)) this.switched.add(`volume ${actual.Name}`);
+    const driver = actual.Driver !== "local" && actual.Driver;
+    return { name: actual.Name, ...stated<Volume>({ driver, driver_opts: present }) };
+  }
+
+  #unwritten(name: string, actual: DockerVolume | undefined): Volume {
+    const options = actual?.Options ?? {};
+    // A link serves the next `up` too, whether or not the files then state the directory.
+    const isLinked = !this.#isGenerated && /^r?bind$/.test(options["o"] ?? "");
+    if (isLinked || Object.keys(options).length === 0)
+      return { name, ...stated<Volume>({ external: !this.#owns(actual?.Labels) }) };
+    if (!this.#isGenerated && options["type"] !== "tmpfs") this.unstated.add(name);
+    return { name, driver_opts: options };
   }
 
   #owns(labels: Labels | null | undefined): boolean {
@@ -84,6 +110,13 @@ function definitionOf<T extends { readonly name: string }>(
   name: string,
 ): readonly [key?: string, definition?: T] {
   return Object.entries(section ?? {}).find(([, definition]) => definition.name === name) ?? [];
+}
+
+/** Returns the part of a volume's options that decides which data it has. */
+function storageOf({ device, type, o: flags = "" }: Labels): string {
+  const servers = flags.split(",").filter((flag) => /^(?:addr|ip)=/.test(flag));
+  const isBind = /(?:^|,)r?bind(?:,|$)/.test(flags);
+  return device ? [isBind ? "bind" : type?.replace(/\d$/, ""), device, ...servers].join(" ") : "";
 }
 
 /** Stores a definition under the wanted key, or under a numbered one if another has that. */

@@ -3,6 +3,7 @@ import { loadProject } from "@flotilla/compose";
 import { expect, it } from "vitest";
 import { bind, dockerContainer } from "../../../../test/docker-container.js";
 import { folderWith } from "../../../../test/folder.js";
+import { declaredVolumes } from "../../data/volume-uses.js";
 import { envText } from "../../journal/folders.js";
 import { findDrift } from "../drift.js";
 import { composeText } from "./compose-text.js";
@@ -139,4 +140,44 @@ it.each([
   const { service, unsupported } = containerService(observe("web", { HostConfig }), []);
   expect(unsupported).toEqual([key]);
   expect(service).not.toHaveProperty(key);
+});
+
+const BOUND = { type: "none", o: "bind", device: "/mnt/db" };
+const SHARE = { type: "nfs", o: "addr=10.0.0.1,ro", device: ":/db" };
+
+/** Describes a project whose volume has these options in its file, and those in Docker. */
+function describeVolume(driver_opts, Options, hasFile = true) {
+  const services = { web: { image: "app", volumes: ["data:/data"] } };
+  return describeAndLoad(
+    () => [observe("web", { Mounts: [volume("shop_data", "/data")] })],
+    hasFile ? { services, volumes: { data: driver_opts ? { driver_opts } : {} } } : undefined,
+    { volumes: [{ Name: "shop_data", Driver: "local", Labels: OWN, Options }] },
+  );
+}
+
+it.each([true, false])("links a directory that only Docker names (file: %s)", async (hasFile) => {
+  const { project, running } = await describeVolume(undefined, BOUND, hasFile);
+  expect(declaredVolumes(project)).toMatchObject([{ dockerName: "shop_data" }]);
+  expect(running.resources.changes.size).toBe(0);
+});
+
+it.each([
+  ["a new device", BOUND, null, true],
+  ["another server", { ...SHARE, o: "addr=10.0.0.2,ro" }, SHARE, true],
+  ["a dropped ro", { ...SHARE, o: "addr=10.0.0.1" }, SHARE, false],
+])("keeps Docker's volume despite %s in the file", async (_edit, written, actual, isSwitched) => {
+  const { project, running } = await describeVolume(written, actual);
+  expect(project.volumes.data.driver_opts).toEqual(actual ?? undefined);
+  expect([...running.resources.changes]).toEqual(["volume shop_data"]);
+  expect(running.resources.switched.has("volume shop_data")).toBe(isSwitched);
+});
+
+it.each(["post_start", "pre_stop"])("keeps a private variable of %s private", async (key) => {
+  const hook = { command: "true", environment: { PLAIN: "p", PRIVATE: "${V}" } };
+  const model = { services: { web: { image: "app", [key]: [hook] } } };
+  const { project, written } = await describeAndLoad(() => [observe("web")], model);
+  const path = ["services", "web", key, 0, "environment"];
+  expect(project.services.web[key]).toEqual(written.services.web[key]);
+  expect(project.isFromOutside([...path, "PLAIN"])).toBe(false);
+  expect(project.isFromOutside([...path, "PRIVATE"])).toBe(true);
 });

@@ -19,16 +19,18 @@ export interface RunningProject {
 
 /**
  * Defines a project by its containers. Each service is compared with the first of `sources` that
- * defines it. Throws if the replicas of a service differ from each other.
+ * defines it. `isGenerated` means that it has no files at all. Throws if
+ * the replicas of a service differ from each other.
  */
 export function runningProject(
   name: string,
   observed: readonly Observed[],
   sources: readonly Project[],
   engine: Engine,
+  isGenerated = false,
 ): RunningProject {
   const siblings = observed.map(({ container }) => container);
-  const resources = new Resources(name, engine);
+  const resources = new Resources(name, engine, isGenerated);
   const services = [...new Set(siblings.map(serviceOf))].sort().map((service) => {
     const replicas = observed.filter(({ container }) => serviceOf(container) === service);
     const files = sources.find(({ services }) => Object.hasOwn(services, service));
