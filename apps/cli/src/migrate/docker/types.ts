@@ -11,6 +11,8 @@ export interface DockerInfo {
   readonly DockerRootDir: string;
   /** The kernel has the memory controller. */
   readonly MemoryLimit?: boolean;
+  /** "1" or "2". Releases before 20.10 leave it out, and know only the first. */
+  readonly CgroupVersion?: string;
   readonly LoggingDriver?: string;
   readonly DefaultRuntime?: string;
   readonly Driver: string;
@@ -146,6 +148,7 @@ export interface DockerHostConfig {
   readonly CpuPeriod?: number;
   readonly CpuQuota?: number;
   readonly CpusetCpus?: string;
+  readonly CpusetMems?: string;
   readonly PidsLimit?: number | null;
   readonly ShmSize?: number;
   readonly Ulimits?: readonly Ulimit[] | null;

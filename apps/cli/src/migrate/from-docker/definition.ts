@@ -18,6 +18,7 @@ import {
   type DaemonDefaults,
   daemonDefaults,
   hasDefaultGpus,
+  withChosenCgroupMode,
   withDaemonDefaults,
 } from "../plan/daemon-defaults.js";
 import { type Inventory, serviceOf } from "../plan/inventory.js";
@@ -57,7 +58,8 @@ export async function define(
   const { inventory, scratch } = survey;
   const settings = await readDaemonSettings(docker.socket, session.info);
   const defaults = daemonDefaults(settings ?? {}, session.info);
-  const inspected = await Promise.all(containers.map((one) => observe(session, one, defaults)));
+  const chosen = containers.map((one) => withChosenCgroupMode(one, settings ?? {}, session.info));
+  const inspected = await Promise.all(chosen.map((one) => observe(session, one, defaults)));
   const readInside = ({ Id }: DockerContainer, path: string): Promise<string | undefined> =>
     readContainerFile(docker, Id, path);
   const sources = await loadSources(

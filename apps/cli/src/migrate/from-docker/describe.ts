@@ -5,6 +5,7 @@ import { replicasOf } from "../cluster/projects.js";
 import { layerFiles, type VolumeMove } from "../data/index.js";
 import type { DockerClient } from "../docker/client.js";
 import { nameOf } from "../docker/labels.js";
+import { unstatableOptions } from "../plan/as-run/container-service.js";
 import { counted, note, type Row, someOf } from "../plan/rows.js";
 import type { Candidate } from "./examine.js";
 import { socketNotes } from "./socket-access.js";
@@ -101,8 +102,8 @@ function driftNotes({ moved: { name }, definition }: Candidate): Row[] {
         `publishes only ${leader.limitedPorts.join(", ")}, because ufw does not filter Flotilla's ports, and daemon.json does not apply to them`,
         "to open a port, give it the address 0.0.0.0 in a Compose file, and run flotilla compose up",
       );
-    if (unsupported.length > 0)
-      add(`loses its present ${unsupported.join(", ")}, which Flotilla cannot give it`);
+    const lost = [...unsupported, ...unstatableOptions(leader.container)];
+    if (lost.length > 0) add(`loses its present ${lost.join(", ")}, which Flotilla cannot give it`);
 
     if (isGenerated || written === undefined || files === written) continue;
     const own = sources.loaded.find(({ project }) => Object.hasOwn(project.services, service));

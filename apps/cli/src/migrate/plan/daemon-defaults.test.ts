@@ -4,7 +4,12 @@ import { dockerContainer } from "../../../test/docker-container.js";
 import { folderWith } from "../../../test/folder.js";
 import { settingsOfFlags } from "../docker/daemon-settings.js";
 import { writeAdditions } from "../journal/folders.js";
-import { daemonDefaults, daemonRows, hasDefaultGpus } from "./daemon-defaults.js";
+import {
+  daemonDefaults,
+  daemonRows,
+  hasDefaultGpus,
+  withChosenCgroupMode,
+} from "./daemon-defaults.js";
 import { bridgeLimits } from "./port-addresses.js";
 
 it("gives each service the defaults that it does not state itself", async () => {
@@ -50,4 +55,14 @@ it.each([
 ])("knows whether NVIDIA's default runtime gives GPUs to %j", (Env, expected) => {
   const container = dockerContainer("web", { Config: { Env }, HostConfig: { Runtime: "nvidia" } });
   expect(hasDefaultGpus(container, { DefaultRuntime: "nvidia" })).toBe(expected);
+});
+
+it.each([
+  [{}, "2", "host"],
+  [{}, "1", ""],
+  [{ "default-cgroupns-mode": "host" }, "2", ""],
+])("knows whether cgroupns host is a choice under %j and v%s", (settings, CgroupVersion, mode) => {
+  const container = dockerContainer("web", { HostConfig: { CgroupnsMode: "host" } });
+  const chosen = withChosenCgroupMode(container, settings, { CgroupVersion });
+  expect(chosen.HostConfig.CgroupnsMode).toBe(mode);
 });

@@ -69,6 +69,18 @@ export function withDaemonDefaults(
   return { ...container, HostConfig };
 }
 
+/** Forgets that a container is in the host's cgroup namespace, if the daemon puts all containers there. */
+export function withChosenCgroupMode(
+  container: DockerContainer,
+  settings: DaemonSettings,
+  info: DockerInfo,
+): DockerContainer {
+  const usual =
+    settings["default-cgroupns-mode"] ?? (info.CgroupVersion === "2" ? "private" : "host");
+  if (usual !== "host" || container.HostConfig.CgroupnsMode !== "host") return container;
+  return { ...container, HostConfig: { ...container.HostConfig, CgroupnsMode: "" } };
+}
+
 /** Tells whether a container has its GPUs from `default-runtime`. That runtime leaves all others alone. */
 export function hasDefaultGpus({ Config, HostConfig }: DockerContainer, info: DockerInfo): boolean {
   const asks = Config.Env?.some((entry) => /^NVIDIA_VISIBLE_DEVICES=(?!void$|none$)./.test(entry));

@@ -85,8 +85,16 @@ function settingsOf(project: Project, service: Service, observed: Observed): Com
     extra_hosts: [hostsOf(service.extra_hosts), hostsOf(HostConfig.ExtraHosts)],
     sysctls: [new Set(assignments(service.sysctls)), new Set(assignments(HostConfig.Sysctls))],
     devices: [
-      new Set(service.devices?.map(({ source }) => source).filter(posix.isAbsolute)),
-      new Set(HostConfig.Devices?.map(({ PathOnHost }) => PathOnHost)),
+      new Set(
+        service.devices
+          ?.filter(({ source }) => posix.isAbsolute(source))
+          .map(({ source, target, permissions }) => deviceOf(source, target, permissions)),
+      ),
+      new Set(
+        HostConfig.Devices?.map((device) =>
+          deviceOf(device.PathOnHost, device.PathInContainer, device.CgroupPermissions),
+        ),
+      ),
     ],
     gpus: [
       namesDevice || requests.some((list) => list?.length),
@@ -251,6 +259,11 @@ function networkDrift(project: Project, service: Service, container: DockerConta
     ),
     ...changed.map(({ name }) => name),
   ];
+}
+
+function deviceOf(source: string, target?: string, permissions?: string): string {
+  const letters = [...(permissions || "rwm")].sort().join("");
+  return `${source}:${target || source}:${letters}`;
 }
 
 function hostsOf(entries: readonly string[] | null | undefined): Set<string> {

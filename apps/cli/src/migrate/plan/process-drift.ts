@@ -74,6 +74,8 @@ export function isolationOf(service: Service, host: DockerHostConfig): Compariso
   // Compose applies this option itself, by masking no path.
   if (wantedOptions.delete("systempaths=unconfined") && host.MaskedPaths?.length)
     actualOptions.add("systempaths=confined");
+  // Without the mode, the daemon's default cannot be told from a choice.
+  const wantsHostCgroups = Boolean(host.CgroupnsMode) && service.cgroup === "host";
 
   const shortTmpfs = Object.entries(host.Tmpfs ?? {}).map((entry) => entry.join(":"));
   const wantedMounts = (service.volumes ?? []).filter(({ type }) => type === "tmpfs");
@@ -91,6 +93,7 @@ export function isolationOf(service: Service, host: DockerHostConfig): Compariso
 
   return {
     security_opt: [wantedOptions, actualOptions],
+    cgroup: [wantsHostCgroups, host.CgroupnsMode === "host"],
     pid: [namespaceOf(service.pid), namespaceOf(host.PidMode)],
     ipc: [namespaceOf(service.ipc), namespaceOf(host.IpcMode)],
     runtime: [service.runtime === "nvidia" || host.Runtime !== "nvidia", true],
@@ -99,6 +102,11 @@ export function isolationOf(service: Service, host: DockerHostConfig): Compariso
     group_add: [new Set(service.group_add), new Set(host.GroupAdd)],
     tmpfs: [new Set(wantedTmpfs.map(tmpfsOf)), new Set(actualTmpfs.map(tmpfsOf))],
   };
+}
+
+/** Tells whether a container has `systempaths=unconfined`, which Docker records only by its effect. */
+export function hasUnmaskedPaths({ MaskedPaths, Privileged }: DockerHostConfig): boolean {
+  return !Privileged && MaskedPaths?.length === 0;
 }
 
 /** Returns 0 for each way to say "no limit". */

@@ -9,6 +9,9 @@ import type { RunningService } from "./running-service.js";
 /** The top-level key under which such a file names the user's own files. */
 export const ORIGIN_KEY = "x-moved-from";
 
+/** The options of CIFS that hold a password. */
+const SHARE_PASSWORD = /(?:^|,)\s*pass(?:word2?)?=/i;
+
 /** A Compose file, and the values of the variables in it. Those may be secret. */
 export interface ComposeText {
   readonly text: string;
@@ -87,11 +90,19 @@ export function composeText(project: RunningProject, options: TextOptions): Comp
     key,
     stated(network),
   ]);
+  const volumes = Object.entries(resources.volumes).map(([key, volume]) => {
+    const flags = volume.driver_opts?.["o"] ?? "";
+    if (!SHARE_PASSWORD.test(flags)) return [key, volume];
+    return [
+      key,
+      { ...volume, driver_opts: { ...volume.driver_opts, o: hide("volume", key, flags) } },
+    ];
+  });
   const model = stated({
     name,
     services: Object.fromEntries([...definitions, ...absentDependencies(services)]),
     networks: Object.fromEntries(networks),
-    volumes: resources.volumes,
+    volumes: Object.fromEntries(volumes),
     secrets: withVariables(resources.secrets),
     configs: withVariables(resources.configs),
     ...options.extensions,

@@ -14,7 +14,7 @@ import { assignments, isPredefined } from "../groups.js";
 import { serviceOf } from "../inventory.js";
 import type { Observed } from "../observed.js";
 import { bindingsOf } from "../port-addresses.js";
-import { DEFAULT_SHM_BYTES } from "../process-drift.js";
+import { DEFAULT_SHM_BYTES, hasUnmaskedPaths } from "../process-drift.js";
 import { mountsOf } from "./container-mounts.js";
 import { aliasesOf, chosenHostname, chosenName } from "./container-names.js";
 import { omit, stated } from "./keys.js";
@@ -57,6 +57,15 @@ export function containerService(
   };
   const unsupported = unsupportedKeys(container, service, siblings);
   return { service: omit(service, unsupported), unsupported };
+}
+
+/** Names the options of `docker run` that a container has, and that no service can state. */
+export function unstatableOptions(container: DockerContainer): string[] {
+  const options = {
+    "--cpuset-mems": container.HostConfig.CpusetMems,
+    "--mac-address": macNetworkOf(container) === undefined && container.Config.MacAddress,
+  };
+  return Object.keys(stated(options));
 }
 
 function commandKeys({ container, image }: Observed): Pick<Service, "command" | "entrypoint"> {
@@ -134,16 +143,17 @@ function networkKeys(observed: Observed, siblings: readonly DockerContainer[]): 
     return { network_mode: namespaceOf(HostConfig.NetworkMode, siblings) };
 
   const endpoints = Object.entries(NetworkSettings.Networks ?? {});
-  const attachments = endpoints
-    .filter(([name]) => !isPredefined(name))
-    .map(([name, { Aliases, IPAMConfig, GwPriority }]) => {
-      const settings = stated<ServiceNetwork>({
-        aliases: aliasesOf(container, Aliases),
-        ipv4_address: IPAMConfig?.IPv4Address,
-        gw_priority: GwPriority,
-      });
-      return [name, settings] as const;
+  const joined = endpoints.filter(([name]) => !isPredefined(name));
+  const macOwner = macNetworkOf(container);
+  const attachments = joined.map(([name, { Aliases, IPAMConfig, GwPriority }]) => {
+    const settings = stated<ServiceNetwork>({
+      aliases: aliasesOf(container, Aliases),
+      ipv4_address: IPAMConfig?.IPv4Address,
+      mac_address: joined.length > 1 && name === macOwner && Config.MacAddress,
+      gw_priority: GwPriority,
     });
+    return [name, settings] as const;
+  });
   const ports = portsOf(container);
   const isImplied = (port: string): boolean =>
     image.ExposedPorts?.[port] !== undefined || HostConfig.PortBindings?.[port] !== undefined;
@@ -151,7 +161,7 @@ function networkKeys(observed: Observed, siblings: readonly DockerContainer[]): 
     network_mode: attachments.length === 0 && (endpoints[0]?.[0] ?? "none"),
     networks: Object.fromEntries(attachments),
     hostname: chosenHostname(container),
-    mac_address: attachments.length === 1 && Config.MacAddress,
+    mac_address: joined.length === 1 && macOwner !== undefined && Config.MacAddress,
     links: linksOf(container, siblings).filter((link) => link !== undefined),
     ports,
     expose: Object.keys(Config.ExposedPorts ?? {}).filter((port) => !isImplied(port)),
@@ -160,6 +170,15 @@ function networkKeys(observed: Observed, siblings: readonly DockerContainer[]): 
     dns_search: HostConfig.DnsSearch,
     dns_opt: HostConfig.DnsOptions,
   });
+}
+
+/** Returns the network on which a container has its chosen MAC address, unless that is one of Docker's own. */
+function macNetworkOf({ HostConfig, NetworkSettings }: DockerContainer): string | undefined {
+  const mode = HostConfig.NetworkMode;
+  const endpoints = Object.entries(NetworkSettings.Networks ?? {});
+  const first = endpoints.find(([name, { NetworkID }]) => name === mode || NetworkID === mode);
+  const [name] = (endpoints.length === 1 ? endpoints[0] : first) ?? [];
+  return name === undefined || isPredefined(name) ? undefined : name;
 }
 
 function portsOf(container: DockerContainer): Port[] {
@@ -213,13 +232,16 @@ function isolationKeys(
       capabilities: Capabilities?.flat(),
     }),
   );
+  // Docker adds SELinux labels by itself, and Flotilla's containers have none.
+  const options = host.SecurityOpt?.filter((option) => !/^label[:=]/.test(option)) ?? [];
+  if (hasUnmaskedPaths(host)) options.push("systempaths=unconfined");
   return stated<Service>({
     privileged: host.Privileged,
     read_only: host.ReadonlyRootfs,
     cap_add: host.CapAdd,
     cap_drop: host.CapDrop,
-    // Docker adds SELinux labels by itself, and Flotilla's containers have none.
-    security_opt: host.SecurityOpt?.filter((option) => !/^label[:=]/.test(option)),
+    security_opt: options,
+    cgroup: host.CgroupnsMode === "host" && "host",
     group_add: host.GroupAdd,
     userns_mode: host.UsernsMode,
     pid: namespaceOf(host.PidMode, siblings),
@@ -237,10 +259,12 @@ function limitKeys(host: DockerHostConfig): Partial<Service> {
   const limit = (value: number | null | undefined): number => Math.max(0, value ?? 0);
   const bytes = (value: number | undefined): string | 0 => limit(value) && `${value}`;
   const ulimits = host.Ulimits?.map(({ Name, Soft, Hard }) => [Name, { soft: Soft, hard: Hard }]);
+  const hasUnlimitedSwap = limit(host.Memory) > 0 && host.MemorySwap === -1;
+  const swap = host.MemorySwap !== 2 * limit(host.Memory) && bytes(host.MemorySwap);
   return stated<Service>({
     mem_limit: bytes(host.Memory),
     mem_reservation: bytes(host.MemoryReservation),
-    memswap_limit: host.MemorySwap !== 2 * limit(host.Memory) && bytes(host.MemorySwap),
+    memswap_limit: hasUnlimitedSwap ? "-1" : swap,
     // Compose rounds the number to single precision.
     cpus: Math.round(limit(host.NanoCpus) / 1e6) / 1e3,
     cpu_shares: limit(host.CpuShares),

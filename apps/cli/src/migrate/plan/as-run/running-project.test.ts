@@ -7,7 +7,7 @@ import { declaredVolumes } from "../../data/volume-uses.js";
 import { envText } from "../../journal/folders.js";
 import { findDrift } from "../drift.js";
 import { composeText } from "./compose-text.js";
-import { containerService } from "./container-service.js";
+import { containerService, unstatableOptions } from "./container-service.js";
 import { runningProject } from "./running-project.js";
 
 const OWN = { "com.docker.compose.project": "shop" };
@@ -133,6 +133,7 @@ it.each([
   ["network_mode", { NetworkMode: "container:stranger" }],
   ["external_links", { Links: ["/db:/web/db"] }],
   ["security_opt", { SecurityOpt: ['seccomp={"syscalls":[]}'] }],
+  ["security_opt", { MaskedPaths: [] }],
   ["logging", { LogConfig: { Type: "syslog" } }],
   ["runtime", { Runtime: "runsc" }],
   ["blkio_config", { BlkioDeviceReadBps: [{}] }],
@@ -180,4 +181,40 @@ it.each(["post_start", "pre_stop"])("keeps a private variable of %s private", as
   expect(project.services.web[key]).toEqual(written.services.web[key]);
   expect(project.isFromOutside([...path, "PLAIN"])).toBe(false);
   expect(project.isFromOutside([...path, "PRIVATE"])).toBe(true);
+});
+
+it("leaves the password of a share out of the file", async () => {
+  const share = { type: "cifs", o: "username=a,password=hunter2", device: "//nas/db" };
+  const { project, text } = await describeVolume(share, share);
+  expect(project.volumes.data.driver_opts).toEqual(share);
+  expect(text).not.toContain("hunter2");
+});
+
+it("keeps the cgroup namespace, unlimited swap and a MAC address, and names the rest", async () => {
+  const MacAddress = "02:00:00:00:00:01";
+  const web = observe("web", {
+    networks: ["shop_default", "other"],
+    Config: { MacAddress },
+    HostConfig: { CgroupnsMode: "host", Memory: 1_024, MemorySwap: -1, CpusetMems: "0" },
+  });
+  const { services } = (await describeAndLoad(() => [web])).project;
+  expect(services.web).toMatchObject({ cgroup: "host", memswap_limit: "-1" });
+  expect(services.web.networks.default).toEqual({ mac_address: MacAddress });
+  expect(unstatableOptions(web.container)).toEqual(["--cpuset-mems"]);
+  expect(unstatableOptions(dockerContainer("web", { Config: { MacAddress } }))).toEqual([
+    "--mac-address",
+  ]);
+});
+
+it.each([
+  [{ devices: ["/dev/sda"] }, []],
+  [{ devices: ["/dev/sda:/dev/sda:r"] }, ["devices"]],
+  [{ devices: ["/dev/sda:/dev/sdb"] }, ["devices"]],
+  [{ devices: ["/dev/sda"], cgroup: "host" }, ["cgroup"]],
+])("compares %j with a container's device and cgroup namespace", async (keys, changes) => {
+  const device = { PathOnHost: "/dev/sda", PathInContainer: "/dev/sda", CgroupPermissions: "mrw" };
+  const web = observe("web", { HostConfig: { Devices: [device], CgroupnsMode: "private" } });
+  const model = { services: { web: { image: "app", ...keys } } };
+  const { running } = await describeAndLoad(() => [web], model);
+  expect(running.services).toMatchObject([{ changes }]);
 });

@@ -15,7 +15,6 @@ const UNRECORDED: readonly (keyof Service)[] = [
   "profiles",
   "depends_on",
   "platform",
-  "cgroup",
   "post_start",
   "pre_stop",
   "x-flotilla",
@@ -64,7 +63,8 @@ export function runningService(
   let service = actual;
   if (isWritten) service = written;
   else if (files && written) {
-    service = { ...actual, ...keptKeys(written, unsupported) };
+    const unknown = leader.container.HostConfig.CgroupnsMode ? [] : (["cgroup"] as const);
+    service = { ...actual, ...keptKeys(written, [...unsupported, ...unknown]) };
     if (hasImageOf(files, written, leader.container))
       service = { ...omit(service, ["image"]), ...pick(written, ["image", "build"]) };
     if (unsupported.includes("network_mode") && written.networks) {
