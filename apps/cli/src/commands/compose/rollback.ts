@@ -8,6 +8,7 @@ import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { confirm } from "../../input/confirm.js";
+import { refuseReturned } from "../../migrate/guard/returned.js";
 import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
 import { shortTime } from "../../output/times.js";
@@ -42,6 +43,7 @@ export async function rollback(
   const body = given === undefined ? {} : { revision: numberOption("REVISION", given) };
   const project = await projectNameOf(invocation);
   await requireUpdated(context.api, `roll back project ${project}`);
+  await refuseReturned(invocation, { name: project });
 
   const profiles = givenProfiles(invocation);
   const request = {

@@ -6,6 +6,7 @@ import { type BindPlan, bindMountsOf } from "@flotilla/compose/convert";
 import type { ImageOptions } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
 import { credentialsFor } from "../../images/credentials.js";
+import { refuseReturned } from "../../migrate/guard/returned.js";
 import { runOneOff } from "../../one-off/one-off.js";
 import {
   type MountPlan,
@@ -45,6 +46,7 @@ export async function runInService(
   const output = context.output.writingBy(async (text) => void process.stderr.write(text));
   const invocation = { ...given, context: { ...context, output } };
   const { project, selected } = await loadWithSelection(invocation, [service]);
+  await refuseReturned(invocation, project);
   const all = (options.volume ?? []).map((text) => parseRunMount(text, project.directory));
   const { depends_on: needs = {}, network_mode: mode } = project.services[service] ?? {};
   if (mode?.startsWith("service:")) {

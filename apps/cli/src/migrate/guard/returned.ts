@@ -1,4 +1,4 @@
-// After the way back, Docker has a project's present data. A record keeps `up` from starting the old copy.
+// After the way back, Docker has a project's present data. A record keeps commands from starting the old copy.
 import { existsSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -45,10 +45,13 @@ export function forgetReturn(environment: Environment, project: string): Promise
   return rm(pathOf(environment, project), { force: true });
 }
 
-/** Throws if a project has gone back to Docker, and would start on old volumes or run twice. */
+/**
+ * Throws if a project has gone back to Docker, and would start on old volumes or run twice. Without
+ * `volumes`, as for a stored revision, each of its old volumes counts.
+ */
 export async function refuseReturned(
   { context, environment }: Invocation,
-  { name, volumes }: Project,
+  { name, volumes }: Pick<Project, "name"> & Partial<Pick<Project, "volumes">>,
 ): Promise<void> {
   const path = pathOf(environment, name);
   if (!existsSync(path) || (await ownMachine(context)) === undefined) return;
@@ -56,11 +59,11 @@ export async function refuseReturned(
   const failure = `cannot start project ${name}: it has gone back to Docker`;
   const moveAgain = `flotilla migrate from-docker ${name} moves it again, with its present data`;
 
-  const names = Object.values(volumes).map((volume) => volume.name);
+  const names = volumes && Object.values(volumes).map((volume) => volume.name);
   const outdated = (await context.api.volumes.list())
     .filter(({ id, state }) => record.volumes.includes(id) && state !== "deleting")
     .map((volume) => volume.name)
-    .filter((volume) => names.includes(volume));
+    .filter((volume) => names === undefined || names.includes(volume));
   if (outdated.length > 0) {
     throw new CliError(`${failure}, and Flotilla's volumes are outdated`, {
       code: "project-conflict",
