@@ -117,6 +117,10 @@ function addStateChanges(compose: Command, action: VerbAction): void {
     .description("wait until the services' containers have stopped, and exit with their code")
     .option("--down-project", "then remove the project")
     .action(action(async () => (await import("./wait.js")).wait));
+  // The Compose wrapper of a moved project calls it.
+  compose
+    .command("stay-attached [services...]", { hidden: true })
+    .action(action(async () => (await import("./stay-attached.js")).stayAttached));
 }
 
 function addImages(compose: Command, action: VerbAction): void {

@@ -2,6 +2,7 @@ import { CliError, Exit } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { ClusterPoller } from "../../projects/cluster-poller.js";
 import {
+  type Container,
   containersOf,
   exitCodeOf,
   hasProcess,
@@ -37,11 +38,7 @@ export async function wait(
       else {
         // A machine forgets the code of a stopped container when it reboots, so it may have failed.
         codes.set(key, code ?? 1);
-        const result =
-          code === undefined
-            ? "is not running, and has no known exit code"
-            : `exited with status code ${code}`;
-        await output.say(`container "${printable(container.name)}" ${result}\n`);
+        await output.say(exitText(container, code));
       }
     }
     if (!isWaiting) break;
@@ -49,4 +46,13 @@ export async function wait(
   if (downProject) await down(invocation, [], {});
   const failure = [...codes.values()].findLast((code) => code !== 0);
   if (failure !== undefined) throw new Exit(failure);
+}
+
+/** Returns the line that reports a container's end. */
+export function exitText({ name }: Container, code: number | undefined): string {
+  const result =
+    code === undefined
+      ? "is not running, and has no known exit code"
+      : `exited with status code ${code}`;
+  return `container "${printable(name)}" ${result}\n`;
 }

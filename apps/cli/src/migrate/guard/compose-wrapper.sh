@@ -206,6 +206,52 @@ adapt_start() {
   done
 }
 
+# Waits while systemd is starting flotillad, because at a boot the project's service may come first.
+# A flotillad that is stopped or stopping, as at a shutdown, has no such job and causes no wait.
+await_daemon() {
+  _seconds=0
+  while :; do
+    _jobs=$(systemctl list-jobs --no-legend --full 'flotillad*.service' 2>/dev/null </dev/null)
+    case $_jobs in
+      *start\ *running*) _limit=300 ;;
+      # The caller itself may be ordered before flotillad, and then holds up the boot.
+      *start\ *waiting*) _limit=120 ;;
+      *)
+        # It has no job between a crash and its next start.
+        _units=$(systemctl list-units --no-legend --state=activating 'flotillad*.service' 2>/dev/null </dev/null)
+        [ -n "$_units" ] || return 0
+        _limit=30
+        ;;
+    esac
+    [ "$_seconds" -lt "$_limit" ] || return 0
+    [ "$_seconds" -gt 0 ] || echo "Waiting for flotillad to start" >&2
+    sleep 1
+    _seconds=$((_seconds + 1))
+  done
+}
+
+# Runs an up without -d. Like Docker's, it lasts as long as the containers, and a signal stops them.
+run_attached() {
+  _is_signalled='' _child=''
+  trap '_is_signalled=1; [ -z "$_child" ] || kill "$_child" 2>/dev/null' INT TERM
+  eval "$_compose up $_arguments"
+  _status=$?
+  # Files from a pipe cannot be read again.
+  [ -z "$_has_stdin$_has_pipe" ] || _compose="$_flotilla docker compose -p $_name"
+
+  if [ "$_status" = 0 ]; then
+    # The shell runs a trap at once only while it is in wait.
+    eval "exec $_compose stay-attached $_services" &
+    _child=$!
+    [ -z "$_is_signalled" ] || kill "$_child"
+    wait "$_child" 2>/dev/null
+    _status=$?
+    case $_status in 130 | 143) _is_signalled=1 ;; esac
+  fi
+  [ -n "$_is_signalled" ] || exit "$_status"
+  eval "exec $_compose stop $_services"
+}
+
 run_in_flotilla() {
   _moved_text="project $_name has moved to Flotilla, and Docker must not run it"
   eval "set -- $_flotilla"
@@ -213,6 +259,7 @@ run_in_flotilla() {
     [ -r "$_file" ] || refuse "$_moved_text, but $_file cannot be run" \
       "run the command as root; if Flotilla was reinstalled, first run flotilla migrate from-docker $_name"
   done
+  await_daemon
   if [ -n "$_endpoint" ]; then
     [ -w "${_endpoint#unix://}" ] || refuse "$_moved_text, but $_endpoint cannot be reached" \
       "run the command as root, and check that flotillad runs"
@@ -224,12 +271,7 @@ run_in_flotilla() {
   export PATH="$_node_directory:$PATH" COMPOSE_PROJECT_NAME="$_name" FLOTILLA_GUARD=forwarded
 
   _compose="$_flotilla docker compose $_options"
-  if [ "$_verb" = up ] && [ -z "$_detaches" ]; then
-    # A systemd service would take an early exit for the project's end, and run its down.
-    eval "$_compose up $_arguments" || exit
-    [ -n "$_services" ] || _services=$(eval "$_compose ps --all --services" | tr '\n' ' ')
-    eval "exec $_compose wait $_services"
-  fi
+  [ "$_verb" = up ] && [ -z "$_detaches" ] && run_attached
   eval "exec $_compose \"\$_verb\" $_arguments"
 }
 

@@ -1,4 +1,5 @@
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import {
   existsSync,
   mkdirSync,
@@ -73,6 +74,7 @@ beforeEach(() => {
   write("usr/bin/docker-compose", recorder("standalone"));
   write("it's flotilla", recorder("flotilla"));
   write("api.sock", "");
+  write("bin/systemctl", "#!/bin/sh\n");
   write("shop/compose.yaml", "name: shop");
   write("other/compose.yaml", "name: other");
   // Compose 1 prints no name.
@@ -118,7 +120,7 @@ describe("a wrapper", () => {
     ],
     [
       "cd shop; docker compose up web",
-      "flotilla [docker] [compose] [up] [web]\nflotilla [docker] [compose] [wait] [web]",
+      "flotilla [docker] [compose] [up] [web]\nflotilla [docker] [compose] [stay-attached] [web]",
     ],
   ])("routes %s", (command, output) => {
     expect(sh(command)).toEqual({ status: 0, output });
@@ -147,6 +149,63 @@ describe("a wrapper", () => {
     expect([status, output]).toEqual([1, expect.stringMatching(reason)]);
     expect(output).not.toContain("[compose]");
     expect(sh("cd other; docker compose ps").output).toBe("real [compose] [ps]");
+  });
+});
+
+describe("a systemd service's command", () => {
+  beforeEach(() => install());
+
+  /** systemd prints this for `verb` until the socket exists, which takes `seconds` calls of sleep. */
+  function startDaemon(verb, line, seconds) {
+    rmSync(join(root, "api.sock"));
+    write("slept", "");
+    write("bin/systemctl", `#!/bin/sh\n[ -e api.sock ] || [ $1 != ${verb} ] || echo '${line}'`);
+    write(
+      "bin/sleep",
+      `#!/bin/sh\nprintf . >>slept; read -r all <slept; [ \${#all} != ${seconds} ] || : >api.sock`,
+    );
+  }
+  const slept = () => readFileSync(join(root, "slept")).length;
+
+  it.each([
+    ["list-jobs", "98 flotillad.service start waiting"],
+    ["list-jobs", "98 flotillad-0a1b2c3d.service start   running"],
+    ["list-jobs", "98 flotillad.service restart running"],
+    ["list-units", "flotillad.service loaded activating auto-restart Flotilla"],
+  ])("waits while %s has %s", (verb, line) => {
+    startDaemon(verb, line, 3);
+    expect(sh("docker compose -p other ps").output).not.toContain("Waiting");
+    const { status, output } = sh("docker compose -p shop up -d");
+    expect([status, output]).toEqual([0, expect.stringContaining("[up] [-d]")]);
+  });
+
+  it.each([
+    ["98 flotillad.service stop running", 0],
+    ["98 flotillad.service start waiting", 120],
+  ])("gives up on the job %s after %i s", (line, seconds) => {
+    startDaemon("list-jobs", line, 1_000);
+    expect(sh("docker compose -p shop down").output).toMatch(/cannot be reached/);
+    expect(slept()).toBe(seconds);
+  });
+
+  it.each([
+    ["SIGTERM", "stay-attached"],
+    ["SIGINT", "stay-attached"],
+    ["SIGTERM", "up"],
+  ])("stops the containers of an attached up at %s during %s", async (signal, verb) => {
+    write(
+      "it's flotilla",
+      `#!/bin/sh
+      shift 4; echo "$*"
+      [ $1 != ${verb} ] || { echo ready >&2; exec sleep ${verb === "up" ? 0.5 : 20}; }`,
+    );
+    const env = { PATH: `${root}/bin:/usr/bin:/bin` };
+    const child = spawn(plugin, ["compose", "-p", "shop", "up", "web"], { env });
+    const output = child.stdout.toArray();
+    await once(child.stderr, "data");
+    child.kill(signal);
+    expect(await once(child, "close")).toEqual([0, null]);
+    expect((await output).join("")).toMatch(/^up web\n(stay-attached web\n)?stop web\n$/);
   });
 });
 
