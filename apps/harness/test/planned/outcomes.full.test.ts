@@ -91,6 +91,7 @@ it.runIf(canRunNetworkCluster && canRunIngress)(
 
     const { stderr: history } = await compose("history");
     expect(history.match(/warning: .* slow to start/g)).toEqual([
+      expect.stringMatching(/^warning: up at .*: web refused .* and was still down at the/),
       expect.stringMatching(/^warning: revision \d+: web refused/),
       expect.stringMatching(/^warning: restart at .*: web refused/),
     ]);

@@ -53,7 +53,7 @@ it("stops counting an open outage when the deployment ends", async () => {
   const [refusal] = world.info.refusals;
   expect(refusal).toMatchObject({
     isOngoing: true,
-    message: expect.stringContaining("still down"),
+    message: expect.stringContaining("was still down"),
   });
   expect(refusal.refusedMs).toBeGreaterThanOrEqual(72_400);
   await world.tick();

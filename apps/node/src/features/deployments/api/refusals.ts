@@ -45,7 +45,7 @@ export function refusalsOf(record: DeploymentRecord, nowMs: number): ServiceRefu
     const wasReverted = record.tasks?.some(
       (task) => task.service === service && task.state === "reverted",
     );
-    return describeRefusal(own, wasReverted === true, record.endedAt ?? nowMs);
+    return describeRefusal(own, wasReverted === true, record.endedAt, nowMs);
   });
 }
 
@@ -57,8 +57,10 @@ export function refusalWarning({ message, hint }: ServiceRefusal): string {
 function describeRefusal(
   outages: readonly OutageRecord[],
   wasReverted: boolean,
-  untilMs: number,
+  endedAt: number | undefined,
+  nowMs: number,
 ): ServiceRefusal {
+  const untilMs = endedAt ?? nowMs;
   const durationOf = ({ refusedMs, refusingSince = untilMs }: OutageRecord): number =>
     refusedMs + Math.max(0, untilMs - refusingSince);
   const totalOf = (outage: OutageRecord): number =>
@@ -75,9 +77,10 @@ function describeRefusal(
 
   const { reason, remedy } = Object.hasOwn(EXPLANATIONS, cause) ? EXPLANATIONS[cause] : UNKNOWN;
   const seconds = Math.max(1, Math.round(refusedMs / 1_000));
-  const what = isOngoing
-    ? `has refused clients for ${seconds} s and is still down`
-    : `refused clients for ${seconds} s`;
+  let what = `refused clients for ${seconds} s`;
+  if (isOngoing && endedAt === undefined) what = `has ${what} and is still down`;
+  // The history shows this long afterwards, when a later deployment may have repaired the service.
+  if (isOngoing && endedAt !== undefined) what += " and was still down at the deployment's end";
   let hint = remedy;
   if (startFirst === "possible") hint = START_FIRST;
   if (startFirst === "needs-check") hint = `add a healthcheck and ${START_FIRST}`;
