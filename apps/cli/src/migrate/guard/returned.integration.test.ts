@@ -6,7 +6,8 @@ import { rollback } from "../../commands/compose/rollback.js";
 import { runInService } from "../../commands/compose/run.js";
 import { recordReturn } from "./returned.js";
 
-const FILE = "services: { db: { image: db, volumes: [data:/data] } }\nvolumes: { data: {} }\n";
+const FILE =
+  "name: shop\nservices: { db: { image: db, volumes: [data:/data] } }\nvolumes: { data: {} }\n";
 
 it.each([
   ["rollback", rollback, ["1"], {}],
