@@ -16,6 +16,7 @@ import { type Plan, type Row, refusedIn } from "./plan/rows.js";
 import { openSession, type Session } from "./session.js";
 import type { Direction } from "./sides.js";
 import { planDeparture } from "./to-docker/plan.js";
+import { planRelease, runRelease } from "./to-docker/release.js";
 import { resumeDeparture, runDeparture } from "./to-docker/run.js";
 
 /** A move that the user has asked for, and the two points at which it involves the user. */
@@ -25,6 +26,8 @@ export interface MoveRequest {
   readonly names: readonly string[];
   /** The projects that stay in Docker. */
   readonly except?: readonly string[];
+  /** The projects are down, and Docker gets them back without their data. */
+  readonly release?: boolean;
   readonly dryRun: boolean;
   readonly showPlan: (rows: readonly Row[]) => Promise<void>;
   /** Called before the first change. Throws to refuse it. */
@@ -66,6 +69,7 @@ export async function moveProjects(
 
   const unfinished = await unfinishedSwitch(session, dryRun);
   if (unfinished) return await resume(session, unfinished, request);
+  if (request.release) return await releaseProjects(session, request);
   if (direction === "from-docker") await repairGuard(session, request);
   return direction === "from-docker"
     ? await planAndRun(session, request, {
@@ -90,18 +94,34 @@ async function repairGuard(
   await runRepair(session, repair);
 }
 
+async function releaseProjects(
+  session: Session,
+  { names, dryRun, showPlan, requireConsent }: MoveRequest,
+): Promise<MoveResult> {
+  const release = await planRelease(session, names);
+  const rows = withHintsFor(session, release.rows);
+  await showPlan(rows);
+  if (!dryRun) {
+    await requireConsent();
+    await runRelease(session, release);
+  }
+  return { projects: release.leaving.map(({ name }) => name), rows };
+}
+
+/** Gives the hints the name of this server's Compose. */
+function withHintsFor({ compose }: Session, rows: readonly Row[]): Row[] {
+  return rows.map((row) => ({ ...row, hint: row.hint && hintFor(compose, row.hint) }));
+}
+
 async function planAndRun<P extends Plan>(
   session: Session,
   { names, dryRun, showPlan, requireConsent }: MoveRequest,
   way: Way<P>,
 ): Promise<MoveResult> {
-  const { compose, context, journal, say } = session;
+  const { context, journal, say } = session;
   await requireCapable(session);
   const planned = await way.plan(session, names);
-  const rows = planned.rows.map((row) => ({
-    ...row,
-    hint: row.hint && hintFor(compose, row.hint),
-  }));
+  const rows = withHintsFor(session, planned.rows);
   const plan = { ...planned, rows };
   if (plan.rows.length > 0) await showPlan(plan.rows);
 
@@ -145,7 +165,7 @@ async function unfinishedSwitch(session: Session, dryRun: boolean): Promise<Move
 async function resume(
   session: Session,
   move: Move,
-  { direction, names, except = [], dryRun, requireConsent }: MoveRequest,
+  { direction, names, except = [], release, dryRun, requireConsent }: MoveRequest,
 ): Promise<MoveResult> {
   const projects = move.projects.map(({ name }) => name);
   const state = `migrate ${move.direction} of ${projects.join(", ")} was interrupted at the step ${move.step}`;
@@ -153,7 +173,7 @@ async function resume(
     direction === "from-docker" && move.direction === "to-docker" && !move.undoes?.failure;
   const isOfOthers = names.length > 0 && !names.some((name) => projects.includes(name));
   const isExcepted = except.some((name) => projects.includes(name));
-  if (isOpposed || isOfOthers || isExcepted)
+  if (isOpposed || isOfOthers || isExcepted || release)
     throw new CliError(state, { hint: `first finish it with flotilla migrate ${move.direction}` });
 
   const turnsAround = direction === "to-docker" && move.direction === "from-docker";

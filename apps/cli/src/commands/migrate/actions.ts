@@ -11,6 +11,8 @@ export interface MigrateOptions {
   readonly yes?: boolean;
   /** Only `from-docker` has it. */
   readonly except?: readonly string[];
+  /** Only `to-docker` has it. */
+  readonly release?: boolean;
 }
 
 /** `flotilla migrate from-docker`. */
@@ -38,11 +40,12 @@ async function migrate(
   options: MigrateOptions,
 ): Promise<void> {
   const { output } = invocation.context;
-  const { dryRun = false, except = [] } = options;
+  const { dryRun = false, except = [], release = false } = options;
   const { projects, rows } = await moveProjects(invocation, {
     direction,
     names,
     except,
+    release,
     dryRun,
     showPlan: (planned) => output.say(`Plan:\n${rowsText(planned)}`),
     requireConsent: () => requireConsent(options),

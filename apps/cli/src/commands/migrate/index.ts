@@ -25,7 +25,7 @@ export function addMigrate(program: Command, context: ContextOf, environment: En
   )
     .option("--except <project>", "leave a project in Docker; repeatable", collect)
     .action(action(async () => (await import("./actions.js")).fromDocker));
-  add("to-docker", "hand projects back with their present data (default: all that moved)").action(
-    action(async () => (await import("./actions.js")).toDocker),
-  );
+  add("to-docker", "hand projects back with their present data (default: all that moved)")
+    .option("--release", "give up the named projects, which are down, and copy no data to Docker")
+    .action(action(async () => (await import("./actions.js")).toDocker));
 }

@@ -44,7 +44,7 @@ export async function examine(
     });
   if (regular.length === 0)
     throw new CliError("it is down, so its images and settings are unknown", {
-      hint: "run flotilla compose create in its folder",
+      hint: `run flotilla compose create in its folder; or, if Docker needs none of its present data, flotilla migrate to-docker --release ${name}`,
     });
   await refuseCopy(session, name);
   await refuseRemotePaths(session, name, regular);

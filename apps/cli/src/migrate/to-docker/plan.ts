@@ -210,12 +210,15 @@ async function replacementNotes(
 }
 
 /** Warns of containers that someone has started in Docker, whose volumes may have the newer data. */
-async function restartNotes({ docker }: Session, project: LeavingProject): Promise<Row[]> {
+async function restartNotes({ docker, journal }: Session, project: LeavingProject): Promise<Row[]> {
   const containers = await containersOfProjects(docker, [project]);
   const running = containers.filter(({ State }) => State.Running).map(nameOf);
   if (running.length === 0) return [];
   const text = `Docker already runs ${running.join(", ")}, whose volumes get Flotilla's data`;
-  const hint = `to keep Docker's data instead, run only flotilla compose -p ${project.name} down`;
+  const commands = [`flotilla compose -p ${project.name} down`];
+  if (journal.state.projects.some(({ name }) => name === project.name))
+    commands.push(`flotilla migrate to-docker --release ${project.name}`);
+  const hint = `to keep Docker's data instead, run ${commands.join(" && ")}`;
   return [note(project.name, text, hint)];
 }
 

@@ -151,7 +151,8 @@ async function copyChanges(
   move.volumes = volumes;
 }
 
-async function removeFromFlotilla(session: Session, move: Departure): Promise<void> {
+/** Removes the projects' containers, rights and subnets, and records that their volumes are outdated. */
+export async function removeFromFlotilla(session: Session, move: Departure): Promise<void> {
   const { api, context, journal } = session;
   await recordReturn(session, move.projects);
   await forProjects(session, move.projects, async ({ name }) => {
