@@ -1,8 +1,10 @@
 // The files and names with which `flotilla migrate` keeps Docker from running a moved project. The
 // command installs them. The daemon checks them, and removes them when it is uninstalled.
+import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { access, constants, lstat, readFile, rename, rm, rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { promisify } from "node:util";
 import { syncPath } from "./sync-path.js";
 
 /** Marks the config-only networks that hold the names of moved networks in Docker. */
@@ -23,6 +25,7 @@ const OTHER_PATHS = [
 const WRAPPER_START = "#!/bin/sh\n# Written by flotilla migrate.";
 /** A larger file is Compose itself, and is not read. */
 const WRAPPER_BYTES_MAX = 2 ** 18;
+const DPKG_MS = 60_000;
 
 /** The projects that a wrapper keeps from Docker's Compose. */
 export interface GuardedProjects {
@@ -66,12 +69,8 @@ export async function readWrapper(path: string): Promise<GuardedProjects | undef
 /** Puts back what the wrappers have replaced, and returns their paths. It touches no other program. */
 export async function removeWrappers(root = "/"): Promise<string[]> {
   const removed: string[] = [];
-  for (const path of wrapperPaths(root)) {
-    if ((await readWrapper(path)) === undefined) continue;
-    const hasOriginal = await lstat(originalOf(path)).catch(() => undefined);
-    await (hasOriginal ? rename(originalOf(path), path) : rm(path));
-    await syncPath(dirname(path));
-    removed.push(path);
+  for (const path of [PLUGIN_PATH, ...OTHER_PATHS].map((one) => join(root, one))) {
+    if (await removeWrapper(path)) removed.push(path);
   }
 
   const plugin = join(root, PLUGIN_PATH);
@@ -81,6 +80,55 @@ export async function removeWrappers(root = "/"): Promise<string[]> {
     await rmdir(dirname(dirname(plugin))).catch(() => undefined);
   }
   return removed;
+}
+
+/** Makes dpkg upgrade and remove the replaced program instead of the wrapper, if a package has the path. */
+export async function divertPackage(path: string): Promise<void> {
+  const isPackaged = (await askDpkg("dpkg-query", "--search", path)) !== undefined;
+  // A path can have only one diversion.
+  if (isPackaged && (await packagedPlaceOf(path)) === path) await changeDiversion("--add", path);
+}
+
+/** Returns true if the path had a wrapper. It can be repeated. */
+async function removeWrapper(path: string): Promise<boolean> {
+  const original = originalOf(path);
+  const isWrapper = (await readWrapper(path)) !== undefined;
+  const isDiverted = (await packagedPlaceOf(path)) === original;
+  const hasOriginal = await isPresent(original);
+
+  if (isWrapper || hasOriginal) {
+    const isWanted = isWrapper || (isDiverted && !(await isPresent(path)));
+    if (!hasOriginal) await rm(path);
+    else if (isWanted) await rename(original, path);
+    // The user has since replaced or removed Compose, and meant this program.
+    else await rm(original);
+    await syncPath(dirname(path));
+  }
+  if (isDiverted) await changeDiversion("--remove", path);
+  return isWrapper;
+}
+
+/** Returns the place where dpkg puts a package's file of this path. */
+function packagedPlaceOf(path: string): Promise<string | undefined> {
+  return askDpkg("dpkg-divert", "--truename", path);
+}
+
+async function changeDiversion(action: "--add" | "--remove", path: string): Promise<void> {
+  const options = ["--local", "--no-rename", "--divert", originalOf(path)];
+  await promisify(execFile)("dpkg-divert", [...options, action, path], { timeout: DPKG_MS });
+}
+
+/** Returns undefined if the program fails, or the system has no dpkg. */
+async function askDpkg(program: string, ...args: string[]): Promise<string | undefined> {
+  const answer = promisify(execFile)(program, args, { timeout: DPKG_MS });
+  return answer.then(
+    ({ stdout }) => stdout.trim(),
+    () => undefined,
+  );
+}
+
+async function isPresent(path: string): Promise<boolean> {
+  return (await lstat(path).catch(() => undefined)) !== undefined;
 }
 
 async function isWritable(path: string): Promise<boolean> {

@@ -1,6 +1,5 @@
-import { createServer } from "node:net";
 import { ClientError } from "@flotilla/client";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, vi } from "vitest";
 import { stayAttached } from "./stay-attached.js";
 
 vi.mock("node:timers/promises", () => ({ setTimeout: () => new Promise(setImmediate) }));
@@ -13,7 +12,7 @@ const STATES = {
 };
 
 /** Lets each poll see the next moment, and returns the number of polls until the command ends. */
-async function pollsUntilEnd(moments, environment = {}): Promise<number> {
+async function pollsUntilEnd(moments): Promise<number> {
   let polls = 0;
   const now = () => moments[Math.min(polls, moments.length) - 1];
   const services = () => ["web", "db"].filter((service) => now()[service]);
@@ -42,7 +41,7 @@ async function pollsUntilEnd(moments, environment = {}): Promise<number> {
     deployments: { list: async () => [{ id: "1", phase: "done", ...now().deployment }] },
   };
   const command = { optsWithGlobals: () => ({ projectName: "shop" }) };
-  await stayAttached({ context: { api, output: { say() {} } }, command, environment }, []);
+  await stayAttached({ context: { api, output: { say() {} } }, command, environment: {} }, []);
   return polls;
 }
 
@@ -67,17 +66,4 @@ it.each([
 
 it("ends after a down", async () => {
   expect(await pollsUntilEnd([UP, {}])).toBe(3);
-});
-
-it("takes the end of Docker's socket for a signal", async () => {
-  const name = `flotilla-test-${process.pid}`;
-  const docker = createServer((socket) => socket.end()).listen(`\0${name}`);
-  const moment = { ...UP };
-  const kill = vi.spyOn(process, "kill").mockImplementation(() => !!Object.assign(moment, STOPPED));
-  onTestFinished(() => {
-    kill.mockRestore();
-    docker.close();
-  });
-  await pollsUntilEnd([moment], { DOCKER_CLI_PLUGIN_SOCKET: `@${name}` });
-  expect(kill).toHaveBeenCalledWith(process.pid, "SIGTERM");
 });

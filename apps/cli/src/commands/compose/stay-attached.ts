@@ -1,5 +1,4 @@
 // The wait of a `docker compose up` without `-d`. A systemd service runs its `down` as soon as it ends.
-import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, ClientError, isActiveDeployment } from "@flotilla/client";
 import { deployedServices, type Snapshot } from "@flotilla/deploy/internal";
@@ -25,7 +24,6 @@ export async function stayAttached(
   names: readonly string[],
 ): Promise<void> {
   const { api, output } = invocation.context;
-  followDockerSignals(invocation.environment["DOCKER_CLI_PLUGIN_SOCKET"]);
   const project = await projectNameOf(invocation);
   using poller = new ClusterPoller(api, POLL_MS);
 
@@ -74,13 +72,4 @@ async function despiteOutage<T>(read: () => Promise<T>): Promise<T> {
     }
     await sleep(POLL_MS);
   }
-}
-
-/** Docker's command passes no signal to a plug-in. It closes the connections to this socket instead. */
-function followDockerSignals(address: string | undefined): void {
-  if (!address) return;
-  const socket = connect(address.replace(/^@/, "\0"));
-  socket.on("error", () => undefined);
-  socket.on("end", () => process.kill(process.pid, "SIGTERM"));
-  socket.resume().unref();
 }

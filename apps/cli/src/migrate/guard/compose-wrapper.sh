@@ -230,10 +230,29 @@ await_daemon() {
   done
 }
 
+has_docker_socket() {
+  grep -qsF -- "$DOCKER_CLI_PLUGIN_SOCKET" /proc/net/unix
+}
+
+# Docker's command passes no signal to a plug-in, but closes a socket. This turns that into a signal.
+relay_docker_signal() {
+  while :; do
+    kill -0 $$ || return
+    # One read of the list can miss a socket while others come and go.
+    has_docker_socket || has_docker_socket || has_docker_socket || break
+    sleep 1
+  done
+  kill $$
+}
+
 # Runs an up without -d. Like Docker's, it lasts as long as the containers, and a signal stops them.
 run_attached() {
-  _is_signalled='' _child=''
+  _is_signalled='' _child='' _relay=''
   trap '_is_signalled=1; [ -z "$_child" ] || kill "$_child" 2>/dev/null' INT TERM
+  if [ -n "${DOCKER_CLI_PLUGIN_SOCKET-}" ] && has_docker_socket; then
+    relay_docker_signal >/dev/null 2>&1 &
+    _relay=$!
+  fi
   eval "$_compose up $_arguments"
   _status=$?
   # Files from a pipe cannot be read again.
@@ -248,6 +267,7 @@ run_attached() {
     _status=$?
     case $_status in 130 | 143) _is_signalled=1 ;; esac
   fi
+  [ -z "$_relay" ] || kill "$_relay" 2>/dev/null
   [ -n "$_is_signalled" ] || exit "$_status"
   eval "exec $_compose stop $_services"
 }

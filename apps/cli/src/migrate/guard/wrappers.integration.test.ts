@@ -1,4 +1,4 @@
-import { spawn, spawnSync } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import {
   existsSync,
@@ -12,10 +12,12 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { createInterface } from "node:readline";
 import { removeWrappers, wrapperPaths } from "@flotilla/internal/docker-guard";
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { writeWrapper } from "./wrappers.js";
 
 /** It prints its name and arguments. Its `config` names the project as the first file does. */
@@ -74,6 +76,8 @@ beforeEach(() => {
   write("usr/bin/docker-compose", recorder("standalone"));
   write("it's flotilla", recorder("flotilla"));
   write("api.sock", "");
+  write("dpkg/status", "");
+  vi.stubEnv("DPKG_ADMINDIR", join(root, "dpkg"));
   write("bin/systemctl", "#!/bin/sh\n");
   write("shop/compose.yaml", "name: shop");
   write("other/compose.yaml", "name: other");
@@ -207,6 +211,20 @@ describe("a systemd service's command", () => {
     expect(await once(child, "close")).toEqual([0, null]);
     expect((await output).join("")).toMatch(/^up web\n(stay-attached web\n)?stop web\n$/);
   });
+
+  it("stops them if Docker's command closes its socket, as it does at a signal", async () => {
+    write("it's flotilla", "#!/bin/sh\necho $5; [ $5 != stay-attached ] || exec sleep 20");
+    const name = `flotilla-test-${process.pid}`;
+    const docker = createServer().listen(`\0${name}`);
+    const env = { PATH: `${root}/bin:/usr/bin:/bin`, DOCKER_CLI_PLUGIN_SOCKET: `@${name}` };
+    const child = spawn(plugin, ["compose", "-p", "shop", "up"], { env });
+    const verbs: string[] = [];
+    for await (const verb of createInterface(child.stdout)) {
+      verbs.push(verb);
+      if (verb === "stay-attached") docker.close();
+    }
+    expect(verbs).toEqual(["up", "stay-attached", "stop"]);
+  });
 });
 
 it("puts back a link, and keeps each program that the user has installed", async () => {
@@ -238,3 +256,39 @@ it("leaves no directory that it has made", async () => {
   await removeWrappers(root);
   expect(existsSync(join(root, "usr/local/lib/docker"))).toBe(false);
 });
+
+it.each(["replaced", "removed"])("leaves no original of a Compose that was %s", async (fate) => {
+  await install();
+  rmSync(join(root, "usr/bin/docker-compose"));
+  if (fate === "replaced") write("usr/bin/docker-compose", recorder("upgraded"));
+  await removeWrappers(root);
+  expect(readdirSync(join(root, "usr/bin"))).toEqual(fate === "replaced" ? ["docker-compose"] : []);
+});
+
+it.runIf(existsSync("/usr/bin/dpkg-deb"))(
+  "outlasts an upgrade of Compose's package",
+  async () => {
+    const run = (program, ...args) => execFileSync(program, args, { cwd: root, stdio: "pipe" });
+    // The package's only file is below the test's directory, as is dpkg's database.
+    const installPackage = (version) => {
+      const fields = `Version: ${version}\nArchitecture: all\nMaintainer: a\nDescription: a\n`;
+      write("package/DEBIAN/control", `Package: compose\n${fields}`);
+      write(`package${root}/usr/bin/docker-compose`, recorder(`version-${version}`));
+      run("dpkg-deb", "-Znone", "--build", "package", "compose.deb");
+      const options = ["--force-not-root", "--force-bad-path", "--log=dpkg/log"];
+      run("dpkg", `--admindir=${root}/dpkg`, ...options, "--install", "compose.deb");
+    };
+    mkdirSync(join(root, "dpkg/updates"));
+    installPackage(1);
+    await install();
+    installPackage(2);
+    expect(sh("docker-compose -p shop ps").output).toMatch(/^flotilla/);
+    expect(sh("docker-compose -p other ps").output).toMatch(/^version-2/);
+
+    await removeWrappers(root);
+    expect(sh("docker-compose -p shop ps").output).toMatch(/^version-2/);
+    installPackage(3);
+    expect(readdirSync(join(root, "usr/bin"))).toEqual(["docker-compose"]);
+  },
+  30_000,
+);

@@ -1,7 +1,12 @@
 // Installs compose-wrapper.sh in place of each Compose that scripts find.
 import { chmod, link, lstat, readFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
-import { type GuardedProjects, originalOf, readWrapper } from "@flotilla/internal/docker-guard";
+import {
+  divertPackage,
+  type GuardedProjects,
+  originalOf,
+  readWrapper,
+} from "@flotilla/internal/docker-guard";
 import { makeDirectories, replaceFile } from "@flotilla/internal/node";
 import { quoted } from "../../local-process/own-program.js";
 import { newMoveId } from "../journal/records.js";
@@ -25,6 +30,7 @@ export async function writeWrapper(path: string, settings: WrapperSettings): Pro
     await chmod(made, 0o755);
 
   if ((await readWrapper(path)) === undefined) await keepOriginal(path);
+  await divertPackage(path);
   await replaceScript(path, wrapperText(path, settings));
 }
 
