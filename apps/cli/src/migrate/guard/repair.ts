@@ -1,4 +1,5 @@
 // Installs the guard for projects that have moved without one, or have lost a part of it.
+import { containersOfProjects } from "../docker/lifecycle.js";
 import { ownNetwork } from "../docker/network-owners.js";
 import { noteNewMembers, readPresent } from "../docker/networks.js";
 import type { MovedProject } from "../journal/records.js";
@@ -7,6 +8,7 @@ import type { Row } from "../plan/rows.js";
 import type { Session } from "../session.js";
 import { blockedNames } from "./blocks.js";
 import { closeEngine } from "./engine.js";
+import { startable } from "./old-containers.js";
 import { areWrapped, installWrappers } from "./projects.js";
 import { guardRows } from "./rows.js";
 
@@ -41,7 +43,9 @@ export async function planRepair(
 
   const blocked = await blockedNames(docker);
   const isBlocked = networks.every(({ network }) => blocked.includes(network.Name));
-  if (isBlocked && (await areWrapped(session, projects))) return undefined;
+  const own = await containersOfProjects(docker, projects);
+  const isDisabled = startable(own, journal.state.networks).length === 0;
+  if (isBlocked && isDisabled && (await areWrapped(session, projects))) return undefined;
   const rows = await guardRows(session, projects, networks, present.containers);
   return { projects, networks, rows };
 }

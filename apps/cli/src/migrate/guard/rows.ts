@@ -21,10 +21,17 @@ export async function guardRows(
   networks: readonly SavedNetwork[],
   all: readonly DockerContainer[],
 ): Promise<Row[]> {
+  const dockerRoot = session.info.DockerRootDir;
   const wrappable = await wrappablePaths(session);
   const rows: Row[] = [];
-  for (const path of wrapperPaths())
-    rows.push(wrappable.includes(path) ? await wrapperRow(path) : unwrappedRow(path));
+  for (const path of wrapperPaths()) {
+    if (!wrappable.includes(path)) rows.push(unwrappedRow(`the move cannot write ${path}`));
+    else if (dockerRoot.startsWith("/var/snap/") && path.includes("/cli-plugins/")) {
+      const text = `${path} is written, but serves only a docker command outside the snap`;
+      rows.push({ action: "guard", subject: SUBJECT, text });
+      rows.push(unwrappedRow(`Docker's snap cannot see ${path}`));
+    } else rows.push(await wrapperRow(path));
+  }
 
   const names = networks.map(({ network }) => network.Name);
   if (names.length > 0) {
@@ -41,7 +48,6 @@ export async function guardRows(
     rows.push(note(name, text, "flotilla doctor reports a second container of Compose"));
   }
 
-  const dockerRoot = session.info.DockerRootDir;
   return [...rows, ...(await hostJobRows({ projects, containers: all, dockerRoot }))];
 }
 
@@ -52,7 +58,7 @@ async function wrapperRow(path: string): Promise<Row> {
   return { action: "guard", subject: SUBJECT, text };
 }
 
-function unwrappedRow(path: string): Row {
-  const text = `the move cannot write ${path}, so Compose commands will not reach Flotilla`;
+function unwrappedRow(reason: string): Row {
+  const text = `${reason}, so Compose commands will not reach Flotilla`;
   return note(SUBJECT, text, "write flotilla compose in your scripts");
 }

@@ -1,12 +1,25 @@
 // Decides what a move does to one line of a script.
 
+import { dirname, resolve } from "node:path";
+
 /** What moves, and what stays in Docker. */
 export interface Moving {
   /** The names of the containers and volumes that move. */
   readonly names: readonly string[];
   readonly stayingNames: readonly string[];
+  readonly stayingProjects: readonly string[];
+  /** The folders that have only projects that stay. */
+  readonly stayingFolders: readonly string[];
   /** Docker's data directory. */
   readonly dockerRoot: string;
+}
+
+/** The circumstances in which a line runs. */
+export interface Caller {
+  /** The users other than root who may run it. */
+  readonly users: readonly string[];
+  /** Its working directory, as the script has last written it. */
+  readonly folder: string | undefined;
 }
 
 /** The text follows the place of a line. */
@@ -28,7 +41,7 @@ const COPYING_PROGRAM = /\b(?:borg|cp|duplicity|kopia|rclone|restic|rsync|tar|zi
 const BACKUP_HINT = "use flotilla volume backup, or turn on backups with flotilla backup configure";
 
 /** Returns the effects of a move on a line, which has no comment. */
-export function effectsOf(line: string, moving: Moving): Effect[] {
+export function effectsOf(line: string, moving: Moving, caller: Caller): Effect[] {
   const words = line.split(/[^\w.-]+/);
   const namesMoved = words.some((word) => moving.names.includes(word));
   // A line that names neither side, as one with a variable does, may mean a moved container.
@@ -36,7 +49,8 @@ export function effectsOf(line: string, moving: Moving): Effect[] {
   const effects: Effect[] = [];
 
   const composeArguments = COMPOSE.exec(line)?.[1];
-  if (composeArguments !== undefined) effects.push(composeEffect(composeArguments));
+  if (composeArguments !== undefined && !isForStaying(composeArguments, moving, caller))
+    effects.push(composeEffect(composeArguments, caller));
 
   const verb = CONTAINER_VERB.exec(line)?.[1];
   if (verb !== undefined && mayMeanMoved) effects.push(verbEffect(verb));
@@ -59,7 +73,20 @@ export function effectsOf(line: string, moving: Moving): Effect[] {
   return effects;
 }
 
-function composeEffect(rest: string): Effect {
+/** Tells whether a line's only Compose command is surely for a project that stays in Docker. */
+function isForStaying(rest: string, moving: Moving, { folder }: Caller): boolean {
+  if (COMPOSE.test(rest)) return false;
+  // The same letters mean other options after the verb.
+  const options = /^(?: +-\S+(?: +[^-\s]\S*)?)*/.exec(rest.replaceAll(/["']/g, ""))?.[0] ?? "";
+  const name = / (?:-p|--project-name)[ =]+(\S+)/.exec(options)?.[1];
+  if (name !== undefined) return moving.stayingProjects.includes(name);
+
+  const file = / (?:-f|--file)[ =]+(\S+)/.exec(options)?.[1];
+  const given = / --project-directory[ =]+(\S+)/.exec(options)?.[1] ?? dirname(file ?? ".");
+  return moving.stayingFolders.includes(resolve("/unknown", folder ?? ".", given));
+}
+
+function composeEffect(rest: string, { users }: Caller): Effect {
   if (/ down\b[^;&|]* (?:-v|--volumes|--rmi)\b/.test(rest)) {
     const text = "deletes volumes or images with Compose, which is refused for a moved project";
     return { text, hint: "write flotilla compose down, if it should delete them in Flotilla" };
@@ -68,10 +95,9 @@ function composeEffect(rest: string): Effect {
     const text = "pauses containers with Compose, which fails for a moved project";
     return { text, hint: "write stop and start instead" };
   }
-  return {
-    text: "calls Compose, which the guard keeps from running a moved project in Docker",
-    hint: "run it as root, because other users cannot reach Flotilla",
-  };
+  const text = "calls Compose, which the guard keeps from running a moved project in Docker";
+  if (users.length === 0) return { text };
+  return { text, hint: `run it as root, because ${users.join(", ")} cannot reach Flotilla` };
 }
 
 function verbEffect(verb: string): Effect {

@@ -9,7 +9,11 @@ const container = (name, project, volume) => ({
   Id: name,
   Name: `/${name}`,
   Config: {
-    Labels: { "com.docker.compose.project": project, "com.docker.compose.oneoff": "False" },
+    Labels: {
+      "com.docker.compose.project": project,
+      "com.docker.compose.oneoff": "False",
+      "com.docker.compose.project.working_dir": `/srv/${project}`,
+    },
   },
   Mounts: [{ Name: volume }],
 });
@@ -65,6 +69,8 @@ it.each([
   ["rsync -a /var/lib/docker/ nas:", /volume directory/],
   ["tar -c /data/docker/volumes/shop_data/_data", /volume directory/],
   ["docker-compose -f a.yml down -v", /refused/],
+  ["cd /srv/ci && docker compose -f ../shop/compose.yaml up", /calls Compose/],
+  ["docker compose -p ci stop; docker compose -p shop stop", /calls Compose/],
   ["docker compose pause db", /pauses/],
 ])("names %s", async (line, text) => {
   const root = makeRoot({ "/etc/crontab": `0 3 * * * root ${line}\n` });
@@ -73,6 +79,9 @@ it.each([
 
 it.each([
   "docker exec ci cleanup",
+  "docker compose -p ci down -v",
+  "cd /srv/ci && docker compose up -d",
+  "docker-compose -f /srv/ci/compose.yaml pull",
   "tar -c /data/docker/volumes/ci_cache",
   "flotilla docker exec shop-db-1 pg_dump",
   "true # docker stop shop-db-1",
@@ -81,6 +90,19 @@ it.each([
   "cp docker-compose.yml /backup",
 ])("does not name %s", async (line) => {
   expect(await notesIn(makeRoot({ "/etc/crontab": `0 3 * * * root ${line}\n` }))).toEqual([]);
+});
+
+it.each([
+  ["/etc/cron.d/job", "0 3 * * * root /opt/job.sh", false],
+  ["/etc/cron.d/job", "@daily ann /opt/job.sh", true],
+  ["/var/spool/cron/crontabs/root", "0 3 * * * /opt/job.sh", false],
+  ["/var/spool/cron/crontabs/ann", "0 3 * * * /opt/job.sh", true],
+  ["/etc/systemd/system/job.service", "ExecStart=/opt/job.sh", false],
+  ["/etc/systemd/system/job.service", "User=ann\nExecStart=/opt/job.sh", true],
+])("asks for root only if %s with %j has another user", async (path, content, asks) => {
+  const root = makeRoot({ [path]: content, "/opt/job.sh": "docker compose up -d" });
+  const hints = (await hostJobRows(FACTS, root)).map(({ hint }) => hint);
+  expect(hints).toEqual([asks ? expect.stringMatching(/as root, because ann/) : undefined]);
 });
 
 it("ends at loops, pipes and deep chains", async () => {

@@ -1,5 +1,5 @@
 // Names the server's cron jobs and systemd units that a move affects.
-import { nameOf, projectOf } from "../../docker/labels.js";
+import { composeLabel, nameOf, projectOf } from "../../docker/labels.js";
 import type { DockerContainer } from "../../docker/types.js";
 import type { MovedProject } from "../../journal/records.js";
 import { note, type Row } from "../rows.js";
@@ -18,10 +18,14 @@ export interface JobFacts {
 export async function hostJobRows(facts: JobFacts, root = "/"): Promise<Row[]> {
   const moving = movingOf(facts);
   const rows: Row[] = [];
-  for (const { path, job, lines } of await readJobFiles(root)) {
+  for (const { path, job, users, lines } of await readJobFiles(root)) {
     const reported = new Set<string>();
+    let folder = lines.map(({ text }) => /^WorkingDirectory=(.*)/.exec(text)?.[1]).find(Boolean);
     for (const { number, text } of lines) {
-      for (const effect of effectsOf(text, moving)) {
+      // Each line of a crontab starts in the home directory.
+      if (path === job && /crontab|cron\.d\/|spool/.test(path)) folder = undefined;
+      folder = /\b(?:cd|pushd) +["']?([^ "';&|]+)/.exec(text)?.[1] ?? folder;
+      for (const effect of effectsOf(text, moving, { users, folder })) {
         if (reported.has(effect.text)) continue;
         reported.add(effect.text);
         const place = job === path ? `${path}:${number}` : `${path}:${number}, which ${job} uses,`;
@@ -40,9 +44,13 @@ function movingOf({ projects, containers, dockerRoot }: JobFacts): Moving {
   const others = containers.filter((one) => !own.includes(one));
   const volumesOf = (some: readonly DockerContainer[]): string[] =>
     some.flatMap(({ Mounts }) => Mounts.flatMap(({ Name }) => Name ?? []));
+  const foldersOf = (some: readonly DockerContainer[]): string[] =>
+    some.flatMap((one) => composeLabel(one, "project.working_dir") ?? []);
   return {
     names: [...own.map(nameOf), ...volumesOf(own)],
     stayingNames: [...others.map(nameOf), ...volumesOf(others)],
+    stayingProjects: others.flatMap((one) => projectOf(one) ?? []),
+    stayingFolders: foldersOf(others).filter((folder) => !foldersOf(own).includes(folder)),
     dockerRoot,
   };
 }

@@ -27,6 +27,8 @@ export interface JobFile {
   readonly path: string;
   /** The path of the job's own file. */
   readonly job: string;
+  /** The users other than root as whom the job runs commands. */
+  readonly users: readonly string[];
   readonly lines: readonly Line[];
 }
 
@@ -35,6 +37,7 @@ interface Reference {
   readonly job: string;
   /** The home directory of the job's user. */
   readonly home: string;
+  readonly users: readonly string[];
   readonly depth: number;
 }
 
@@ -48,14 +51,16 @@ export async function readJobFiles(root: string): Promise<JobFile[]> {
     const content = files.length < FILES_MAX ? await readText(root, path) : undefined;
     if (content === undefined) continue;
     const lines = linesOf(content, reference);
-    files.push({ path, job, lines });
+    const named = depth === 0 ? usersIn(path, content) : [];
+    const users = [...new Set([...reference.users, ...named])].filter((user) => user !== "root");
+    files.push({ path, job, users, lines });
 
     const isScript = depth === 0 || content.startsWith("#!") || /\.(?:ba)?sh$/.test(path);
     if (!isScript || depth === DEPTH_MAX) continue;
-    for (const named of pathsIn(lines, reference)) {
-      if (queued.has(named) || queued.size >= LOOKUPS_MAX) continue;
-      queued.add(named);
-      queue.push({ path: named, job, home, depth: depth + 1 });
+    for (const used of pathsIn(lines, reference)) {
+      if (queued.has(used) || queued.size >= LOOKUPS_MAX) continue;
+      queued.add(used);
+      queue.push({ path: used, job, home, users, depth: depth + 1 });
     }
   }
   return files;
@@ -74,8 +79,8 @@ async function findJobs(root: string): Promise<Reference[]> {
     return [...units, ...(await Promise.all(dropIns)).flat()];
   };
   const jobs: Reference[] = [];
-  const add = (paths: readonly string[], home: string): void => {
-    for (const path of paths) jobs.push({ path, job: path, home, depth: 0 });
+  const add = (paths: readonly string[], home: string, user = "root"): void => {
+    for (const path of paths) jobs.push({ path, job: path, home, users: [user], depth: 0 });
   };
 
   add(["/etc/crontab", "/etc/anacrontab", "/etc/rc.local"], "/root");
@@ -84,11 +89,23 @@ async function findJobs(root: string): Promise<Reference[]> {
 
   const homes = await readHomes(root);
   for (const folder of CRONTAB_FOLDERS) {
-    for (const path of await list(folder)) add([path], homes.get(basename(path)) ?? "/root");
+    for (const path of await list(folder))
+      add([path], homes.get(basename(path)) ?? "/root", basename(path));
   }
-  for (const home of new Set(homes.values()))
-    add(await services(join(home, ".config/systemd/user")), home);
+  // The first account of a home directory counts as its owner.
+  const owners = new Map([...homes].reverse().map(([user, home]) => [home, user]));
+  for (const [home, user] of owners)
+    add(await services(join(home, ".config/systemd/user")), home, user);
   return jobs;
+}
+
+/** Returns the users that a service or a system crontab names. */
+function usersIn(path: string, content: string): string[] {
+  const isCrontab = path === "/etc/crontab" || dirname(path) === "/etc/cron.d";
+  const pattern = isCrontab
+    ? /^[ \t]*(?:@\w+|[\d*]\S*(?:[ \t]+\S+){4})[ \t]+(\S+)/gm
+    : /^User=(\S+)/gm;
+  return [...content.matchAll(pattern)].map(([, user = ""]) => user);
 }
 
 async function readHomes(root: string): Promise<Map<string, string>> {
