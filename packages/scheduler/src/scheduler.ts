@@ -165,13 +165,13 @@ export class Scheduler {
    * Returns moves off `draining` machines, so that at most `atOnce` are in progress, including the
    * `underWay` that already are. Each move is an unschedule and a schedule action. A MachineOf=
    * group moves together regardless of its size. A unit that fits nowhere else stays, and so does
-   * the group of one that `mayMove` refuses. Empty while `plan()` has actions. A plan
-   * never contains such moves.
+   * the group of one that `mayMove` refuses, given the units that this call has `moved` so far.
+   * Empty while `plan()` has actions. A plan never contains such moves.
    */
   drain(
     atOnce: number,
     underWay = 0,
-    mayMove: (unit: string) => boolean = () => true,
+    mayMove: (unit: string, moved: readonly string[]) => boolean = () => true,
   ): readonly Action[] {
     return this.#moves("the machine is drained", () =>
       drain(atOnce, underWay, this.#scheduling, mayMove),

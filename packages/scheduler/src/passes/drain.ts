@@ -13,7 +13,7 @@ export function drain(
   atOnce: number,
   underWay: number,
   scheduling: Scheduling,
-  mayMove: (unit: string) => boolean,
+  mayMove: (unit: string, moved: readonly string[]) => boolean,
 ): UnitNode[] {
   const { cluster } = scheduling;
   const moved: UnitNode[] = [];
@@ -22,7 +22,9 @@ export function drain(
     for (const group of connected(sortedByName(movable(from)))) {
       const moving = underWay + moved.length;
       const mayGo = moving === 0 ? atOnce > 0 : moving + group.length <= atOnce;
-      if (!mayGo || !group.every(({ name }) => mayMove(name))) continue;
+      if (!mayGo) continue;
+      const movedNames = moved.map(({ name }) => name);
+      if (!group.every(({ name }) => mayMove(name, movedNames))) continue;
       const mark = cluster.mark();
       for (const unit of group) cluster.remove(unit);
       if (moveTogether(group, from, scheduling)) moved.push(...group);

@@ -13,11 +13,14 @@ export interface LingeringStreamsOptions {
   readonly view: Pick<ClusterView, "records">;
   readonly files: Pick<UnitFiles, "loaded">;
   readonly machineId: string;
-  readonly serving: Pick<ServingUnits, "hasOtherReplica" | "containerAddresses">;
+  readonly serving: Pick<
+    ServingUnits,
+    "hasOtherReplica" | "areRoutesTakenOver" | "arePortsTakenOver" | "containerAddresses"
+  >;
   readonly log: Logger;
 }
 
-/** The time for a stopping server to close its connections itself, as its protocol prescribes. */
+/** The time after the stop signal for a server to close its connections itself, as its protocol prescribes. */
 const GOODBYE_MS = 1_000;
 
 /**
@@ -27,7 +30,7 @@ const GOODBYE_MS = 1_000;
 export class LingeringStreams implements Disposable {
   readonly #options: LingeringStreamsOptions;
   readonly #stopListening: () => void;
-  /** The replaced units that are stopping. Each controller aborts when its main process has exited. */
+  /** The replaced units that have got their stop signal. Each controller aborts when its main process has exited. */
   readonly #stopping = new Map<string, AbortController>();
 
   constructor(options: LingeringStreamsOptions) {
@@ -42,8 +45,9 @@ export class LingeringStreams implements Disposable {
 
   #follow(status: UnitStatus): void {
     const { view, files, machineId } = this.#options;
-    const { name, active, mainPid } = status;
-    if (active !== "deactivating" || mainPid === 0) {
+    const { name, sub, mainPid } = status;
+    // `pre_stop` and ExecStop= run earlier, in the state `stop`, and may drain clients themselves.
+    if (sub !== "stop-sigterm" || mainPid === 0) {
       this.#stopping.get(name)?.abort();
       this.#stopping.delete(name);
       return;
@@ -56,17 +60,15 @@ export class LingeringStreams implements Disposable {
   }
 
   async #closeUntilStopped(unit: string, ports: UnitPorts, signal: AbortSignal): Promise<void> {
-    const { files, serving, log } = this.#options;
-    const attached = files.loaded(unit)?.model?.container?.pod?.unit ?? unit;
+    const { serving, log } = this.#options;
     for (;;) {
       await sleep(GOODBYE_MS, signal);
       if (signal.aborted) return;
 
-      // While another replica serves a route, no request waits, so its streams get the grace period.
-      const routed = serving.hasOtherReplica(attached) ? [] : ports.routed;
+      const awaited = this.#awaitedPorts(unit, ports);
       const containers = serving.containerAddresses();
       try {
-        const streams = await closeStreams({ ...ports, routed }, (peer) => containers.has(peer));
+        const streams = await closeStreams(awaited, (peer) => containers.has(peer));
         if (streams > 0) log.info({ unit, streams }, "closed the streams of a replaced unit");
       } catch (error) {
         // The unit may have exited meanwhile.
@@ -74,5 +76,18 @@ export class LingeringStreams implements Disposable {
         return;
       }
     }
+  }
+
+  /** Leaves out the ports at which no client waits, so that their streams get the grace period. */
+  #awaitedPorts(unit: string, ports: UnitPorts): UnitPorts {
+    const { files, serving } = this.#options;
+    const attached = files.loaded(unit)?.model?.container?.pod?.unit ?? unit;
+    // A worker without ingress knows its networks' containers, but not the backends on other machines.
+    const areRoutesServed = serving.areRoutesTakenOver(unit) || serving.hasOtherReplica(attached);
+    return {
+      ...ports,
+      routed: areRoutesServed ? [] : ports.routed,
+      published: serving.arePortsTakenOver(attached) ? [] : ports.published,
+    };
   }
 }

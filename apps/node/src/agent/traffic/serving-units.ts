@@ -29,6 +29,8 @@ export class ServingUnits implements Disposable {
   #pause: ((unit: string) => Promise<void>) | undefined;
   #hasOtherReplica: (unit: string) => boolean = () => true;
   #listAddresses: () => readonly string[] = () => [];
+  #arePortsTakenOver: (unit: string) => boolean = () => false;
+  #areRoutesTakenOver: (unit: string) => boolean = () => false;
 
   constructor(options: ServingUnitsOptions) {
     this.#options = options;
@@ -59,6 +61,26 @@ export class ServingUnits implements Disposable {
   /** Returns the addresses of the containers that can reach those of this machine. */
   containerAddresses(): ReadonlySet<string> {
     return new Set(this.#listAddresses());
+  }
+
+  /** Supplies the answer of {@link arePortsTakenOver}. */
+  checkPortsWith(check: (unit: string) => boolean): void {
+    this.#arePortsTakenOver = check;
+  }
+
+  /** Tells whether another container serves the published ports of a container or pod. */
+  arePortsTakenOver(unit: string): boolean {
+    return this.#arePortsTakenOver(unit);
+  }
+
+  /** Supplies the answer of {@link areRoutesTakenOver}. */
+  checkRoutesWith(check: (unit: string) => boolean): void {
+    this.#areRoutesTakenOver = check;
+  }
+
+  /** Tells whether this machine knows another healthy backend for each of a unit's routes. */
+  areRoutesTakenOver(unit: string): boolean {
+    return this.#areRoutesTakenOver(unit);
   }
 
   /** Resolves once the new connections of a withdrawn unit wait for its successor. */

@@ -28,5 +28,5 @@ it("counts neither loopback nor the ports of a neighbour in the same namespace",
 
   expect(await open("pod")).toEqual(new Set([outer]));
   expect(await open("pod", [local, other])).toEqual(new Set([outer, other]));
-  expect(await open("host", [local, other])).toEqual(new Set([outer, local]));
+  expect(await open("host", [local, other])).toEqual(new Set([outer]));
 });

@@ -31,10 +31,8 @@ export function portsOf(status: UnitStatus, files: Pick<UnitFiles, "loaded">): U
 /** Returns the ports on which a unit itself listens for other machines and containers. */
 export async function openPorts({ pid, namespace, routed }: UnitPorts): Promise<number[]> {
   const listeners = await listenersOf(pid);
-  // In the host's network, ingress also reaches loopback.
-  const reachable = listeners.filter(
-    ({ port, isLoopback }) => !isLoopback || (namespace === "host" && routed.includes(port)),
-  );
+  // An entrypoint's temporary server may use the service's own port on loopback.
+  const reachable = listeners.filter(({ isLoopback }) => !isLoopback);
   if (namespace === "own" || reachable.length === 0) return reachable.map(({ port }) => port);
 
   // A route may lead to another container of the pod, as with an application behind a VPN.

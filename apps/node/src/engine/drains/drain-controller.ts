@@ -40,8 +40,8 @@ export class DrainController implements Controller {
       this.#seen = new Map();
       return;
     }
-    const mayMove = (unit: string): boolean =>
-      !delaysDrain(unit, view, models) && !awaitsOtherMove([unit], view, models);
+    const mayMove = (unit: string, moved: readonly string[]): boolean =>
+      !delaysDrain(unit, view, models) && !awaitsOtherMove([unit], view, models, moved);
     const actions = planner.current().drain(Math.min(...limits), this.#inProgress(), mayMove);
     if (this.#haveImages(actions)) await carryOut(actions, leadership);
   }

@@ -52,3 +52,28 @@ it("stops a unit only when its next machine has the image", async () => {
   await controller.run(1);
   expect(carriedOut).toEqual(actions);
 });
+
+it("does not move a service and its dependency in one pass", async () => {
+  const cluster = await startBackupState();
+  const { view, put, value } = cluster;
+  await cluster.unit("web", "", "WaitFor=cache.service healthy");
+  await cluster.unit("cache", "");
+  await cluster.unit("other", "");
+  for (const unit of view.units.keys()) {
+    const { hash } = value("unit", unit);
+    const state = { hash, load: "loaded", active: "active", sub: "running", launched: true };
+    await put("state", `${unit}/m2`, { ...state, mainPid: 1, restarts: 0, changedAt: 0 });
+  }
+  const machine = view.machines.get("m2").value;
+  await put("machine", "m2", { ...machine, availability: "draining", atOnce: 3 });
+  const moved = new Set();
+  const controller = new DrainController({
+    ...cluster,
+    pullAhead: { isDone: () => true },
+    async carryOut(actions) {
+      for (const { unit } of actions) moved.add(unit);
+    },
+  });
+  await controller.run(1);
+  expect(moved).toEqual(new Set(["cache.service", "other.service"]));
+});

@@ -43,6 +43,7 @@ import { INGRESS_KINDS } from "./records.js";
 import { ingressResolver } from "./resolver.js";
 import { unitFence } from "./route-fence.js";
 import { ingressRoutes } from "./routes.js";
+import { areRoutesTakenOver } from "./served-routes.js";
 
 export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
 export { dashboardUnit, isDashboardUnit } from "./dashboard-route.js";
@@ -183,6 +184,7 @@ async function openIngress(
         ownedSince: (...id) => ownership.since(...id),
       });
       addressRoutes(router, context);
+      units.serving.checkRoutesWith((unit) => areRoutesTakenOver(routes, unit));
       if (proxy !== undefined) {
         const lease = (): bigint | undefined => presence.lease;
         proxy.start(units.supervisor, lease);

@@ -85,10 +85,15 @@ function subnetPrefix(view: NetworkView, machine: string): string | undefined {
   return view.records.subnet.get(machine)?.value.subnet.replace(/\d+\/\d+$/, "");
 }
 
-/** Returns all addresses of the containers in a view, also those in their networks' own subnets. */
-export function containerAddresses(view: NetworkView): string[] {
-  return [...view.records.attachment.values()].flatMap(({ value }) => [
+/**
+ * Returns the addresses from which the containers in a view may connect, on any machine. A service's only
+ * container uses the service's address, and one in a network's own subnet uses its address there.
+ */
+export function containerAddresses({ records }: NetworkView): string[] {
+  const attached = [...records.attachment.values()].flatMap(({ value }) => [
     value.address,
     ...value.networks.flatMap(({ own }) => own?.address ?? []),
   ]);
+  const services = [...records.serviceAddress.values()].map(({ value }) => value.address);
+  return [...attached, ...services];
 }

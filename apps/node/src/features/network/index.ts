@@ -15,6 +15,7 @@ import { clusterFindings, errorFinding, machineFindings } from "./findings.js";
 import { NETWORK_FOLLOWERS } from "./followers.js";
 import { FullTables } from "./full-tables.js";
 import { MachineNetwork } from "./machine-network.js";
+import { arePortsTakenOver } from "./pauses.js";
 import { NETWORK_KINDS } from "./records.js";
 import { loopbackResolver } from "./resolvers.js";
 import { networkRoutes } from "./routes.js";
@@ -109,6 +110,7 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
       network?.onChange(() => advertise(context, parts, network));
       parts.units.serving.pauseWith(async (unit) => network?.pause(unit));
       parts.units.serving.listAddressesWith(() => containerAddresses(context.view));
+      parts.units.serving.checkPortsWith((unit) => arePortsTakenOver(network?.local() ?? [], unit));
       parts.units.successorPorts.onStillUnhealthy((unit) => network?.admitClients(unit));
       network?.up({ apiPort: parts.api.address.port, isUp: (unit) => isUp(parts, unit) });
     },

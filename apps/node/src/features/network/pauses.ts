@@ -125,6 +125,13 @@ export class Pauses {
   }
 }
 
+/** Tells whether other containers of its machine serve all published ports of a unit, so that none is paused. */
+export function arePortsTakenOver(local: readonly Attachment[], unit: string): boolean {
+  const own = local.filter((each) => each.unit === unit).flatMap(portsOf);
+  const served = local.filter((each) => each.unit !== unit && isOpen(each)).flatMap(portsOf);
+  return own.length > 0 && own.every((port) => served.some((other) => collide(port, other)));
+}
+
 /** Tells whether a container ends the pause of its addresses and ports. */
 function isOpen({ healthy, listens }: Attachment): boolean {
   return healthy || listens === true;

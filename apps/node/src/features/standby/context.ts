@@ -1,3 +1,4 @@
+import type { PullAhead } from "../../engine/pull-ahead.js";
 import type { FeatureContext } from "../feature.js";
 import type { Volumes } from "../volumes/index.js";
 import type { StandbyGroups } from "./groups.js";
@@ -9,5 +10,6 @@ export interface StandbyContext
     "store" | "member" | "keys" | "view" | "models" | "planner" | "peers" | "machineId" | "log"
   > {
   readonly volumes: Volumes;
+  readonly pullAhead: PullAhead;
   readonly groups: StandbyGroups;
 }

@@ -3,7 +3,7 @@ import type { StoredData } from "../../state/placement/placement-constraint.js";
 import { modelOf, volumesOf } from "../../state/placement/ties.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
-import { EXPECTED_UNITS, imagesFeature } from "../images/index.js";
+import { EXPECTED_UNITS, type Images, imagesFeature } from "../images/index.js";
 import { conflict, VOLUME_ANNOTATIONS, type Volumes, volumesFeature } from "../volumes/index.js";
 import type { StandbyContext } from "./context.js";
 import { StandbyController } from "./controller/standby-controller.js";
@@ -29,6 +29,7 @@ import { standbyInfo } from "./status.js";
 const LEASE_SECONDS_MIN = 10;
 
 interface Needs {
+  readonly images: Images;
   readonly volumes: Volumes;
 }
 
@@ -49,7 +50,7 @@ export const standbyFeature: FeatureDefinition<Feature, Needs> = {
   open: openStandby,
 };
 
-async function openStandby(given: FeatureContext, { volumes }: Needs): Promise<Feature> {
+async function openStandby(given: FeatureContext, { images, volumes }: Needs): Promise<Feature> {
   const { config, member, store, keys, view, models, planner, peers, machineId } = given;
   const log = given.log.child({ part: "standby" });
   const context: StandbyContext = {
@@ -63,6 +64,7 @@ async function openStandby(given: FeatureContext, { volumes }: Needs): Promise<F
     machineId,
     log,
     volumes,
+    pullAhead: images.pullAhead,
     groups: new StandbyGroups(given),
   };
   let canFence = (): boolean => false;

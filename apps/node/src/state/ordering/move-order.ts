@@ -11,15 +11,19 @@ import type { ClusterView } from "../view/cluster-view.js";
 import { withTemplate } from "../view/topics.js";
 import { conditionsOf } from "./start-conditions.js";
 
-/** Tells whether units that move together must keep running until a dependency or a dependant has arrived. */
+/**
+ * Tells whether units that move together must keep running until a dependency or a dependant has arrived.
+ * The moves of the units in `decided` are not in the view yet.
+ */
 export function awaitsOtherMove(
   units: readonly string[],
   view: ClusterView,
   models: UnitModels,
+  decided: readonly string[] = [],
 ): boolean {
   const modelsOf = (names: readonly string[]): UnitModel[] =>
     names.flatMap((name) => modelOf(name, view, models) ?? []);
-  const moving = movingUnits(view, models);
+  const moving = [...movingUnits(view, models), ...decided];
   if (moving.length === 0) return false;
 
   const own = modelsOf(units);

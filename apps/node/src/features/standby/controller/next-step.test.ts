@@ -22,3 +22,17 @@ it.each([
   const standby = { machine: "m2", unfitMs: 0 };
   expect(nextStep({ primary, move, standby, awaitsOtherMove: () => true })).toEqual({ type });
 });
+
+it.each([
+  ["up", "none"],
+  ["draining", "none"],
+  ["leaving", "stop-units"],
+])(
+  "a warm move from a primary that is %s, while the target lacks an image: %s",
+  (primary, type) => {
+    const move = { to: "m2", phase: "warming", rounds: 2, failures: 0 };
+    const standby = { machine: "m2", unfitMs: 0 };
+    const awaitsImagesOn = (machine) => machine === "m2";
+    expect(nextStep({ primary, move, standby, awaitsImagesOn })).toEqual({ type });
+  },
+);

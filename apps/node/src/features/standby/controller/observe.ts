@@ -1,4 +1,5 @@
 import { hasCapability, messageOf } from "@flotilla/internal";
+import { haveImages } from "../../../engine/pull-ahead.js";
 import { nameOfMachine, wasRemoved } from "../../../state/membership/roster.js";
 import { awaitsOtherMove } from "../../../state/ordering/move-order.js";
 import { delaysDrain } from "../../../state/runs/running-jobs.js";
@@ -46,6 +47,7 @@ export function observe(
     move: moveOf(view, group, states),
     awaitsJob: group.units.some((unit) => delaysDrain(unit, view, context.models)),
     awaitsOtherMove: () => awaitsOtherMove(group.units, view, context.models),
+    awaitsImagesOn: (machine) => !haveImages(context.pullAhead, view, group.units, machine),
     backoff: backoffOf(view, group, now),
   };
 }

@@ -1,7 +1,7 @@
 import type { RequestOp } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import { NO_PULL_AHEAD, type PullAhead } from "../../../engine/pull-ahead.js";
+import { haveImages, NO_PULL_AHEAD, type PullAhead } from "../../../engine/pull-ahead.js";
 import { downMachines } from "../../../state/membership/roster.js";
 import { modelOf, volumesOf } from "../../../state/placement/ties.js";
 import { encodeRecord } from "../../../state/records.js";
@@ -75,7 +75,9 @@ export class MoveController implements Controller {
       workersHaveStopped: this.#haveStopped({ units: move.stopsFirst ?? [], volumes: [] }),
       conversion: this.#conversionOf(move),
       isPrecopied:
-        warmsOnlyForPrecopies(move) && this.#hasImages(move) && !awaitsPrecopy(view, move),
+        warmsOnlyForPrecopies(move) &&
+        haveImages(this.#pullAhead, view, move.units, to) &&
+        !awaitsPrecopy(view, move),
     });
     if (step.type === "wait") return [];
     log.info({ ...step, to, volumes: volumes.map(({ name }) => name) }, "move step");
@@ -98,12 +100,6 @@ export class MoveController implements Controller {
       case "fail":
         return put({ ...move, failure: { reason: step.reason, at: Date.now() } });
     }
-  }
-
-  /** Has the target fetch the images of a move's units, and tells whether it is done. */
-  #hasImages({ to, units }: VolumeMove): boolean {
-    const files = units.flatMap((unit) => this.#options.view.units.get(unit)?.value.content ?? []);
-    return files.filter((content) => !this.#pullAhead.isDone(to, content)).length === 0;
   }
 
   /** A stop before a unit has its new file would be followed by the rollout's own. */
