@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { sleep } from "@flotilla/internal";
 import type { UnitStatus } from "@flotilla/supervisor";
 import type { StateRecord } from "../../state/records.js";
+import { isStoppedForUpdate } from "../../state/rollouts/replacements.js";
 import { launchOf } from "../../state/runs/launch.js";
 import type { UnitHealth } from "../health/unit-health.js";
 import { unitStatus } from "../host/unit-status.js";
@@ -22,6 +23,8 @@ interface Watch {
   readonly replacedRun: number;
   firstSuccessor?: number;
   listeningRun?: number;
+  /** The `performance.now()` at which the watch ends if no successor serves. */
+  readonly limitMs: number;
   /** The `performance.now()` at which the watch ends. */
   untilMs: number;
   measurement?: Measurement | undefined;
@@ -58,7 +61,8 @@ export class Outages implements Disposable {
 
     const nowMs = performance.now();
     const clock = new OutageClock(config["replacement-wait"] * 1_000, nowMs);
-    const watch = { clock, replacedRun: record.startedAt, untilMs: nowMs + OUTAGE_MS_MAX };
+    const limitMs = nowMs + OUTAGE_MS_MAX;
+    const watch = { clock, replacedRun: record.startedAt, limitMs, untilMs: limitMs };
     this.#watches.set(unit, watch);
     void this.#follow(unit, watch);
   }
@@ -90,10 +94,10 @@ export class Outages implements Disposable {
     if (watch.outage !== undefined) this.#options.onChange(unit);
   }
 
-  /** A unit that was stopped refuses clients on purpose, and only its new machine sees one that has moved. */
+  /** A unit that a user has stopped refuses clients on purpose, and only its new machine sees one that has moved. */
   #isWantedHere(unit: string): boolean {
     const { view, files, machineId } = this.#context;
-    if (launchOf(view, unit) === undefined) return false;
+    if (launchOf(view, unit) === undefined) return isStoppedForUpdate(view, unit);
     const isGlobal = files.wanted(unit)?.model?.fleet.global === true;
     return isGlobal || view.schedule.get(unit)?.value.machine === machineId;
   }
@@ -116,7 +120,8 @@ export class Outages implements Disposable {
     const hasFailed = watch.firstSuccessor !== undefined && run !== watch.firstSuccessor;
     const isAwaited = view.records.replacement.has(`${unit}/${machineId}`);
     watch.clock.observe({ step, isAwaited, hasFailed }, nowMs);
-    if (step === undefined) watch.untilMs = Math.min(watch.untilMs, nowMs + PROBATION_MS);
+    const isServing = step === undefined;
+    watch.untilMs = isServing ? Math.min(watch.untilMs, nowMs + PROBATION_MS) : watch.limitMs;
 
     const measurement = watch.clock.measurement();
     if (measurement === undefined || isDeepStrictEqual(measurement, watch.measurement)) return;
