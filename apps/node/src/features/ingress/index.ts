@@ -48,7 +48,7 @@ import { areRoutesTakenOver } from "./served-routes.js";
 export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
 export { dashboardUnit, isDashboardUnit } from "./dashboard-route.js";
 export { withoutSuperseded } from "./idle-templates.js";
-export { hostsOverlap, isProtected, protectionOf } from "./protection.js";
+export { hostsOverlap, isProtected, protectionOf, stricter } from "./protection.js";
 export { proxyPaths } from "./proxy/caddy-unit.js";
 export { compareRoutes, newProtectedRules, riskyChanges, rulesToHold } from "./route-changes.js";
 export { newClaims, routeFence } from "./route-fence.js";

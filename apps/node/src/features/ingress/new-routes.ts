@@ -1,4 +1,5 @@
-import { exposes, type Route, type RouteRule, routeFor, routeName } from "./route-table.js";
+import { hasOtherLogin } from "./protection.js";
+import { exposes, partOf, type Route, type RouteRule, routeFor, routeName } from "./route-table.js";
 
 /**
  * Gives each new route of an unfinished deployment the wider route that had its requests. That one's backends
@@ -15,17 +16,19 @@ export function withFormerRoutes(
     if (!newRoutesOf(project).includes(routeName(rule))) return route;
 
     const others = routes.filter((other) => other !== route);
-    const former = routeFor(others, rule);
-    if (former === undefined || former.project !== project) return route;
+    const wider = routeFor(others, rule);
+    const former = wider && partOf(project, wider);
+    if (former === undefined) return route;
 
     // A host name can take the requests of several of a wildcard's paths, each with its own protection.
     const takesOtherPaths = others.some((other) => {
       const place = { host: rule.host, path: other.rule.path };
       return (
-        other !== former && routeFor(routes, place) === route && routeFor(others, place) === other
+        other !== wider && routeFor(routes, place) === route && routeFor(others, place) === other
       );
     });
-    const isSafe = !takesOtherPaths && !exposes(former.rule, route);
+    const admitsOthers = exposes(former.rule, route) || hasOtherLogin(former.rule, rule);
+    const isSafe = !takesOtherPaths && !admitsOthers;
     return isSafe && forwardAlike(rule, former.rule) ? { ...route, former } : route;
   });
 }

@@ -1,4 +1,5 @@
 import { BlockList } from "node:net";
+import { isDeepStrictEqual } from "node:util";
 import type { IngressOptions, IngressRule } from "@flotilla/units";
 import { hostCovers, isProtected } from "../../state/units/route-matching.js";
 
@@ -22,6 +23,13 @@ export function lostProtection(before: IngressOptions, after: IngressOptions): s
 /** Tells whether both rules require a password, and take their users from different secrets. */
 export function hasOtherUsers(a: IngressOptions, b: IngressOptions): boolean {
   return a.basicAuth !== undefined && b.basicAuth !== undefined && a.basicAuth !== b.basicAuth;
+}
+
+/** Tells whether two rules have different users or authentication services. One route cannot require both. */
+export function hasOtherLogin(a: IngressOptions, b: IngressOptions): boolean {
+  const bothAskService = a.forwardAuth !== undefined && b.forwardAuth !== undefined;
+  const hasOtherService = bothAskService && !isDeepStrictEqual(a.forwardAuth, b.forwardAuth);
+  return hasOtherService || hasOtherUsers(a, b);
 }
 
 /** Adds the protections of `other` to a rule. If both have a password or a service, the rule's applies. */

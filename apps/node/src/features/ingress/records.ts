@@ -69,6 +69,8 @@ const schemas = {
     earlier: v.exactOptional(heldRules),
     /** The names of the routes whose requests a wider route had before. It serves them while their units do not. */
     newRoutes: v.exactOptional(v.array(v.string())),
+    /** Those of `newRoutes` that a failed deployment has left. They outlast this deployment. */
+    earlierNewRoutes: v.exactOptional(v.array(v.string())),
   }),
   claims: fields({ claims: v.array(claim) }),
   signer: fields({

@@ -2,7 +2,14 @@ import type { IngressRule } from "@flotilla/units";
 import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import { byMatchingOrder, type Place, routeFor } from "../../state/units/route-matching.js";
 import { type Claim, ownerText } from "./claims.js";
-import { covers, hostsOverlap, lostProtection, optionsOf, stricter } from "./protection.js";
+import {
+  covers,
+  hasOtherLogin,
+  hostsOverlap,
+  lostProtection,
+  optionsOf,
+  stricter,
+} from "./protection.js";
 
 export { byMatchingOrder, type Place, routeFor };
 
@@ -103,14 +110,17 @@ export function buildRoutes(claims: readonly Claim[], holds: readonly Hold[] = [
       routes.set(name, { ...route, rule: stricter(route.rule, claim.rule) });
     }
   }
+  // The users are settled first, because a held route must keep those of the wider route that serves it.
+  for (const [name, route] of routes) routes.set(name, withHeldUsers(route, holds));
+  const settled = holds.map((hold) => withHeldUsers(hold, holds));
+
   // The wider holds come first, so that a route within one of them inherits its protection.
-  for (const hold of holds.toSorted((a, b) => byMatchingOrder(b, a))) {
+  for (const hold of settled.toSorted((a, b) => byMatchingOrder(b, a))) {
     if (copyConflict(hold, claims) !== undefined) continue;
     const present = [...routes.values()].sort(byMatchingOrder);
     for (const route of heldRoutes(hold, present, onHost)) routes.set(routeName(route.rule), route);
   }
-  const all = [...routes.values()].map((route) => withHeldUsers(route, holds));
-  return { routes: all.sort(byMatchingOrder), conflicts };
+  return { routes: [...routes.values()].sort(byMatchingOrder), conflicts };
 }
 
 /** Returns the routes that a hold adds or replaces. `onHost` gives a rule the TLS options of its host. */
@@ -121,17 +131,25 @@ function heldRoutes(
 ): Route[] {
   const { project, rule, isNew } = hold;
   const current = routeFor(present, rule);
-  if (current === undefined || !exposes(rule, current)) return [];
+  if (current === undefined) return [];
+
+  // A service that does not declare the route keeps its own login, so it cannot serve behind another.
+  const isDeclared = current.claims.some((claim) => routeName(claim.rule) === routeName(rule));
+  const clashesWith = (route: Route): boolean =>
+    !isDeclared && route.rule.redirect === undefined && hasOtherLogin(route.rule, rule);
+  if (!exposes(rule, current) && !clashesWith(current)) return [];
 
   const closed = heldBy(project);
-  const isOwn = (route: Route): boolean => route.project === project && route.claims.length > 0;
+  const servingPart = (route: Route): Route | undefined =>
+    clashesWith(route) ? undefined : partOf(project, route);
   if (routeName(current.rule) === routeName(rule)) {
     const held = { ...current, rule: stricter(current.rule, rule) };
-    return [isOwn(current) ? held : { ...held, closed }];
+    return [servingPart(held) ?? { ...held, closed }];
   }
 
-  // Another project's service must not get the passwords of this one's users.
-  if (!isNew || !isOwn(current)) return [{ claims: [], project, rule: onHost(rule), closed }];
+  if (!isNew || servingPart(current) === undefined) {
+    return [{ claims: [], project, rule: onHost(rule), closed }];
+  }
 
   // A host name takes the requests of all of a wildcard's paths, each with its own service and protection.
   const below = present.filter((route) => {
@@ -142,9 +160,19 @@ function heldRoutes(
   });
   const narrow = (wider: Route, path: string): Route => {
     const held = onHost(stricter(narrowed(wider.rule, { host: rule.host, path }), rule));
-    return isOwn(wider) ? { ...wider, rule: held } : { claims: [], project, rule: held, closed };
+    const serving = servingPart(wider);
+    return serving ? { ...serving, rule: held } : { claims: [], project, rule: held, closed };
   };
   return [narrow(current, rule.path), ...below.map((route) => narrow(route, route.rule.path))];
+}
+
+/**
+ * Returns a route with only one project's claims, or undefined if that has none. Another project that shares
+ * the route must not get the passwords of this one's users.
+ */
+export function partOf(project: string, route: Route): Route | undefined {
+  const claims = route.claims.filter(({ compose }) => compose?.project === project);
+  return claims.length === 0 ? undefined : { ...route, project, claims };
 }
 
 /** Returns a rule for a part of another's requests, which passes them on in the same way. */
@@ -154,7 +182,7 @@ function narrowed(wider: RouteRule, place: Place): RouteRule {
 }
 
 /** Gives a route the users of its last hold, because a failed update returns its units to the earlier ones. */
-function withHeldUsers(route: Route, holds: readonly Hold[]): Route {
+function withHeldUsers<Ruled extends Route | Hold>(route: Ruled, holds: readonly Hold[]): Ruled {
   if (route.rule.basicAuth === undefined) return route;
 
   const hold = holds.findLast(

@@ -1,7 +1,7 @@
 /**
  * A hold keeps a path protected while no unit declares that protection, as when a deployment moves the route
  * to another service. Each project has one record: `rules` end when its deployment succeeds, and `earlier`
- * ones outlast it.
+ * ones outlast it. So do `earlierNewRoutes`, which keep a wider route's service as their stand-in.
  */
 import type { RequestOp } from "@flotilla/kv";
 import { type CommitContext, commit } from "../../../engine/commit.js";
@@ -31,6 +31,19 @@ export function activeHolds(view: ClusterView, deployments: DeploymentLog): Hold
   });
 }
 
+/** Returns the names of a project's new routes, without those that the controller is about to end. */
+export function activeNewRoutes(
+  view: ClusterView,
+  deployments: DeploymentLog,
+  project: string,
+): readonly string[] {
+  const hold = view.records.ingressHold.get(project)?.value;
+  if (hold === undefined) return [];
+
+  const isEnding = hasSucceeded(deployments, project, hold.deployment);
+  return (isEnding ? hold.earlierNewRoutes : hold.newRoutes) ?? [];
+}
+
 /** Returns the writes that replace a project's holds with those of an accepted deployment. */
 export function holdWrites({ id, state, held, copy }: Candidate, keys: RegistryKeys): RequestOp[] {
   if (held === undefined) return [];
@@ -44,6 +57,7 @@ export function holdWrites({ id, state, held, copy }: Candidate, keys: RegistryK
     rules: [...held.rules],
     earlier: [...held.earlier],
     ...(held.newRoutes.length > 0 && { newRoutes: [...held.newRoutes] }),
+    ...(held.earlierNewRoutes.length > 0 && { earlierNewRoutes: [...held.earlierNewRoutes] }),
     ...(copyOf && { copyOf }),
   };
   return [putOp(key, encodeRecord("ingressHold", record))];
@@ -62,17 +76,17 @@ export function holdController(
 
         const key = keys.of("ingressHold", project);
         const remaining = value.earlier ?? [];
-        const names = remaining.map(routeName);
-        const newRoutes = (value.newRoutes ?? []).filter((name) => names.includes(name));
+        const newRoutes = value.earlierNewRoutes ?? [];
         const record = {
           ...value,
           deployment: NO_DEPLOYMENT,
           rules: remaining,
           earlier: [],
           newRoutes,
+          earlierNewRoutes: [],
         };
-        const write =
-          remaining.length === 0 ? deleteOp(key) : putOp(key, encodeRecord("ingressHold", record));
+        const isEmpty = remaining.length + newRoutes.length === 0;
+        const write = isEmpty ? deleteOp(key) : putOp(key, encodeRecord("ingressHold", record));
         await commit(options, leadership, {
           compare: [unchanged(key, modRevision)],
           success: [write],

@@ -13,6 +13,7 @@ import {
   type Route,
   routeFor,
   routeName,
+  stricter,
 } from "../../ingress/index.js";
 import type { RouteEntry } from "../../projects/index.js";
 
@@ -58,14 +59,22 @@ export function keepProtection<File extends UnitFile>(
 
 /** Returns today's protected paths that a wider restored route would expose, if that one can be copied. */
 function findMissingPaths(restored: readonly Route[], today: readonly Route[]): MissingPath[] {
-  return today.flatMap(({ rule }) => {
+  return today.flatMap(({ rule, claims }) => {
     const route = routeFor(restored, rule);
     if (route === undefined || !exposes(rule, route)) return [];
 
     const widerRoute = routeName(route.rule);
     // A line that strips its own prefix would strip more with the longer path.
     const canCopy = !route.rule.strip || route.rule.path === "/";
-    return widerRoute !== routeName(rule) && canCopy ? { rule, widerRoute } : [];
+    if (widerRoute === routeName(rule) || !canCopy) return [];
+
+    // The clients of another service must not reach this one, unless its own route admits them.
+    const isSameService = claims.some(({ owner }) => owner === route.claims[0]?.owner);
+    if (isSameService) return { rule, widerRoute };
+
+    const widerRule = { ...route.rule, ...routeFor(today, route.rule)?.rule };
+    const place = { host: rule.host, path: rule.path };
+    return { rule: stricter({ ...widerRule, ...place }, rule), widerRoute };
   });
 }
 

@@ -384,6 +384,7 @@ describe("a route that goes to another service", () => {
     const world = await start();
     const capabilities = ["ingress-options", "in-place-changes"];
     await world.put("machine", "m1", { ...world.view.machines.get("m1").value, capabilities });
+    await world.put("secret", "partners", { versions: ["1"], createdAt: 0, updatedAt: 0 });
     await world.up([serving("web", rules), service("old")]);
     for (const name of ["web", "api", "old"]) {
       const attachment = { address: "10.0.0.2", networks: [], names: [], links: [], ports: [] };
@@ -434,6 +435,19 @@ describe("a route that goes to another service", () => {
       expect(world.view.records.ingressHold.size).toBe(0);
     });
 
+    it("stays with the first through deployments of other services", async () => {
+      const world = await startServing(before);
+      await world.servers(release("api", "", "fail"));
+      for (const version of [1, 2]) {
+        const unrelated = { action: "up", services: [service("db", { version })], partial: true };
+        expect(await world.servers(unrelated)).toEqual(["web"]);
+      }
+      expect(await world.servers({ action: "down", services: ["db"] })).toEqual(["web"]);
+
+      expect(await world.servers(release("api", "", "serve"))).toEqual(["web", "api"]);
+      expect(world.view.records.ingressHold.size).toBe(0);
+    });
+
     it("returns with the revert of an updated one", async () => {
       const world = await startServing(before);
       await world.servers(release("old", "", "fail"));
@@ -444,6 +458,7 @@ describe("a route that goes to another service", () => {
   it.each([
     ["that would open a protected path", ["a.test 80 allow=::1"], "a.test/api 80"],
     ["that would open a wildcard's path", ["*.test 80", "*.test/api 80 allow=::1"], "a.test 80"],
+    ["for other users", ["a.test 80 basic-auth=users"], "a.test/api 80 basic-auth=partners"],
     ["whose requests look different", ["a.test 80"], "a.test/api 80 strip=yes"],
   ])("has no stand-in %s", async (_, before, rule) => {
     const world = await startServing(before);
@@ -739,6 +754,22 @@ describe("a rollback", () => {
     await world.watch("a.test", { action: "rollback", revision: 1, revertProtection: true });
     expect(world.answer("a.test")).toBe("shop-web@.service");
   });
+
+  it.each(["serve", "fail"])(
+    "lets no users of a removed service reach the wider one (%s)",
+    async (act) => {
+      const world = await start();
+      await world.put("secret", "partners", { versions: ["1"], createdAt: 0, updatedAt: 0 });
+      const site = serving("web", ["a.test 80 basic-auth=users"]);
+      const api = serving("api", ["a.test/api 80 basic-auth=partners allow=::1"], { act });
+      await world.up([site]);
+      await world.up([site, api]);
+
+      expect((await world.watch("a.test/api", { action: "rollback" })).phase).toBe("done");
+      expect(world.answer("a.test/api")).toBe("shop-web@.service allow basic-auth");
+      expect(world.routes.table().routes[0].rule.basicAuth).toBe("users");
+    },
+  );
 
   it("frees the host name of a failed service that it removes", async () => {
     const world = await start();

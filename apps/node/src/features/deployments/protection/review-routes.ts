@@ -33,6 +33,8 @@ export interface PresentRoutes {
   readonly holds: readonly Hold[];
   /** The other holds, which the deployment replaces with its own. */
   readonly replacedHolds: readonly Hold[];
+  /** The names of the new routes that earlier deployments have left, and that the request does not state. */
+  readonly unstatedNewRoutes: readonly string[];
 }
 
 /** The effect of a program on the cluster's routes. */
@@ -50,6 +52,8 @@ export interface HeldRules {
   readonly earlier: readonly IngressRule[];
   /** The names of the routes, protected or not, whose requests a wider route has had so far. */
   readonly newRoutes: readonly string[];
+  /** Those of `newRoutes` that this deployment does not decide about. They outlast it. */
+  readonly earlierNewRoutes: readonly string[];
 }
 
 /** The facts about a request that its program does not show. */
@@ -112,15 +116,20 @@ export function reviewRoutes(
 
   const rulesAfter = after.filter((route) => route.project === project).map(({ rule }) => rule);
   const stillNew = present.routes.filter((route) => route.project === project && route.former);
+  const namesAfter = new Set(rulesAfter.map(routeName));
+  const earlierNewRoutes = new Set([
+    ...present.unstatedNewRoutes.filter((name) => namesAfter.has(name) && !declared.has(name)),
+    ...lasting.filter(({ isNew }) => isNew).map(({ rule }) => routeName(rule)),
+  ]);
   const newRules = [
     ...rulesAfter.filter((rule) => isServedByWiderRoute(rule, present.routes)),
     ...stillNew.map(({ rule }) => rule),
-    ...lasting.filter(({ isNew }) => isNew).map(({ rule }) => rule),
   ];
   const held = {
     rules: distinct([...continued, ...leaving, ...added]),
     earlier: distinct(lasting.map(({ rule }) => rule)),
-    newRoutes: [...new Set(newRules.map(routeName))],
+    newRoutes: [...new Set([...newRules.map(routeName), ...earlierNewRoutes])],
+    earlierNewRoutes: [...earlierNewRoutes],
   };
 
   const before = [...present.former, ...present.routes].sort(byMatchingOrder);

@@ -18,7 +18,7 @@ import type { Target } from "../plan/plan-up.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
 import { otherAddressWarnings, publishedPortWarnings } from "./bypass-warnings.js";
 import type { Planned } from "./candidate.js";
-import { activeHolds } from "./holds.js";
+import { activeHolds, activeNewRoutes } from "./holds.js";
 import { formerRoutes, keepProtection, keptRoutes, routesIn } from "./keep-protection.js";
 import { type RouteReservation, reservationFor } from "./reserve-routes.js";
 import { changeText, claimsOfFiles, reviewRoutes } from "./review-routes.js";
@@ -117,7 +117,10 @@ export class RouteGuard {
     const holds = allHolds.filter((hold) => !isReplaced(hold));
     const claims = this.#routes.claims();
     const replacedHolds = allHolds.filter(isReplaced);
-    const present = { claims, routes: this.#routes.table().routes, former, holds, replacedHolds };
+    const newRoutes = activeNewRoutes(this.#options.view, this.#options.deployments, project);
+    const unstatedNewRoutes = newRoutes.filter((name) => !stated.includes(name));
+    const { routes } = this.#routes.table();
+    const present = { claims, routes, former, holds, replacedHolds, unstatedNewRoutes };
 
     const { changes, held } = reviewRoutes(program, state, present, {
       action: request.action,
@@ -146,7 +149,8 @@ export class RouteGuard {
     // A plan that ends a hold must be submitted, even if no service changes.
     const isHoldUnreadable = this.#options.view.isUnreadable("ingressHold", project);
     const endsHold = holds.length < allHolds.length || (isHoldUnreadable && coversProject(request));
-    const settled = program.plan.settled && !endsHold;
+    const endsStandIn = unstatedNewRoutes.length < newRoutes.length;
+    const settled = program.plan.settled && !endsHold && !endsStandIn;
     const plan = {
       ...program.plan,
       warnings,
