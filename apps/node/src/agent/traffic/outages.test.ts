@@ -11,7 +11,7 @@ async function beginReplacement() {
   const { view, put, machineId } = await startImageState("m1");
   await put("unit", UNIT, { content: "[Service]\nExecStart=/bin/true\n", hash: "h" });
   await put("desired", UNIT, { state: "launched", run: "1" });
-  await put("schedule", UNIT, { machine: machineId });
+  await put("schedule", UNIT, { machine: machineId, reason: "" });
   await put("replacement", `${UNIT}/${machineId}`, { cause: "update", startedAt: 1, ports: [80] });
 
   let status: object = { active: "active", startedAt: 1 };
