@@ -370,6 +370,8 @@ describe("rollback", () => {
       "start web@1 v1",
       "up web@1 v1",
     ]);
+    // Without an end, the time in which it has refused clients would keep growing.
+    expect(world.deployments.get("shop", id).record.endedAt).toBeGreaterThan(0);
   });
 
   it("does not restore the count of an autoscaler that is gone", async () => {

@@ -222,9 +222,11 @@ function coversProject(request: PlanRequest): boolean {
   return request.action === "down" && !request.services;
 }
 
+/** The remedy names a revision, because a second rollback without one would go further back. */
 function keptText(rule: IngressRule): string {
   const kinds = protectionOf(rule).join(", ");
-  return `${routeName(rule)} keeps its present protection (${kinds}); ${REVERT} restores that of the revision`;
+  const remedy = `to change that, run up, or rollback REVISION ${REVERT}`;
+  return `${routeName(rule)} keeps its present protection (${kinds}); ${remedy}`;
 }
 
 function cannotKeep(project: string, revision: number | undefined, causes: string[]): NodeError {

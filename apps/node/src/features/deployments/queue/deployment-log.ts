@@ -142,11 +142,14 @@ export class DeploymentLog {
       // next attempt sees the result.
       const failuresBefore = Object.fromEntries(this.openFailures(project));
       const range = noneUnder(keys.of("deployment", `${project}/`));
+      const cancellations = isActive
+        ? [this.putOp(last.key, { ...last.record, phase: "cancelled", endedAt: Date.now() })]
+        : [];
       const { revision } = await store.txn({
         compare: [{ ...range, target: "mod", result: "less", revision: view.revision + 1 }],
         success: [
           this.putOp(keys.of("deployment", `${project}/${id}`), { ...record, failuresBefore }),
-          ...(isActive ? [this.putOp(last.key, { ...last.record, phase: "cancelled" })] : []),
+          ...cancellations,
           ...this.queue.deletions(project, id),
           ...all.slice(0, 1 - KEPT).flatMap((old) => this.deletions(old)),
         ],
