@@ -2,6 +2,9 @@
 import { loadavg } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
+import { findRelease } from "../../src/bench/release.js";
+import { RELEASE } from "../../src/bench/table.js";
+import { REPOSITORY } from "../../src/cluster/executables.js";
 import { HOME_PROJECTS, startHomeProjects } from "./home-projects.js";
 import { stepsIn } from "./observed-move.js";
 import type { Server } from "./server.js";
@@ -12,6 +15,10 @@ import { Writers } from "./writers.js";
 const { MB = "5000", ROUNDS = "1" } = process.env;
 const MEDIA_FILE_MB = 100;
 const SMALL_FILES = 20_000;
+const BUILDS = [
+  { build: "this checkout", root: REPOSITORY },
+  ...(RELEASE ? [{ build: RELEASE, root: await findRelease(RELEASE) }] : []),
+];
 
 /** A fifth of the data goes into the table that is being written to, and the rest into files. */
 async function fillVolumes(server: Server, megabytes: number): Promise<void> {
@@ -56,10 +63,11 @@ async function timeSteps(server: Server, script: string): Promise<string[]> {
   return [...starts].map(([step, start], index) => `${step} ${seconds(ends[index] - start)}`);
 }
 
-it("measures the downtime of a move", { timeout: 7_200_000 }, async () => {
+it.for(BUILDS)("measures a move with $build", { timeout: 7_200_000 }, async ({ build, root }) => {
+  console.log(build);
   await using server = await SystemdServer.start();
   const sites = await startHomeProjects(server);
-  await server.installFlotilla();
+  await server.installFlotilla(root);
   await fillVolumes(server, Number(MB));
   console.log(await server.sh("du -s --si /var/lib/docker/volumes"));
   await using writers = new Writers(server, sites);

@@ -8,7 +8,7 @@ import {
   type TestHost,
   TestNetwork,
 } from "@flotilla/test-support";
-import { FLOTILLA, FLOTILLAD, REPOSITORY } from "../../src/cluster/executables.js";
+import { REPOSITORY } from "../../src/cluster/executables.js";
 import { SystemdHost } from "../../src/cluster/systemd-host.js";
 import { canRentServers } from "../ssh-setup/rented-server.js";
 import { Server } from "./server.js";
@@ -35,7 +35,9 @@ echo DOCKER_INSECURE_NO_IPTABLES_RAW=1 >/etc/default/docker
 groupadd --system docker
 systemctl enable --quiet --now containerd docker`;
 
-const INSTALL_FLOTILLA = `ln -s '${FLOTILLA}' '${FLOTILLAD}' /usr/local/bin
+const installBuild = (
+  root: string,
+) => `ln -s '${root}'/bin/flotilla '${root}'/bin/flotillad /usr/local/bin
 flotillad init --machine-ttl=${10 * PATIENCE}`;
 
 /** A Debian server on which systemd runs Docker and flotillad, each from its usual service. */
@@ -84,9 +86,10 @@ export class SystemdServer extends Server {
     return join("/proc", this.#system.pid, "root", file);
   }
 
-  async installFlotilla(): Promise<void> {
+  /** `root` is a build in the repository, such as that of an earlier release. */
+  async installFlotilla(root: string = REPOSITORY): Promise<void> {
     copyFileSync(process.execPath, this.pathOf("/usr/local/bin/node"));
-    await this.sh(INSTALL_FLOTILLA);
+    await this.sh(installBuild(root));
   }
 
   /** Shuts down in order, boots, and waits until the services have started. */
