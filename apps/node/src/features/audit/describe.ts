@@ -22,7 +22,7 @@ const DETAIL_FIELDS = [
   "deployment services request.units request.revertProtection keepProtection",
   "schedule verifySchedule use unit mounts subnet gateway ipRange reserved driver parent mode",
   "request.profiles request.images to prefer service right tls",
-  "request.resume entry owner.unit owner.destination moved skipDamaged",
+  "request.resume entry owner.unit owner.destination moved skipDamaged addresses",
 ].flatMap((line) => line.split(" "));
 /** The lengths to which lists are shortened, until all details fit. */
 const LIST_LENGTHS = [10, 3, 1];
