@@ -41,7 +41,7 @@ export const AREAS = {
   },
   standbys: {
     sources: [features("standby")],
-    tests: [harnessTests("standby operator"), daemonTests("recovery-hint")],
+    tests: [harnessTests("standby operator failover/adaptive-ttl"), daemonTests("recovery-hint")],
   },
   deployments: {
     sources: [features("deployments auto-updates replacements restarts")],
@@ -136,13 +136,15 @@ export const AREAS = {
     tests: [
       harnessTests("units pods fleet failover exec supervise membership/runtime-choice"),
       harnessTests("compose/application compose/containers compose/first-start compose/reboots"),
-      harnessTests("compose/starts compose/versus-docker images/docker-engine"),
+      harnessTests("compose/starts compose/versus-docker images/docker-engine planned/budget"),
       daemonTests("finished"),
     ],
   },
   scheduling: {
     sources: [daemon("engine state"), packages("scheduler"), harness("engine-soak failover")],
-    tests: [harnessTests("engine failover fleet simulation disk/placement compatibility")],
+    tests: [
+      harnessTests("engine failover fleet simulation disk/placement compatibility planned/budget"),
+    ],
   },
   "the store": {
     sources: [
