@@ -53,7 +53,7 @@ describe("a Debian 13 server with Debian's Docker and a nightly script", { timeo
 
   async function runNightlyScript(): Promise<void> {
     await engine.vm.sh("cd /srv/shop; sudo sh -c 'rm -f status; touch due'");
-    const status = async () => (await engine.vm.ssh("cat /srv/shop/status")).stdout.trim();
+    const status = () => engine.vm.sh("cat /srv/shop/status");
     const code = await waitFor("cron to run the script", status, RARELY);
     expect(code, await engine.vm.sh("cat /srv/shop/nightly.log")).toBe("0");
   }
