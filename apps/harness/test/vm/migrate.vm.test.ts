@@ -78,7 +78,7 @@ describe("a Debian 13 server with Debian's Docker and a nightly script", { timeo
     await engine.boot(DEBIAN_13_DOCKER);
     const { vm } = engine;
     await vm.copy(join(engine.root, "image.tar"));
-    await vm.sh("sudo docker import image.tar localhost/notes; sudo mkdir /srv/shop");
+    await vm.sh("sudo docker import image.tar localhost/notes; sudo mkdir -p /srv/shop/bound");
     await vm.write("/srv/shop/compose.yaml", JSON.stringify(COMPOSE_FILE));
     await vm.write("/srv/shop/backup.sh", NIGHTLY_SCRIPT);
     await vm.sh("sudo chmod +x /srv/shop/backup.sh");
