@@ -98,6 +98,15 @@ it.runIf(canRunSystemdServer && isInstalled(postgres))(
     expect(await server.sh("find /usr/local/lib -name 'docker*'")).toBe("");
     await server.sh("cd shop; docker compose up -d");
     expect(await query("SELECT night FROM nights")).toBe("0\n1\n2");
+
+    // The kept data directory still has the project's units.
+    expect(await server.fails("flotillad init")).toContain("hint: run docker stop shop-db-1,");
+    await server.sh("docker stop shop-db-1; flotillad init");
+    await server.sh(
+      "cd shop; flotilla compose down; flotilla migrate to-docker --release --yes shop",
+    );
+    await server.sh("cd shop; docker compose up -d");
+    expect(await query("SELECT night FROM nights")).toBe("0\n1\n2");
     expect(most).toBe(1);
   },
 );

@@ -17,6 +17,7 @@ import { type JoinToken, parseJoinToken } from "../../pki/join-token.js";
 import { shellWord } from "../../shell-word.js";
 import type { Environment, Invocation, SetupCommand } from "../arguments.js";
 import { checkContainers } from "../check/containers.js";
+import { movedProjectProblems } from "../check/moved-projects.js";
 import { checkPaths } from "../check/paths.js";
 import { portProblems, tunnelProblems } from "../check/ports.js";
 import { enforce } from "../check/problem.js";
@@ -207,6 +208,7 @@ async function prepareStopped(run: Run, directory: DataDirectory): Promise<Confi
   const saved = readSavedSetup(dataDirectory);
   if (saved !== undefined) {
     const { setup, config } = await merge(run, saved);
+    enforce(await movedProjectProblems());
     if (token !== undefined) await rejoinCluster(token, config, directory, enrollment);
     const { signal } = new AbortController();
     await moveManager(enrollment, config, directory.machineId, signal).catch((error: unknown) => {

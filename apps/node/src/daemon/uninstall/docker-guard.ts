@@ -10,6 +10,9 @@ export async function removeDockerGuard(systemRoot: string): Promise<void> {
     say(
       "Removed the guard of the projects that have moved from Docker. Docker can run them again, but its volumes lack what they have written since the move.",
     );
+    say(
+      "To give Docker that data and the projects' shared networks, repeat the set-up with the kept data, and run flotilla migrate to-docker.",
+    );
   }
 
   if (systemRoot !== "/") return;

@@ -8,7 +8,7 @@ import {
   writablePaths,
 } from "@flotilla/internal/docker-guard";
 import type { FeatureContext } from "../feature.js";
-import { askDocker, runningInDocker } from "./docker-containers.js";
+import { askDocker, type DockerContainer, runningInDocker } from "./docker-containers.js";
 
 const JOURNAL = "/var/lib/flotilla-migrate/journal.json";
 
@@ -69,6 +69,14 @@ export async function guardFindings(context: FeatureContext): Promise<KnownFindi
       hint: `on ${machine}, run flotilla migrate from-docker ${names.join(" ")}`,
     },
   ];
+}
+
+/** Returns the containers that Docker runs for projects that have moved. A move in progress has none. */
+export async function movedButInDocker(): Promise<DockerContainer[]> {
+  const journal = await readJournal();
+  if (journal === undefined || journal.move) return [];
+  const moved = journal.projects.map(({ name }) => name);
+  return (await runningInDocker()).filter(({ project }) => moved.includes(project));
 }
 
 /** Removes the guard's networks from Docker, and from its old containers. Throws if Docker is stopped. */

@@ -22,7 +22,7 @@ import { LOCAL_PATH_KINDS } from "./records.js";
 import { projectPathRoutes } from "./routes.js";
 import { uploadWriteRoutes } from "./upload-writes.js";
 
-export { removeGuardFromDocker } from "./docker-guard.js";
+export { movedButInDocker, removeGuardFromDocker } from "./docker-guard.js";
 export { overridesOf } from "./overrides.js";
 
 interface Needs extends Readonly<Record<string, Feature>> {
