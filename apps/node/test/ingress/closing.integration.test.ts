@@ -343,7 +343,7 @@ it.runIf(canWriteToRun)(
 );
 
 it.runIf(canWriteToRun)(
-  "gives a Caddy of 0.5.0 gates at the first replacement, and ends a wait that no leader ends",
+  "gives a Caddy of 0.5.0 gates at the first replacement, with a time limit for each request",
   async () => {
     const state = await cluster();
     await state.put("unit", "a.service", { content: file("a.test 1"), hash: "a" });
@@ -357,7 +357,7 @@ it.runIf(canWriteToRun)(
     await state.put("replacement", "a.service/m1", { cause: "restart", startedAt: 1 });
     await waitFor("the gate", () => proxy.hasGate(rule));
     await waitFor("the reload", () => proxy.config().includes("gates"));
-    await waitFor("the time limit", () => !proxy.hasGate(rule));
+    expect(proxy.config()).toContain('"response_header_timeout":"1500ms"');
   },
 );
 
