@@ -1,9 +1,10 @@
 /**
- * The planner of mounts, for Flotilla's other sources of applications. This is not a public API: it may
+ * The planner of mounts, and other parts that Flotilla's packages share. This is not a public API: it may
  * change in any release, so its users depend on one exact version.
  */
 
 export { COMPOSE_TERMS } from "./convert/terms.js";
+export { findProjectName } from "./load-project.js";
 export { resolve as localPath } from "./local-path.js";
 export { type DeployedMounts, readDeployedMounts } from "./mounts/deployed-mounts.js";
 export type { MountProblem, Origin } from "./mounts/diagnostics.js";

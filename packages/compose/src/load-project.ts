@@ -31,13 +31,15 @@ export async function loadProject(given: LoadOptions): Promise<Project> {
   const options = withLists(given);
   const session = new Session();
   const discovered = await discover(options, session);
-  const { files, directory, variables } = discovered;
+  const { directory, variables } = discovered;
+  const files = [...discovered.files, ...discovered.overrideFiles];
   const scope: Scope = { session, directory, lookup: (name) => variables.get(name) };
-  const documents = await readDocuments(files, options, session);
+  const documents = await readDocuments(discovered.files, options, session);
+  const overrides = await readDocuments(discovered.overrideFiles, options, session);
   const name = projectName(options.name, documents, scope);
   variables.set("COMPOSE_PROJECT_NAME", name);
 
-  const root = await mergeDocuments(documents, scope);
+  const root = await mergeDocuments(documents, scope, { overrides });
   if (root === undefined || root.entries.size === 0) {
     throw new ComposeError("invalid-value", `${files.join(", ")} has no content`, {
       hint: 'add a "services:" section',
@@ -92,6 +94,14 @@ export async function loadProject(given: LoadOptions): Promise<Project> {
   return project;
 }
 
+/** Returns the name that {@link loadProject} would give a project, even if its services do not load. */
+export async function findProjectName(options: LoadOptions): Promise<string> {
+  const session = new Session();
+  const { files, directory, variables } = await discover(withLists(options), session);
+  const scope: Scope = { session, directory, lookup: (name) => variables.get(name) };
+  return projectName(options.name, await readDocuments(files, options, session), scope);
+}
+
 function splitProfiles(list = ""): string[] {
   return list.split(",").map((profile) => profile.trim());
 }
@@ -126,7 +136,8 @@ function withContent(
 
 /** A caller without types may give one name as text, whose letters would count as names. */
 function withLists(options: LoadOptions): LoadOptions {
-  const lists = (["files", "profiles", "envFiles", "services"] as const).flatMap((key) => {
+  const keys = ["files", "overrideFiles", "profiles", "envFiles", "services"] as const;
+  const lists = keys.flatMap((key) => {
     const value: unknown = options[key];
     return typeof value === "string" && value !== "" ? [[key, [value]]] : [];
   });

@@ -6,6 +6,11 @@ export interface LoadOptions {
   readonly environment?: Readonly<Record<string, string | undefined>> | undefined;
   /** Compose files in merge order (`-f`). `-` stands for `stdin`. */
   readonly files?: readonly string[] | undefined;
+  /**
+   * Compose files to merge last, whether the others are named or found. They add no service: an entry
+   * for one that the other files lack is ignored.
+   */
+  readonly overrideFiles?: readonly string[] | undefined;
   /** The project name (`-p`). */
   readonly name?: string | undefined;
   /** Profiles to enable (`--profile`). `*` enables all. */

@@ -21,8 +21,10 @@ const OVERRIDE_NAMES = [
 export interface Inputs {
   /** Absolute paths, or `-`. */
   readonly files: readonly string[];
+  /** Absolute paths of the files to merge after those. */
+  readonly overrideFiles: readonly string[];
   readonly directory: string;
-  /** A search in `directory` finds these files. */
+  /** A search in `directory` finds all of these files. */
   readonly hasDefaultFiles: boolean;
   /** The files that were read instead of `.env`. */
   readonly envFiles: readonly string[];
@@ -79,8 +81,10 @@ export async function discover(options: LoadOptions, session: Session): Promise<
   const directory = directoryOf(files);
   if (usesDefault && directory !== start) await add(defaultEnvFiles(directory));
   const isRedirected = !isSearched && variables.has("COMPOSE_FILE");
-  const hasDefaultFiles = isDeepStrictEqual(files, defaultFilesIn(directory)) && !isRedirected;
-  return { files, directory, hasDefaultFiles, envFiles, variables, defaultProfiles };
+  const overrideFiles = absolute(options.overrideFiles);
+  const hasDefaultFiles =
+    isDeepStrictEqual([...files, ...overrideFiles], defaultFilesIn(directory)) && !isRedirected;
+  return { files, overrideFiles, directory, hasDefaultFiles, envFiles, variables, defaultProfiles };
 }
 
 /** Returns the directory's `.env`, if it has one. A directory of that name is a Python environment. */

@@ -3,6 +3,7 @@ import { interpolate } from "../document/interpolate.js";
 import {
   type Dict,
   dict,
+  entriesAt,
   itemsAt,
   type Node,
   type Scalar,
@@ -17,17 +18,25 @@ import { applyScopeDefaults } from "./defaults.js";
 import { defaultEnvFiles, readVariables } from "./discover.js";
 import { applyExtends, checkChain } from "./extends.js";
 
+/** Options of {@link mergeDocuments}. */
+interface MergeOptions {
+  /** The files that include the documents. */
+  readonly chain?: readonly string[];
+  /** Documents to merge last, without the services that the others lack. */
+  readonly overrides?: readonly Dict[];
+}
+
 /**
  * Interpolates, checks and merges documents, with their `include` and `extends`.
- * `chain` lists the files that include them. The result may be changed in place.
+ * The result may be changed in place.
  */
 export async function mergeDocuments(
   documents: readonly Dict[],
   scope: Scope,
-  chain: readonly string[] = [],
+  { chain = [], overrides = [] }: MergeOptions = {},
 ): Promise<Dict | undefined> {
   let merged: Node | undefined;
-  for (const source of documents) {
+  for (const source of [...documents, ...overrides]) {
     let document = read(
       composeFile,
       interpolate(source, scope.lookup, scope.session),
@@ -43,12 +52,22 @@ export async function mergeDocuments(
       document = { ...(merge(composeFile, included, document) as Dict), at: source.at };
     }
     await applyExtends(document, scope);
+    if (overrides.includes(source)) dropNewServices(document, merged);
     // Merging copies the tree so far. A tenth of each copy counts, which bounds the time.
     if (merged !== undefined) scope.session.spend("values", sizeOf(merged).values / 10, source.at);
     merged = settle(merge(composeFile, merged, document));
   }
   if (merged !== undefined) applyScopeDefaults(merged, scope);
   return merged as Dict | undefined;
+}
+
+/** Deletes a document's services that `base` does not define. */
+function dropNewServices(document: Dict, base: Node | undefined): void {
+  const defined = entriesAt(base, "services");
+  const services = entriesAt(document, "services");
+  for (const name of services.keys()) {
+    if (!defined.has(name)) services.delete(name);
+  }
 }
 
 /** Loads an included project, with its own directory and variables. Returns its definitions. */
@@ -68,7 +87,7 @@ async function include(entry: Node, outer: Scope, chain: readonly string[]): Pro
   const variables = await readVariables(envFiles, outer.lookup, session, entry.at);
   const lookup = (name: string): string | undefined =>
     outer.lookup(name) ?? variables.get(name)?.text;
-  const project = await mergeDocuments(documents, { session, directory, lookup }, chain);
+  const project = await mergeDocuments(documents, { session, directory, lookup }, { chain });
   const sections = [...(project?.entries ?? [])].filter(([key]) =>
     SECTIONS.some((name) => name === key),
   );
