@@ -4,7 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { deployProject, followDeployment, planProject } from "./index.js";
-import { folderRecordPath, rememberedOptions } from "./project/remembered.js";
+import { folderRecordPath } from "./project/remembered.js";
+import { rememberedOptions } from "./project/remembered-options.js";
 
 const VALID = "services: { web: { image: localhost/app } }";
 
@@ -80,8 +81,8 @@ it("gives the files their directory as PWD", async () => {
 });
 
 it("loads a moved project with its remembered options, also through a link", async () => {
-  const directory = realpathSync(projectWith("services: { web: { image: localhost/$APP } }"));
-  const moves = projectWith("services: { added: { image: localhost/app } }");
+  const directory = realpathSync(projectWith("services: { web: {} }"));
+  const moves = projectWith("services: { web: { image: localhost/$APP } }");
   const environment = { FLOTILLA_MIGRATE_DIR: moves };
   const moved = {
     name: "moved",
@@ -99,7 +100,7 @@ it("loads a moved project with its remembered options, also through a link", asy
   const { client, read } = hungClient();
   client.machines = () => Promise.reject(new Error("loaded"));
   const onEvent = vi.fn();
-  const options = { directory: join(moves, "link"), environment, services: ["added"], onEvent };
+  const options = { directory: join(moves, "link"), environment, onEvent };
   await expect(planProject(client, options)).rejects.toThrow("loaded");
   expect(read).toHaveBeenCalledWith("moved");
   // An unset variable would cause a warning.
@@ -111,8 +112,12 @@ it("loads a moved project with its remembered options, also through a link", asy
     { projectDirectory: directory, environment: forwarded },
     { environment: { ...forwarded, COMPOSE_FILE: moved.files[0] } },
   ])
-    expect(rememberedOptions({ cwd: moves, ...given }).files).toContain(moved.overrideFile);
-  expect(rememberedOptions({ cwd: moves, projectDirectory: directory, environment })).toEqual({});
+    expect(await rememberedOptions({ cwd: moves, ...given })).toMatchObject({
+      overrideFiles: [moved.overrideFile],
+    });
+  expect(await rememberedOptions({ cwd: moves, projectDirectory: directory, environment })).toEqual(
+    {},
+  );
 
   writeFileSync(record, "{");
   await expect(planProject(client, options)).rejects.toMatchObject({ code: "unreadable-options" });

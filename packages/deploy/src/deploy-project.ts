@@ -6,7 +6,7 @@ import { reportFailure } from "./deployment/report-failure.js";
 import { DeployError } from "./errors.js";
 import { observe } from "./observe.js";
 import type { DeployOptions } from "./options.js";
-import { rememberedOptions } from "./project/remembered.js";
+import { rememberedOptions } from "./project/remembered-options.js";
 import { type LoadProject, selectServices } from "./project/selection.js";
 import type { ProjectPlan } from "./up/project-plan.js";
 import { runUp, type Up, type UpOutcome } from "./up/run-up.js";
@@ -72,7 +72,8 @@ async function parse(
 ): Promise<Up> {
   const beganMs = performance.now();
   const { environment, name, services = [] } = options;
-  const load: LoadProject = (choice) => loadProject({ ...loadOptionsOf(options), ...choice });
+  const load: LoadProject = async (choice) =>
+    loadProject({ ...(await loadOptionsOf(options)), ...choice });
 
   try {
     const settings = { ...settingsOf(options), ...mode };
@@ -90,7 +91,7 @@ async function parse(
 }
 
 /** Returns the options with which the command would load the project, if it ran in `directory`. */
-function loadOptionsOf(options: DeployOptions): LoadOptions {
+async function loadOptionsOf(options: DeployOptions): Promise<LoadOptions> {
   const { directory, files, name, profiles, envFiles } = options;
   if (typeof directory !== "string" || !isAbsolute(directory)) {
     const message = `cannot load a project from ${JSON.stringify(directory)}: directory must be an absolute path`;
@@ -100,7 +101,7 @@ function loadOptionsOf(options: DeployOptions): LoadOptions {
   // The caller's PWD would make `${PWD}/data` another path.
   const environment = { ...options.environment, PWD: cwd };
   const given = { cwd, environment, files, name, profiles, envFiles };
-  return { ...given, ...rememberedOptions(given) };
+  return { ...given, ...(await rememberedOptions(given)) };
 }
 
 /** Returns the settings that the options give. Throws for a value that the types would refuse. */

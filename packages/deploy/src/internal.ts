@@ -41,11 +41,11 @@ export {
   envFilesOf,
   filesOf,
   folderRecordPath,
+  isAddition,
   migrateDirectory,
   type Remembered,
   readFolderRecord,
   realPathOf,
-  rememberedOptions,
 } from "./project/remembered.js";
 export { type LoadProject, type Selection, selectServices } from "./project/selection.js";
 export { readSnapshot, type Snapshot } from "./project/snapshot.js";

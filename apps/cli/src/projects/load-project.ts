@@ -39,8 +39,8 @@ export async function loadComposeProject(
     stdin: readStdin(),
   };
   const isLocated = overrides.files || overrides.projectDirectory;
-  const project = await withComposeErrors(() => {
-    const remembered = isLocated ? {} : rememberedOptions(given);
+  const project = await withComposeErrors(async () => {
+    const remembered = isLocated ? {} : await rememberedOptions(given);
     return loadProject({ ...given, ...remembered, ...overrides });
   });
   if (!quiet) await printLoadWarnings(project);

@@ -1,8 +1,7 @@
 // A move from Docker edits none of the user's files. It remembers how each project was started instead.
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
-import { delimiter, dirname, join, resolve } from "node:path";
-import type { LoadOptions } from "@flotilla/compose";
+import { basename, dirname, join, resolve } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import type { Environment } from "../context.js";
 import { DeployError } from "../errors.js";
@@ -65,53 +64,15 @@ export function hasMoved(
   }
 }
 
-/** Returns the options that a move from Docker has remembered, as far as the caller gives none. */
-export function rememberedOptions(given: LoadOptions): Partial<LoadOptions> {
-  const { environment = {}, cwd, projectDirectory } = given;
-  const listed = environment["COMPOSE_FILE"];
-  // A script's `docker compose` means the moved project, however it names that.
-  const isForwarded = environment["FLOTILLA_GUARD"] === "forwarded";
-  if ((projectDirectory || listed) && !isForwarded) return {};
-
-  const separator = environment["COMPOSE_PATH_SEPARATOR"] || delimiter;
-  const named = given.files?.length || !listed ? (given.files ?? []) : listed.split(separator);
-  const files = named.map((file) => resolve(realPathOf(resolve(cwd)), file));
-  const name = given.name || environment["COMPOSE_PROJECT_NAME"];
-  const folder = realPathOf(resolve(cwd, projectDirectory ?? ""));
-  const moved = findRemembered(environment, folder, { files, name });
-  if (moved === undefined) return {};
-  if (projectDirectory && realPathOf(moved.directory) !== folder) return {};
-
-  const needsFiles = !moved.hasDefaultFiles || moved.overrideFile !== undefined;
-  const envFiles = given.envFiles ?? environment["COMPOSE_ENV_FILES"]?.split(",");
-  return {
-    projectDirectory: moved.directory,
-    environment: { ...environment, ...moved.identity },
-    envFiles: envFilesOf(moved, envFiles),
-    ...(needsFiles && { files: filesOf(moved) }),
-    ...(!name && !moved.hasDefaultName && { name: moved.name }),
-  };
-}
-
-/** Finds the moved project that a command means with these `-f` and `-p` options. */
-function findRemembered(
-  environment: Environment,
-  cwd: string,
-  given: { readonly files: readonly string[]; readonly name: string | undefined },
-): Remembered | undefined {
-  if (!existsSync(migrateDirectory(environment))) return undefined;
-  const files = given.files.map((file) => realPathOf(resolve(cwd, file)));
-  const [first] = given.files;
-  const start = first === undefined ? cwd : realPathOf(dirname(resolve(cwd, first)));
-  const candidates = projectsAround(environment, start).filter(
-    (project) => files.length === 0 || project.files.map(realPathOf).join() === files.join(),
-  );
-  // Another project in this folder must not get the moved one's secrets and data paths.
-  if (given.name) return candidates.find(({ name }) => name === given.name);
-  if (candidates.length === 1) return candidates[0];
-  return candidates.find(
-    ({ hasDefaultName, hasDefaultFiles }) => hasDefaultName && hasDefaultFiles,
-  );
+/** Tells whether a path is the `overrideFile` or `variablesFile` of any move of this project. */
+export function isAddition(environment: Environment, project: string, path: string): boolean {
+  const folder = dirname(path);
+  // Docker's snap reads copies in a folder of its own.
+  const isInPlace =
+    realPathOf(folder) === realPathOf(migrateDirectory(environment)) ||
+    basename(folder) === "flotilla-migrate";
+  const [, owner] = /^(.+)-[\da-f]{8}\.(?:yaml|env)$/.exec(basename(path)) ?? [];
+  return isInPlace && owner === project;
 }
 
 /** Returns all Compose files of a moved project, in merge order. */
@@ -137,11 +98,16 @@ export function realPathOf(path: string): string {
   return existsSync(path) ? realpathSync(path) : path;
 }
 
-/** Searches a folder and its parents, as far as Compose searches for a file. */
-function projectsAround(environment: Environment, start: string): Remembered[] {
+/** Tells whether a folder has a Compose file that needs no `-f`. */
+export function hasDefaultFile(folder: string): boolean {
+  return FILE_NAMES.some((name) => existsSync(join(folder, name)));
+}
+
+/** Returns the moved projects of a folder. It searches the parents as far as Compose searches for a file. */
+export function projectsAround(environment: Environment, start: string): Remembered[] {
   for (let folder = start; ; folder = dirname(folder)) {
     const projects = readFolderRecord(folderRecordPath(environment, folder));
-    const hasFile = FILE_NAMES.some((name) => existsSync(join(folder, name)));
-    if (projects.length > 0 || hasFile || folder === dirname(folder)) return projects;
+    if (projects.length > 0 || hasDefaultFile(folder) || folder === dirname(folder))
+      return projects;
   }
 }
