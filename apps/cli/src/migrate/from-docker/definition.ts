@@ -21,6 +21,7 @@ import {
   withChosenCgroupMode,
   withDaemonDefaults,
 } from "../plan/daemon-defaults.js";
+import { earlierServices } from "../plan/earlier-additions.js";
 import { type Inventory, serviceOf } from "../plan/inventory.js";
 import type { Location } from "../plan/locate.js";
 import type { Observed } from "../plan/observed.js";
@@ -71,7 +72,9 @@ export async function define(
   const additions: Additions[] = [];
   const projects: Project[] = [];
   for (const source of sources.loaded) {
-    const services = withGpus(mountOverrides(source, containers), source, containers, session.info);
+    const earlier = await earlierServices(source.location, Object.keys(source.project.services));
+    const overrides = { ...earlier, ...mountOverrides(source, containers) };
+    const services = withGpus(overrides, source, containers, session.info);
     const added = { variables: source.variables, services, defaults };
     additions.push(added);
     projects.push(await loadWithAdditions(scratch, source, added));

@@ -1,8 +1,9 @@
 // Writes the options that `flotilla compose` reads in the folder of a moved project.
 
-import { randomBytes } from "node:crypto";
-import { rm, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { createHash, randomBytes } from "node:crypto";
+import { readFile, rm, stat } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import type { Project } from "@flotilla/compose";
 import {
   envFilesOf,
   filesOf,
@@ -12,6 +13,7 @@ import {
   realPathOf,
 } from "@flotilla/deploy/internal";
 import { replaceFile } from "@flotilla/internal/node";
+import { parse } from "yaml";
 import type { Environment } from "../../options/global-options.js";
 import type { MovedProject, ProjectOptions } from "./records.js";
 
@@ -44,12 +46,45 @@ export async function writeAdditions(
   const hasDefaults = Object.keys(defaults).length > 0;
   const model = hasDefaults ? { services, "x-flotilla-engine-defaults": defaults } : { services };
   const hasOverride = hasDefaults || Object.keys(services).length > 0;
-  const override = JSON.stringify(model, undefined, 2).replaceAll("$", () => "$$");
   return {
     ...project,
     ...(lines.length > 0 && { variablesFile: await write("env", lines) }),
-    ...(hasOverride && { overrideFile: await write("yaml", override) }),
+    ...(hasOverride && { overrideFile: await write("yaml", overrideText(model)) }),
   };
+}
+
+/** Reads the Compose file of {@link writeAdditions}. */
+export async function readOverride(path: string): Promise<Pick<Additions, "services">> {
+  const text = await readFile(path, "utf8");
+  // The user may have edited it, so it need not be JSON.
+  return { services: {}, ...parse(text.replaceAll("$$", "$")) };
+}
+
+/**
+ * Returns the path of a move's Compose file with only these services, which is a copy if the file has
+ * others. Docker's Compose would take each of those for a service without an image.
+ */
+export async function narrowOverride(
+  path: string,
+  { name, services, disabledServices }: Pick<Project, "name" | "services" | "disabledServices">,
+): Promise<string> {
+  const model = await readOverride(path);
+  const entries = Object.entries(model.services);
+  const kept = entries.filter(
+    ([service]) => Object.hasOwn(services, service) || disabledServices.includes(service),
+  );
+  if (kept.length === entries.length) return path;
+
+  const text = overrideText({ ...model, services: Object.fromEntries(kept) });
+  const digest = createHash("sha256").update(text).digest("hex").slice(0, 8);
+  const copy = join(dirname(path), `${name}-${digest}.yaml`);
+  const { uid } = await stat(path);
+  await replaceFile(copy, text, { exactMode: 0o600, owner: { uid, gid: -1 } });
+  return copy;
+}
+
+function overrideText(model: object): string {
+  return JSON.stringify(model, undefined, 2).replaceAll("$", () => "$$");
 }
 
 /** Returns the content of an env file with these variables. */

@@ -12,6 +12,8 @@ export interface Location {
   /** It is empty if the files are gone, or were standard input. */
   readonly files: readonly string[];
   readonly envFiles: readonly string[];
+  /** The Compose and env files of earlier moves, if the labels name those beside the user's. */
+  readonly earlierAdditions?: readonly string[];
   /** Present if the labels name paths inside this container, which saw the project in that directory. */
   readonly manager?: { readonly name: string; readonly directory: string };
 }

@@ -6,6 +6,7 @@ import { ComposeError, loadProject } from "@flotilla/compose";
 import { parse } from "yaml";
 import type { DockerContainer } from "../docker/types.js";
 import { ORIGIN_KEY } from "./as-run/compose-text.js";
+import { earlierVariables, withoutAdditions } from "./earlier-additions.js";
 import { serviceOf } from "./inventory.js";
 import { type Location, locateFiles } from "./locate.js";
 import { type Evidence, type Recovered, recoverProject } from "./recover-project.js";
@@ -36,12 +37,13 @@ export async function loadSources(
   for (const container of containers) {
     const service = serviceOf(container);
     if (loaded.some(({ project }) => Object.hasOwn(project.services, service))) continue;
-    const location = await userFiles(evidence.name, locateFiles(container, all, existsSync));
+    const location = await userFiles(evidence, locateFiles(container, all, existsSync));
     const isTried = [...loaded, ...broken].some((one) => isDeepStrictEqual(one.location, location));
     if (location === undefined || isTried) continue;
 
     try {
-      loaded.push({ ...(await recoverProject({ ...evidence, location })), location });
+      const shell = { ...evidence.shell, ...(await earlierVariables(location)) };
+      loaded.push({ ...(await recoverProject({ ...evidence, shell, location })), location });
     } catch (error) {
       if (!ComposeError.is(error)) throw error;
       // The message may quote a line of an env file.
@@ -57,12 +59,12 @@ export async function loadSources(
 
 /** Returns the files that the user edits, given those that a container's labels name. */
 async function userFiles(
-  name: string,
+  { name, shell }: Pick<Evidence, "name" | "shell">,
   labelled: Location | undefined,
 ): Promise<Location | undefined> {
   if (labelled === undefined) return undefined;
   // The way back may have created the container from the file of an earlier move.
-  const location = (await originOf(labelled)) ?? labelled;
+  const location = withoutAdditions((await originOf(labelled)) ?? labelled, name, shell);
   if (location.files.length > 0 && location.files.every(existsSync)) return location;
 
   // The file may have been renamed, as from docker-compose.yml to compose.yaml.

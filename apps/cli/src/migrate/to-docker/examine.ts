@@ -3,7 +3,13 @@ import { existsSync } from "node:fs";
 import { composeCommand, type ServicePlan } from "@flotilla/client";
 import { bindVolumePrefix } from "@flotilla/compose/convert";
 import type { ReadProject } from "@flotilla/deploy/internal";
-import { fetchSourceInfo, isInEffect, isTimer, upRequest } from "@flotilla/deploy/internal";
+import {
+  fetchSourceInfo,
+  isAddition,
+  isInEffect,
+  isTimer,
+  upRequest,
+} from "@flotilla/deploy/internal";
 import type { Detailed } from "../../containers/details.js";
 import { CliError } from "../../errors.js";
 import { isStopped } from "../../projects/containers.js";
@@ -18,6 +24,7 @@ import {
 } from "../cluster/projects.js";
 import { dockerCompose } from "../docker/compose.js";
 import { existingContainers } from "../docker/lifecycle.js";
+import { narrowOverride } from "../journal/folders.js";
 import type { LeavingProject, MovedProject } from "../journal/records.js";
 import { type NetworkRoles, networkRolesOf } from "../plan/creation-order.js";
 import { isPredefined } from "../plan/groups.js";
@@ -114,19 +121,24 @@ async function planRecreation(
     throw new CliError("the files that it was deployed from are not on this server", { hint });
   }
 
-  const { directory, composeFiles: files, envFiles } = source;
+  const { directory, composeFiles, envFiles } = source;
+  const overrideFiles = composeFiles.filter((file) => isAddition(session.environment, name, file));
+  const userFiles = composeFiles.filter((file) => !overrideFiles.includes(file));
   const shell = { ...session.environment, ...moved?.remembered.identity, PWD: directory };
   const services = containers.map(({ service }) => service);
   const loading = {
     cwd: directory,
     projectDirectory: directory,
     name,
-    files,
+    files: userFiles,
+    overrideFiles,
     envFiles,
     environment: shell,
   };
   const loaded = await loadWithProfiles(loading, services);
   const inputs = loaded.inputs?.();
+  const narrowed = await Promise.all(overrideFiles.map((file) => narrowOverride(file, loaded)));
+  const files = [...userFiles, ...narrowed];
   const options = { name, directory, files, envFiles, profiles: inputs?.profiles ?? [] };
   const replicas = countByService(
     services.filter((service) => Object.hasOwn(loaded.services, service)),
