@@ -1,9 +1,17 @@
 import { waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { untilFinished } from "../support.js";
-import { canRunLightServer, LightServer } from "./light-server.js";
+import { canRunLightServer, IMAGE_STORES, LightServer } from "./light-server.js";
 import type { Server } from "./server.js";
-import { LONG, migrate, notes, OverlapWatch, runningInDocker, runningNotes } from "./sides.js";
+import {
+  changedByUp,
+  LONG,
+  migrate,
+  notes,
+  OverlapWatch,
+  runningInDocker,
+  runningNotes,
+} from "./sides.js";
 
 const PLUGINS = "/usr/local/lib/docker/cli-plugins";
 /** It stands for any Compose that the guard has not wrapped. */
@@ -102,5 +110,62 @@ it.runIf(canRunLightServer)(
     );
     expect(runningNotes(server)).toEqual(all);
     overlaps.expectNone();
+  },
+);
+
+it.runIf(canRunLightServer)(
+  "a script's commands reach the same services before and after a move",
+  LONG,
+  async () => {
+    const server = untilFinished(await LightServer.start());
+    const vpn = notes("vpn", { profiles: ["vpn"], depends_on: ["app"] });
+    server.write({ "shop/side.yaml": { services: { side: notes("side") } } });
+    await server.dockerUp("shop", { services: { app: notes("app"), vpn } });
+
+    async function expectAfter(command: string, running: string[]): Promise<void> {
+      await server.sh(`cd shop; docker compose ${command}`);
+      await expect.poll(() => runningNotes(server), { message: command }).toEqual(running);
+    }
+    async function runScript(): Promise<void> {
+      await expectAfter("down -t 0", ["side", "vpn"]);
+      await expectAfter("up -d", ["app", "side", "vpn"]);
+      await expectAfter("stop -t 0", ["side", "vpn"]);
+      await expectAfter("-p shop stop -t 0", []);
+      await expectAfter("start", ["app"]);
+      await expectAfter("-p shop start", ["app", "side", "vpn"]);
+      await expectAfter("down -t 0 --remove-orphans", ["vpn"]);
+      await expectAfter("-p shop down -t 0", []);
+    }
+    const startAll =
+      "cd shop; docker compose --profile vpn up -d; docker compose -f side.yaml up -d";
+
+    await server.sh(startAll);
+    await runScript();
+    await server.sh(`${startAll}; ${migrate("from-docker")}`);
+    await runScript();
+  },
+);
+
+it.runIf(canRunLightServer)(
+  "a script's files keep the defaults of daemon.json, also after a second move",
+  LONG,
+  async () => {
+    const docker = { ...IMAGE_STORES.classic, "dns-search": ["lan.example"] };
+    const server = untilFinished(await LightServer.start({ docker }));
+    await server.dockerUp("shop", { services: { web: notes("web") } });
+    await server.sh(migrate("from-docker"));
+
+    const override = { services: { web: { environment: { ADDED: "later" } } } };
+    server.write({ "shop/compose.override.yaml": override, "shop/extra.yaml": { services: {} } });
+    await server.sh("cd shop; docker compose up -d");
+    expect(await server.sh("docker compose -p shop exec -T web env")).toContain("ADDED=later");
+    const files = "-f compose.yaml -f compose.override.yaml";
+    expect(await changedByUp(server, "shop", `${files} -f extra.yaml`)).toEqual([]);
+
+    await server.sh(migrate("to-docker"));
+    expect(await server.sh(migrate("from-docker"))).not.toContain("remembers");
+    expect(await changedByUp(server, "shop", files)).toEqual([]);
+    const resolver = await server.sh("docker compose -p shop exec -T web cat /etc/resolv.conf");
+    expect(resolver).toContain("lan.example");
   },
 );

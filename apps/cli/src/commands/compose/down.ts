@@ -1,6 +1,6 @@
 import type { DeploymentPlan, DownRequest } from "@flotilla/client";
 import type { Project, Service } from "@flotilla/compose";
-import { ifAbsent } from "@flotilla/deploy/internal/light";
+import { ifAbsent, isForwarded } from "@flotilla/deploy/internal/light";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
@@ -20,6 +20,7 @@ import {
   summaryText,
   volumesKeptAs,
 } from "./down-report.js";
+import { removedByDocker } from "./forwarded.js";
 import { scopeOf } from "./selection.js";
 
 /** Options of `flotilla compose down`. */
@@ -27,6 +28,8 @@ export interface DownOptions {
   readonly volumes?: boolean;
   readonly dryRun?: boolean;
   readonly timeout?: string;
+  /** It matters only in a command that the guard of a moved project has forwarded. */
+  readonly removeOrphans?: boolean;
   /** `local` selects only the images whose names Compose has generated. */
   readonly rmi?: "local" | "all";
 }
@@ -40,6 +43,7 @@ export async function down(
   const { context } = invocation;
   const { api, output } = context;
   const { project, request } = await readRequest(invocation, names, options);
+  if (request.services?.length === 0) return context.warn("no container to remove");
 
   const plan = await fetchPlan(context, project, request);
   const planned = plannedResult(project, plan, request);
@@ -69,7 +73,7 @@ export async function down(
 async function readRequest(
   invocation: Invocation,
   names: readonly string[],
-  { volumes: deletesData, timeout, rmi }: DownOptions,
+  { volumes: deletesData, timeout, rmi, removeOrphans = false }: DownOptions,
 ): Promise<{ project: string; request: DownRequest }> {
   const { command, environment } = invocation;
   const stopTimeout = stopTimeoutOf(timeout);
@@ -83,12 +87,17 @@ async function readRequest(
   const project = file?.name ?? (await projectNameOf(invocation));
   if (file) await warnOfOtherDirectory(invocation, file);
 
+  let services = names.length > 0 ? names : undefined;
+  if (isForwarded(environment) && !deletesData) {
+    services ??= await removedByDocker(invocation, project, { removeOrphans });
+  }
+
   const hasKeys = Object.values(file?.services ?? {}).some(usesStore);
   const request: DownRequest = {
     action: "down",
     keys: hasKeys,
     scope: scopeOf(file),
-    ...(names.length > 0 && { services: names }),
+    ...(services && { services }),
     ...stopTimeout,
     ...(file && volumesOf(file)),
     ...(rmi && { images: rmi }),

@@ -2,17 +2,22 @@
 import type { CommandScope, ServiceSelection } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import { fetchSourceInfo, keepsSources, loadsWithoutOptions } from "@flotilla/deploy/internal";
+import { isForwarded } from "@flotilla/deploy/internal/light";
 import { messageOf } from "@flotilla/internal";
 import { printable } from "../../output/printable.js";
-import type { Invocation } from "../../projects/invocation.js";
+import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 import { type ComposeOptions, loadComposeProject } from "../../projects/load-project.js";
 import { loadUnderOwnName } from "../../projects/source/other-directory.js";
+import { allServices, hasOnlyName } from "./forwarded.js";
 
 /** Returns the fields of a request for the named services, or for the active ones if none is named. */
 export async function readSelection(
   invocation: Invocation,
   names: readonly string[],
 ): Promise<ServiceSelection> {
+  if (names.length === 0 && isForwarded(invocation.environment) && hasOnlyName(invocation)) {
+    return { scope: { active: await allServices(invocation, await projectNameOf(invocation)) } };
+  }
   const file = await selectingFile(invocation, names);
   const scope = file ? scopeOf(file) : await scopeWithoutFile(invocation);
   return { ...(names.length > 0 && { services: names }), scope };

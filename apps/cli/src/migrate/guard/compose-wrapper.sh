@@ -50,9 +50,10 @@ find_real() {
 }
 
 # Splits a command into _before (all words before the verb), _options (those of them that are not
-# Docker's own), _verb and _arguments. It notes the options that choose the engine and the project.
+# Docker's own), _unnamed_options (those without -p), _verb and _arguments. It notes the options that
+# choose the engine and the project.
 parse() {
-  _before='' _options='' _verb='' _arguments='' _engine_options='' _host='' _context=''
+  _before='' _options='' _unnamed_options='' _verb='' _arguments='' _engine_options='' _host='' _context=''
   _name=${COMPOSE_PROJECT_NAME-} _folder='' _first_file='' _env_file='' _has_stdin='' _has_pipe=''
   while [ $# -gt 0 ]; do
     _has_value=1
@@ -100,7 +101,11 @@ note_option() {
   esac
   case $_option in
     compose | -[cDHl] | --config | --context | --debug | --host | --log-level | --tls* | --all-resources) ;;
-    *) append _options "$_option" ${_has_value:+"$_value"} ;;
+    -p | --project-name) append _options "$_option" "$_value" ;;
+    *)
+      append _options "$_option" ${_has_value:+"$_value"}
+      append _unnamed_options "$_option" ${_has_value:+"$_value"}
+      ;;
   esac
 }
 
@@ -175,6 +180,14 @@ refuse_deletion() {
         ;;
     esac
   done
+}
+
+# With -p and no -f, Compose 2 removes all containers. Compose 1 still reads its files, and keeps orphans.
+adapt_down() {
+  [ -z "$_is_plugin" ] && [ "$_options" != "$_unnamed_options" ] || return 0
+  case $("$_real" version --short 2>/dev/null </dev/null) in
+    1.*) _options=$_unnamed_options ;;
+  esac
 }
 
 # Rewrites _arguments without the options that Flotilla would refuse, because a script whose up
@@ -255,6 +268,8 @@ run_attached() {
   fi
   eval "$_compose up $_arguments"
   _status=$?
+  # A forwarded stop with only -p would also reach the services that this up has not started.
+  unset FLOTILLA_GUARD
   # Files from a pipe cannot be read again.
   [ -z "$_has_stdin$_has_pipe" ] || _compose="$_flotilla docker compose -p $_name"
 
@@ -307,7 +322,10 @@ find_name
 is_among "$_moving" && refuse "project $_name is being moved between Docker and Flotilla" \
   "wait for flotilla migrate, or run it again if it was interrupted"
 case $_verb in
-  down) eval "refuse_deletion $_arguments" ;;
+  down)
+    eval "refuse_deletion $_arguments"
+    adapt_down
+    ;;
   up | start) eval "adapt_start $_arguments" ;;
 esac
 run_in_flotilla

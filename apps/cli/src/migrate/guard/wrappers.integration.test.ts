@@ -130,6 +130,23 @@ describe("a wrapper", () => {
     expect(sh(command)).toEqual({ status: 0, output });
   });
 
+  it.each([
+    ["1.29.2", "[--profile] [a] [down]"],
+    ["2.40.3", "[-p] [shop] [--profile] [a] [down]"],
+  ])("lets down read the files despite -p only as Compose %s does", (version, words) => {
+    write("usr/bin/original-docker-compose", `#!/bin/sh\necho ${version}`);
+    const { output } = sh("docker-compose -p shop --profile a down");
+    expect(output).toBe(`flotilla [docker] [compose] ${words}`);
+  });
+
+  it("stops after an attached up as flotilla compose does, which spares other profiles", () => {
+    write(
+      "it's flotilla",
+      '#!/bin/sh\necho "$5 $FLOTILLA_GUARD"; [ "$5" != stay-attached ] || exit 130',
+    );
+    expect(sh("docker compose -p shop up").output).toBe("up forwarded\nstay-attached \nstop");
+  });
+
   it("passes on the input, the variables and the exit code", () => {
     const call = "ECHO=1 CODE=7 name=mine FLOTILLA_CONTEXT=far docker compose -f - ps";
     expect(sh(`echo 'name: other' | ${call}`)).toEqual({
