@@ -7,6 +7,8 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { syncPath } from "./sync-path.js";
 
+export { findSharedPath, isDataPath } from "./shared-files.js";
+
 /** Marks the config-only networks that hold the names of moved networks in Docker. */
 export const BLOCK_LABEL = "flotilla.guard";
 
@@ -33,6 +35,18 @@ export interface GuardedProjects {
   readonly moved: readonly string[];
   /** Their commands are refused, because a switch is unfinished. */
   readonly moving: readonly string[];
+}
+
+/** The names and data of a moved project, which no new container of Docker may have. */
+export interface Footprint {
+  /** The names of its containers in Docker. */
+  readonly names: readonly string[];
+  /** The paths of the host to which they wrote. */
+  readonly paths: readonly string[];
+  /** Docker's volumes to which they wrote. */
+  readonly volumes: readonly string[];
+  /** The names of the other containers that ran on that data before the move, and so may continue. */
+  readonly sharers: readonly string[];
 }
 
 /** Returns the paths below `root` that need a wrapper: the plug-in, and each other Compose. */

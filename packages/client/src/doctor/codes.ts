@@ -44,7 +44,7 @@ export const FINDING_CODES = {
     "old-upload-mounted": "A container gets an old upload of a path that was used in place.",
     "writes-in-hidden-copy": "A container has written to a copy of a path that is used in place.",
     "also-runs-in-docker":
-      "Docker runs a container of a project that Flotilla runs too, and both write data.",
+      "Docker runs a container with the name or the data of a project that Flotilla runs.",
     "docker-guard-missing": "Nothing keeps Docker from starting a project that has moved from it.",
     "volume-missing": "A volume's directory is gone.",
     "volume-orphaned": "No unit uses a volume.",

@@ -15,11 +15,13 @@ it("lists writable mounts, but never connects to the socket of a stopped Docker"
   ];
   const listed = {
     Names: ["/shop-db-1"],
-    Labels: { "com.docker.compose.project": "shop" },
+    Labels: { "com.docker.compose.project": "shop", "com.docker.compose.oneoff": "False" },
     Mounts,
   };
+  // It has the label from its image.
+  const plain = { Names: ["/plain"], Labels: { "com.docker.compose.project": "shop" }, Mounts: [] };
   let connections = 0;
-  await using server = createServer((_, response) => response.end(JSON.stringify([listed])));
+  await using server = createServer((_, response) => response.end(JSON.stringify([listed, plain])));
   server.on("connection", () => connections++);
   await once(server.listen(`${root}/docker.sock`), "listening");
 
@@ -29,6 +31,7 @@ it("lists writable mounts, but never connects to the socket of a stopped Docker"
   writeFileSync(`${root}/docker.pid`, String(process.pid));
   expect(await runningInDocker(root)).toEqual([
     { name: "shop-db-1", project: "shop", mounts: [{ source: "/srv/a" }] },
+    { name: "plain", project: undefined, mounts: [] },
   ]);
 });
 

@@ -1,12 +1,14 @@
 import { once } from "node:events";
-import { readdir, readFile, readlink, realpath, stat } from "node:fs/promises";
+import { readdir, readFile, readlink } from "node:fs/promises";
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
+import { findSharedPath } from "@flotilla/internal/docker-guard";
 
-/** A running container of Docker Compose. */
+/** A running container of Docker. */
 export interface DockerContainer {
   readonly name: string;
-  readonly project: string;
+  /** Its Compose project. A container of `docker run` has none. */
+  readonly project: string | undefined;
   /** Its writable mounts. */
   readonly mounts: readonly { readonly source: string; readonly volume?: string | undefined }[];
 }
@@ -14,7 +16,7 @@ export interface DockerContainer {
 /** An entry of the Engine API's `GET /containers/json`. */
 interface Listed {
   readonly Names: readonly string[];
-  readonly Labels: Readonly<Record<string, string>>;
+  readonly Labels: Readonly<Record<string, string>> | null;
   readonly Mounts: readonly {
     readonly Source: string;
     readonly Name?: string;
@@ -24,16 +26,10 @@ interface Listed {
 
 const TIMEOUT_MS = 2_000;
 
-/** Containers often mount these without `:ro`, and keep no data there. */
-const SYSTEM_PATH = /^\/(?:(?:dev|proc|run|sys|var\/run|etc\/localtime|etc\/timezone)(?:\/|$)|$)/;
-
-/** Lists the Compose containers of this machine's Docker. There are none if it does not answer. */
+/** Lists the running containers of this machine's Docker. There are none if it does not answer. */
 export async function runningInDocker(runDirectory = "/var/run"): Promise<DockerContainer[]> {
   try {
-    // Other containers can inherit the project's label from their image, but not this one.
-    const filters = JSON.stringify({ label: ["com.docker.compose.oneoff"] });
-    const path = `/containers/json?${new URLSearchParams({ filters })}`;
-    return (await askDocker<Listed[]>("GET", path, { runDirectory })).map(describe);
+    return (await askDocker<Listed[]>("GET", "/containers/json", { runDirectory })).map(describe);
   } catch {
     return [];
   }
@@ -74,16 +70,12 @@ export async function askDocker<T>(
 }
 
 /** Returns the first of these paths that a container writes to, or above or below. */
-export async function pathWrittenBy(
+export function pathWrittenBy(
   { mounts }: DockerContainer,
   paths: readonly string[],
 ): Promise<string | undefined> {
-  for (const path of paths) {
-    for (const { source } of mounts) {
-      if (await shareFiles(path, source).catch(() => false)) return path;
-    }
-  }
-  return undefined;
+  const sources = mounts.map(({ source }) => source);
+  return findSharedPath(paths, sources);
 }
 
 /** A connection to the socket would make systemd start a stopped Docker, and its containers. */
@@ -94,18 +86,11 @@ async function isDockerRunning(runDirectory: string): Promise<boolean> {
 }
 
 function describe({ Names: [name = ""], Labels, Mounts }: Listed): DockerContainer {
+  // Other containers can inherit the project's label from their image, but not this one.
+  const isOfCompose = Labels?.["com.docker.compose.oneoff"] !== undefined;
   return {
     name: name.replace(/^\//, ""),
-    project: Labels["com.docker.compose.project"] ?? "",
+    project: isOfCompose ? Labels["com.docker.compose.project"] : undefined,
     mounts: Mounts.flatMap(({ Source, Name, RW }) => (RW ? { source: Source, volume: Name } : [])),
   };
-}
-
-async function shareFiles(first: string, second: string): Promise<boolean> {
-  if (SYSTEM_PATH.test(first) || SYSTEM_PATH.test(second)) return false;
-  const [one, other] = [`${await realpath(first)}/`, `${await realpath(second)}/`];
-  if (one.startsWith(other) || other.startsWith(one)) return true;
-  // A volume that binds a directory has that mounted at its own path.
-  const [a, b] = [await stat(first, { bigint: true }), await stat(second, { bigint: true })];
-  return a.dev === b.dev && a.ino === b.ino;
 }

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import type { KnownFinding } from "@flotilla/client";
 import {
   BLOCK_LABEL,
+  type Footprint,
   MISSING_NETWORK,
   readWrapper,
   writablePaths,
@@ -18,6 +19,7 @@ interface Journal {
     readonly name: string;
     readonly definedNetworks: readonly string[];
     readonly externalNetworks: readonly string[];
+    readonly footprint?: Footprint;
   }[];
   readonly networks: readonly { readonly network: { readonly Name: string } }[];
   readonly move?: unknown;
@@ -77,6 +79,12 @@ export async function movedButInDocker(): Promise<DockerContainer[]> {
   if (journal === undefined || journal.move) return [];
   const moved = journal.projects.map(({ name }) => name);
   return (await runningInDocker()).filter(({ project }) => moved.includes(project));
+}
+
+/** Returns the footprints of the projects that have moved from this machine's Docker, by project. */
+export async function movedFootprints(): Promise<Map<string, Footprint | undefined>> {
+  const projects = (await readJournal())?.projects ?? [];
+  return new Map(projects.map(({ name, footprint }) => [name, footprint]));
 }
 
 /** Removes the guard's networks from Docker, and from its old containers. Throws if Docker is stopped. */
