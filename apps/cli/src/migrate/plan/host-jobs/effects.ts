@@ -1,9 +1,18 @@
 // Decides what a move does to one line of a script.
 
 import { dirname, resolve } from "node:path";
+import { isWithin } from "@flotilla/internal";
+import { isDataPath } from "@flotilla/internal/docker-guard";
+import { mountsIn } from "./mounts.js";
 
 /** What moves, and what stays in Docker. */
 export interface Moving {
+  /** The containers that move, with their volumes and the sources of their writable bind mounts. */
+  readonly containers: readonly {
+    readonly name: string;
+    readonly volumes: readonly string[];
+    readonly binds: readonly string[];
+  }[];
   /** The names of the containers and volumes that move. */
   readonly names: readonly string[];
   readonly stayingNames: readonly string[];
@@ -29,7 +38,7 @@ export interface Effect {
 }
 
 /** Docker's command or a variable for it, and its own options. */
-const DOCKER = String.raw`(?<!flotilla +)(?:(?<![\w.-])docker|\$\{?DOCKER\w*\}?)"?(?: +-\S+)*`;
+export const DOCKER: string = String.raw`(?<!flotilla +)(?:(?<![\w.-])docker|\$\{?DOCKER\w*\}?)"?(?: +-\S+)*`;
 const COMPOSE = new RegExp(`${DOCKER}(?: +|-)compose(?![\\w.-])(.*)`);
 const CONTAINER_VERB = new RegExp(
   `${DOCKER} +(?:container +)?(exec|cp|logs|inspect|start|stop|restart|kill|pause|unpause)\\b`,
@@ -55,11 +64,7 @@ export function effectsOf(line: string, moving: Moving, caller: Caller): Effect[
   const verb = CONTAINER_VERB.exec(line)?.[1];
   if (verb !== undefined && mayMeanMoved) effects.push(verbEffect(verb));
 
-  const mountsUnknown = /--volumes-from|(?:-v|--volume)[ =]"?\$\{?\w+\}?"?:/.test(line);
-  if (RUN.test(line) && (namesMoved || (mountsUnknown && mayMeanMoved))) {
-    const text = "calls docker run, which will get Docker's old copy of a moved volume";
-    effects.push({ text, hint: "write flotilla docker run" });
-  }
+  if (RUN.test(line)) effects.push(...runEffects(line, moving, mayMeanMoved));
 
   if (readsVolumes(line, moving.dockerRoot) && mayMeanMoved) {
     const text = "reads Docker's volume directory, which will keep the data from before the move";
@@ -98,6 +103,50 @@ function composeEffect(rest: string, { users }: Caller): Effect {
   const text = "calls Compose, which the guard keeps from running a moved project in Docker";
   if (users.length === 0) return { text };
   return { text, hint: `run it as root, because ${users.join(", ")} cannot reach Flotilla` };
+}
+
+/** A volume is copied, so Docker keeps an old one. A bind mount is used in place, so both sides reach it. */
+function runEffects(line: string, { containers }: Moving, mayMeanMoved: boolean): Effect[] {
+  const unquoted = line.replaceAll(/["']/g, "");
+  const lenders = [...unquoted.matchAll(/--volumes-from[ =]+([^ :]+)(:ro)?/g)];
+  const borrowed = lenders.flatMap(([, lender = "", readOnly]) => {
+    const container = containers.find(({ name }) => name === lender);
+    const sources = container ? [...container.volumes, ...container.binds] : [lender];
+    return sources.map((source) => ({ source, isReadOnly: readOnly !== undefined }));
+  });
+  const mounts = [...mountsIn(line), ...borrowed];
+  const effects: Effect[] = [];
+
+  const volumes = containers.flatMap((container) => container.volumes);
+  const mayBeMovedVolume = (source: string): boolean =>
+    volumes.includes(source) ||
+    (mayMeanMoved && volumes.length > 0 && /^[^/]*[$`][^/]*$/.test(source));
+  if (mounts.some(({ source }) => mayBeMovedVolume(source))) {
+    const text = "calls docker run, which will get Docker's old copy of a moved volume";
+    effects.push({ text, hint: "write flotilla docker run" });
+  }
+
+  const written = mounts
+    .flatMap(({ source, isReadOnly }) => (isReadOnly ? [] : source))
+    .filter(isDataPath);
+  const live = containers
+    .flatMap(({ binds }) => binds)
+    .find((bind) => written.some((source) => isWithin(source, bind) || isWithin(bind, source)));
+  if (live !== undefined) {
+    const text = `calls docker run, which can write to ${live} while a moved container does`;
+    effects.push({
+      text,
+      hint: "turn it off if it starts a second server, or mount that with :ro",
+    });
+  }
+
+  const words = unquoted.split(/[ =:,]+/);
+  const named = containers.find(({ name }) => words.includes(name));
+  if (named !== undefined && lenders.length + effects.length === 0) {
+    const text = `calls docker run, which will not reach the moved container ${named.name}`;
+    effects.push({ text, hint: "write flotilla docker run" });
+  }
+  return effects;
 }
 
 function verbEffect(verb: string): Effect {

@@ -3,7 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { hostJobRows } from "./index.js";
+import { bind, dockerContainer } from "../../../../test/docker-container.js";
+import { hostJobRows, rerunRefusals } from "./index.js";
 
 const container = (name, project, volume) => ({
   Id: name,
@@ -15,7 +16,7 @@ const container = (name, project, volume) => ({
       "com.docker.compose.project.working_dir": `/srv/${project}`,
     },
   },
-  Mounts: [{ Name: volume }],
+  Mounts: [{ Name: volume }, bind(`/mnt/${name}`, "/files")],
 });
 const FACTS = {
   projects: [{ name: "shop", containers: [] }],
@@ -66,6 +67,9 @@ it.each([
   ['"$DOCKER" exec $(docker ps -qf name=db) dump', /calls docker exec/],
   ["docker run --rm -v shop_data:/data alpine tar -c /data", /old copy/],
   ["docker run --rm --volumes-from $name alpine tar -c /data", /old copy/],
+  ["docker run --mount type=volume,src=shop_data,dst=/d alpine ls", /old copy/],
+  ["docker run --name shop-db-1 -v /mnt/shop-db-1:/files app", /can write to \/mnt\/shop-db-1 /],
+  ["docker run --network container:shop-db-1 alpine ls", /not reach the moved container/],
   ["rsync -a /var/lib/docker/ nas:", /volume directory/],
   ["tar -c /data/docker/volumes/shop_data/_data", /volume directory/],
   ["docker-compose -f a.yml down -v", /refused/],
@@ -86,6 +90,7 @@ it.each([
   "flotilla docker exec shop-db-1 pg_dump",
   "true # docker stop shop-db-1",
   "docker run --rm certbot renew",
+  "docker run --rm -v /mnt/shop-db-1:/files:ro alpine tar -c /files",
   "restic backup / --exclude /var/lib/docker",
   "cp docker-compose.yml /backup",
 ])("does not name %s", async (line) => {
@@ -114,4 +119,59 @@ it("ends at loops, pipes and deep chains", async () => {
   execFileSync("mkfifo", [join(root, "s/pipe")]);
   symlinkSync("loop", join(root, "s/loop"));
   expect(await notesIn(root)).toHaveLength(4);
+});
+
+const UNITS = "/etc/systemd/system";
+const RUN = "docker run --rm --name pg -v /srv/pg:/data postgres:15";
+const enabled = (unit) => ({ [`${UNITS}/multi-user.target.wants/${unit}`]: "" });
+
+function refusalsIn(files, HostConfig = { AutoRemove: true }) {
+  const Mounts = [bind("/srv/pg", "/data"), { Name: "a".repeat(64), Destination: "/extra" }];
+  const pg = dockerContainer("pg", { Config: { Image: "postgres:15" }, HostConfig, Mounts });
+  return rerunRefusals([{ project: "pg", container: pg }], makeRoot(files));
+}
+
+it.each([
+  ["is enabled", enabled("db.service"), "db.service"],
+  ["is only active", { "/run/systemd/units/invocation:db.service": "" }, "db.service"],
+  ["has a timer", { [`${UNITS}/timers.target.wants/db.timer`]: "" }, "db.timer"],
+])("refuses a container of docker run whose service %s", async (_, links, unit) => {
+  const rows = await refusalsIn({ [`${UNITS}/db.service`]: `ExecStart=${RUN}`, ...links });
+  expect(rows).toMatchObject([{ action: "refuse", subject: "pg" }]);
+  expect(rows[0].text).toContain("db.service:1 would run pg again");
+  expect(rows[0].hint).toContain(`volumes at /extra; run systemctl disable --now ${unit};`);
+});
+
+it("accepts that container once its service is disabled and stopped", async () => {
+  const files = { [`${UNITS}/db.service`]: `ExecStart=${RUN}`, ...enabled("db2.service") };
+  expect(await refusalsIn(files)).toEqual([]);
+});
+
+it.each([
+  ["docker run --name %N app", 1],
+  ["docker create --name=pg app", 1],
+  ["docker start -a pg", 1],
+  ["docker run --rm -v /srv/pg/:/data postgres:15", 1],
+  ["docker run --name $NAME --mount type=bind,source=/srv/pg,target=/data postgres:15", 1],
+  ["docker run --rm -v /srv/pg:/data alpine tar -c /data", 0],
+  ["docker run --rm -v /srv/pg:/data:ro postgres:15 pg_controldata", 0],
+  ["docker run --name pg2 --link pg postgres:15", 0],
+  ["flotilla docker run --name pg app", 0],
+])("tells whether %s runs that container", async (line, count) => {
+  const files = { [`${UNITS}/pg.service`]: `ExecStart=${line}`, ...enabled("pg.service") };
+  expect(await refusalsIn(files)).toHaveLength(count);
+});
+
+it("names only the instance of a template that runs the container", async () => {
+  const template = { [`${UNITS}/box@.service`]: "ExecStart=docker start -a %i" };
+  const files = { ...template, ...enabled("box@pg.service"), ...enabled("box@web.service") };
+  const [{ hint }] = await refusalsIn(files, { AutoRemove: false });
+  expect(hint).toMatch(/disable --now box@pg.service; .* docker start pg/);
+});
+
+it("refuses a container that a cron job's script runs", async () => {
+  const files = { "/etc/cron.d/pg": "@reboot root /opt/pg.sh", "/opt/pg.sh": RUN };
+  const [{ text, hint }] = await refusalsIn(files);
+  expect(text).toContain("/opt/pg.sh:1, which /etc/cron.d/pg uses, would run pg again");
+  expect(hint).toContain("remove that line");
 });

@@ -1,10 +1,13 @@
 // Names the server's cron jobs and systemd units that a move affects.
+import { isDataPath } from "@flotilla/internal/docker-guard";
 import { composeLabel, nameOf, projectOf } from "../../docker/labels.js";
 import type { DockerContainer } from "../../docker/types.js";
 import type { MovedProject } from "../../journal/records.js";
 import { note, type Row } from "../rows.js";
 import { effectsOf, type Moving } from "./effects.js";
-import { readJobFiles } from "./job-files.js";
+import { placeOf, readJobFiles } from "./job-files.js";
+
+export { rerunRefusals } from "./reruns.js";
 
 /** The facts of a move that decide which jobs it affects. */
 export interface JobFacts {
@@ -18,7 +21,8 @@ export interface JobFacts {
 export async function hostJobRows(facts: JobFacts, root = "/"): Promise<Row[]> {
   const moving = movingOf(facts);
   const rows: Row[] = [];
-  for (const { path, job, users, lines } of await readJobFiles(root)) {
+  for (const file of await readJobFiles(root)) {
+    const { path, job, users, lines } = file;
     const reported = new Set<string>();
     let folder = lines.map(({ text }) => /^WorkingDirectory=(.*)/.exec(text)?.[1]).find(Boolean);
     for (const { number, text } of lines) {
@@ -28,8 +32,7 @@ export async function hostJobRows(facts: JobFacts, root = "/"): Promise<Row[]> {
       for (const effect of effectsOf(text, moving, { users, folder })) {
         if (reported.has(effect.text)) continue;
         reported.add(effect.text);
-        const place = job === path ? `${path}:${number}` : `${path}:${number}, which ${job} uses,`;
-        rows.push(note("this server", `${place} ${effect.text}`, effect.hint));
+        rows.push(note("this server", `${placeOf(file, number)} ${effect.text}`, effect.hint));
       }
     }
   }
@@ -46,7 +49,16 @@ function movingOf({ projects, containers, dockerRoot }: JobFacts): Moving {
     some.flatMap(({ Mounts }) => Mounts.flatMap(({ Name }) => Name ?? []));
   const foldersOf = (some: readonly DockerContainer[]): string[] =>
     some.flatMap((one) => composeLabel(one, "project.working_dir") ?? []);
+  const bindsOf = ({ Mounts }: DockerContainer): string[] =>
+    Mounts.filter(({ Type, RW }) => Type === "bind" && RW)
+      .map(({ Source }) => Source)
+      .filter(isDataPath);
   return {
+    containers: own.map((one) => ({
+      name: nameOf(one),
+      volumes: volumesOf([one]),
+      binds: bindsOf(one),
+    })),
     names: [...own.map(nameOf), ...volumesOf(own)],
     stayingNames: [...others.map(nameOf), ...volumesOf(others)],
     stayingProjects: others.flatMap((one) => projectOf(one) ?? []),

@@ -66,6 +66,11 @@ export async function readJobFiles(root: string): Promise<JobFile[]> {
   return files;
 }
 
+/** Names a line of a job's file, as the subject of a sentence. */
+export function placeOf({ path, job }: JobFile, number: number): string {
+  return job === path ? `${path}:${number}` : `${path}:${number}, which ${job} uses,`;
+}
+
 /** A timer runs a service, so the services cover the timers. */
 async function findJobs(root: string): Promise<Reference[]> {
   const list = async (folder: string): Promise<string[]> => {
