@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { untilFinished } from "../support.js";
 import { canRunLightServer, IMAGE_STORES, LightServer } from "./light-server.js";
 import { observeMove } from "./observed-move.js";
-import { NOTES } from "./server.js";
+import { NOTES, type Outcome } from "./server.js";
 import {
   changedByUp,
   dockerState,
@@ -70,6 +70,41 @@ it.runIf(canRunLightServer)("moves the containers of docker run", LONG, async ()
   expect(await server.sh(`docker exec My.Wiki ${wiki}`)).toBe(expected);
   expect(await server.sh("docker inspect -f '{{.Config.Labels.a}}' My.Wiki")).toBe("c");
   expect(await server.sh(`docker exec once ${kept}`)).toBe("once\nnew");
+});
+
+it.runIf(canRunLightServer)("never leaves a second writer of docker run", LONG, async () => {
+  const server = untilFinished(await LightServer.start());
+  const run = `--name db -v /srv/db:/data ${NOTES} serve db`;
+  await server.sh(`mkdir db; docker run -d --rm ${run}
+    docker run -d --name samba -v /srv/db:/share ${NOTES} sleep 1d`);
+
+  /** Runs a script once during a step, as a service that the plan has not found would. */
+  function moveWith(script: string, during: string): Promise<Outcome> {
+    let done: Promise<string> | undefined;
+    async function interfere({ step }): Promise<void> {
+      if (step === during) done ??= server.sh(script);
+      await done;
+    }
+    return observeMove(server, "from-docker", interfere, ["db"]);
+  }
+
+  const undone = await moveWith(`docker rm -f db; docker run -d --restart always ${run}`, "create");
+  expect(undone).toMatchObject({ code: 1, output: expect.stringContaining("has started db") });
+  expect(undone.output).not.toContain("Starting the projects");
+  expect(runningNotes(server)).toEqual(["db"]);
+
+  // This one has only the data in common.
+  const second = `docker run -d --name second -v /srv/db:/data ${NOTES} serve second`;
+  const halted = await moveWith(second, "verify");
+  expect(halted).toMatchObject({ code: 1, output: expect.stringContaining("docker stop second") });
+  expect(runningNotes(server)).toEqual(["second"]);
+  await server.sh(`docker stop second; ${migrate("from-docker")}`);
+  expect(runningNotes(server)).toEqual(["db"]);
+
+  await server.sh(`docker rm db; docker run -d --rm ${run}`);
+  const { output } = await server.attempt("flotilla doctor");
+  expect(output).toMatch(/beside project db .* writes to \/srv\/db/);
+  expect(output).not.toContain("samba");
 });
 
 it.runIf(canRunLightServer)("keeps the daemon's defaults, and a lost image", LONG, async () => {

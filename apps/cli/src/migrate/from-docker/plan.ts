@@ -14,6 +14,7 @@ import { type ImageMove, planImages } from "../images/index.js";
 import type { JournalState } from "../journal/records.js";
 import { daemonRows } from "../plan/daemon-defaults.js";
 import { refuseCompanions, withCompanions, withoutIdle } from "../plan/groups.js";
+import { rerunRefusals } from "../plan/host-jobs/index.js";
 import { type Identities, identityNote, planIdentities } from "../plan/identities.js";
 import { type Inventory, stateRefusals, takeInventory } from "../plan/inventory.js";
 import { isRestricted, planNetworks, type SavedNetwork } from "../plan/networks.js";
@@ -45,6 +46,8 @@ export interface ArrivalPlan extends Plan {
   readonly volumes: readonly VolumeMove[];
   readonly images: readonly ImageMove[];
   readonly managers: readonly DockerContainer[];
+  /** All containers of Docker. */
+  readonly containers: readonly DockerContainer[];
 }
 
 /** Plans the move of the named projects, or of all, without those in `except`. It changes nothing. */
@@ -82,9 +85,11 @@ export async function planArrival(
     arrived.volumes,
   );
   const software = await planImages(session, pairs);
+  const adopted = pairs.filter(({ container }) => docker.adopted.has(container.Id));
   const findings = [
     ...selection.rows,
     ...examined.rows,
+    ...(await rerunRefusals(adopted)),
     ...planNetworks(projectsOf(examined.candidates), facts).rows,
     ...[...data.remarks, ...software.remarks].map(rowOfRemark),
   ];
@@ -158,6 +163,7 @@ export async function planArrival(
     volumes,
     images,
     managers,
+    containers,
   };
 }
 

@@ -12,6 +12,7 @@ import { isManager } from "../plan/roles.js";
 import { beginStep, type Session } from "../session.js";
 import { recordBaseline } from "../verify/index.js";
 import { type Candidate, deployableOf } from "./examine.js";
+import { footprintOf } from "./footprints.js";
 import type { ArrivalPlan } from "./plan.js";
 import { createTwins } from "./self-removing.js";
 import { reliesOnAutomaticSocket } from "./socket-access.js";
@@ -21,12 +22,16 @@ export type EarlyPlans = Map<string, PlannedUp>;
 
 /** Returns the record of a planned move, and writes the files that it refers to. */
 export async function newArrival(
-  { api, environment }: Session,
+  { api, docker, environment }: Session,
   plan: ArrivalPlan,
 ): Promise<Arrival> {
   const projects: MovedProject[] = [];
-  for (const { moved, definition } of plan.candidates)
-    projects.push({ ...moved, ...(await storeFiles(migrateDirectory(environment), definition)) });
+  for (const { moved, definition, pairs } of plan.candidates) {
+    const files = await storeFiles(migrateDirectory(environment), definition);
+    const containers = pairs.map(({ container }) => container);
+    const footprint = await footprintOf(docker, containers, plan.containers);
+    projects.push({ ...moved, ...files, footprint });
+  }
 
   for (const project of projects) project.identities = plan.identities.get(project.name) ?? {};
 

@@ -7,7 +7,7 @@ import { resumeArrival, undoArrival } from "./run.js";
 
 // The switches need a cluster. These tests cover what follows them.
 vi.mock("../boot-routes.js", () => ({ reserveAtBoot: async () => {} }));
-vi.mock("./switch.js", () => ({ restartedContainers: () => [], switchToFlotilla: () => {} }));
+vi.mock("./switch.js", () => ({ switchToFlotilla: () => {} }));
 vi.mock("../to-docker/switch.js", async (original) => ({
   ...(await original()),
   switchToDocker: () => {},

@@ -1,11 +1,9 @@
-import { CliError } from "../../errors.js";
 import { quoted } from "../../local-process/own-program.js";
 import { reserveAtBoot } from "../boot-routes.js";
 import { signatureOf } from "../cluster/projects.js";
 import { VolumeTransfer } from "../data/index.js";
 import type { ComposeCommand } from "../docker/compose-command.js";
-import { nameOf } from "../docker/labels.js";
-import { containersOfProjects, retire } from "../docker/lifecycle.js";
+import { containersOfProjects } from "../docker/lifecycle.js";
 import { failureLines } from "../failure.js";
 import { addBlocks } from "../guard/blocks.js";
 import {
@@ -20,10 +18,12 @@ import {
 } from "../journal/records.js";
 import { outlastTerminal, type Session } from "../session.js";
 import { resumeDeparture } from "../to-docker/run.js";
+import { findIntruders } from "./intruders.js";
 import type { ArrivalPlan } from "./plan.js";
 import { type EarlyPlans, newArrival, prepareArrival } from "./prepare.js";
+import { endSecondWriters, settleIntruders, withoutSecondWriters } from "./second-writers.js";
 import { removeUnusedTwins, settleSelfRemoving } from "./self-removing.js";
-import { restartedContainers, switchToFlotilla } from "./switch.js";
+import { switchToFlotilla } from "./switch.js";
 import { requireWayBack } from "./way-back.js";
 
 /** Carries out a plan. If the switch fails, the projects return to Docker. */
@@ -34,22 +34,10 @@ export async function runArrival(session: Session, plan: ArrivalPlan): Promise<v
 
 /** Continues a switch that was interrupted. */
 export async function resumeArrival(session: Session, move: Arrival): Promise<void> {
-  const restarted = await restartedContainers(session, move);
-  const names = restarted.map(nameOf).join(" ");
-  if (restarted.length > 0 && hasReached(move, "start")) {
-    if (restarted.some(({ State }) => State.Running)) {
-      throw new CliError(
-        `cannot continue: Flotilla has the data, but Docker has started ${names}`,
-        {
-          hint: `run docker stop ${names}; what they have written to volumes stays in Docker`,
-        },
-      );
-    }
-    session.context.warn(
-      `warning: Docker has run ${names} since the copy; what they wrote to volumes stays in Docker`,
-    );
-    await retire(session, restarted);
-  } else if (restarted.length > 0) move.id = newMoveId();
+  const intruders = await findIntruders(session.docker, move);
+  if (intruders.length > 0 && hasReached(move, "start"))
+    await settleIntruders(session, move, intruders);
+  else if (intruders.length > 0) move.id = newMoveId();
 
   await complete(session, move, async () => new Map());
 }
@@ -70,6 +58,7 @@ export async function undoArrival(
   move: Arrival,
   failure?: readonly string[],
 ): Promise<void> {
+  if (hasReached(move, "start")) await endSecondWriters(session, move, failure);
   await requireWayBack(session, move, failure);
   await settleSelfRemoving(session, move);
   // The networks of earlier moves stay in Flotilla.
@@ -103,7 +92,7 @@ export async function undoArrival(
     direction: "to-docker",
     step: "stop-flotilla",
     id: newMoveId(),
-    projects,
+    projects: await withoutSecondWriters(session, move, projects),
     volumes: hasReached(move, "start") ? move.volumes : [],
     kept: [],
     undoes: { hasCreated: move.hasCreated, managers, ...(failure && { failure }) },

@@ -51,6 +51,19 @@ it("leaves a container running that the undone move has not touched", async () =
   expect(ids()).toEqual(["once"]);
 });
 
+it("undoes a move during which another container has taken the name", async () => {
+  const { engine, session, move, ids } = createMove();
+  await createTwins(session, move);
+  engine.containers[0] = dockerContainer("once", { Id: "new" });
+  session.docker.container = async (key) =>
+    engine.containers.find(({ Id, Name }) => Id === key || Name === `/${key}`);
+  move.projects[0].adopted.id = "gone";
+  engine.refused = /rename/;
+  await expect(replaceSelfRemoving(session, move)).rejects.toThrow("something has started once");
+  await settleSelfRemoving(session, move);
+  expect(ids()).toEqual(["new", "twin"]);
+});
+
 it("keeps the twin of a container that Docker may still be stopping", async () => {
   const { engine, session, project, move, ids } = createMove();
   engine.refused = /stop/;

@@ -8,9 +8,11 @@ import type { DockerContainer } from "../docker/types.js";
 import type { Arrival, MovedProject } from "../journal/records.js";
 import { isAnonymous } from "../plan/as-run/container-mounts.js";
 import type { Session } from "../session.js";
+import { INTRUDER_HINT } from "./intruders.js";
 
 const REMOVAL_MS = 120_000;
 const POLL_MS = 50;
+const NAME_TAKEN = "name-taken";
 
 /** Throws for such a container if Docker could not create its twin. */
 export async function requireTwinImage(
@@ -49,7 +51,8 @@ export async function settleSelfRemoving(session: Session, move: Arrival): Promi
     const { adopted } = project;
     if (adopted?.twinName === undefined) continue;
     const isIntact = !adopted.isStopping && (await session.docker.container(adopted.id));
-    if (!isIntact) await replace(session, project);
+    // If another container has taken the name, the twin keeps its own.
+    if (!isIntact) await replace(session, project).catch(ifNameTaken);
   }
 }
 
@@ -81,7 +84,25 @@ async function replace({ docker, journal }: Session, project: MovedProject): Pro
   for (const record of [project, ...recorded]) succeed(record, twin.Id);
   docker.adopted.set(twin.Id, project.name);
   await journal.save();
-  await docker.call("POST", `/containers/${twin.Id}/rename`, { query: { name } });
+  await rename(docker, twin.Id, name);
+}
+
+async function rename(docker: DockerClient, id: string, name: string): Promise<void> {
+  try {
+    await docker.call("POST", `/containers/${id}/rename`, { query: { name } });
+  } catch (cause) {
+    const holder = await docker.container(name);
+    if (holder === undefined || nameOf(holder) !== name) throw cause;
+    throw new CliError(`something has started ${name} during the move`, {
+      code: NAME_TAKEN,
+      hint: INTRUDER_HINT,
+      cause,
+    });
+  }
+}
+
+function ifNameTaken(error: unknown): void {
+  if (!(error instanceof CliError && error.code === NAME_TAKEN)) throw error;
 }
 
 function succeed(project: MovedProject, id: string): void {

@@ -5,6 +5,8 @@
  * 2. The guard keeps others from starting them. The data is copied, and Flotilla's containers are
  *    created but not started.
  * 3. The journal records the step `start`. Before it, Docker has the present data; after it, Flotilla.
+ *
+ * It looks for intruders before the stop, before the start, and until the end of the verification.
  */
 import { CliError } from "../../errors.js";
 import { allSettled, bothSettled, forProjects } from "../all-settled.js";
@@ -32,6 +34,7 @@ import { isManager } from "../plan/roles.js";
 import { beginStep, type Session } from "../session.js";
 import { differingAddresses, verifyMove } from "../verify/index.js";
 import { deployableOf } from "./examine.js";
+import { findIntruders, findOutsiders, refuseIntruders } from "./intruders.js";
 import type { EarlyPlans } from "./prepare.js";
 import { replaceSelfRemoving } from "./self-removing.js";
 import { withSocketAccess } from "./socket-access.js";
@@ -43,7 +46,10 @@ export async function switchToFlotilla(
   transfer: VolumeTransfer,
   plans: EarlyPlans,
 ): Promise<void> {
-  const { api, context } = session;
+  const { api, context, docker } = session;
+  const requireNoIntruder = async (): Promise<void> =>
+    refuseIntruders(await findIntruders(docker, move));
+
   if (!hasReached(move, "start")) {
     await stopDocker(session, move);
 
@@ -60,11 +66,7 @@ export async function switchToFlotilla(
 
     await beginStep(session, move, "create", "Creating Flotilla's containers");
     await createProjects(session, move, plans);
-    const restarted = await restartedContainers(session, move);
-    if (restarted.length > 0)
-      throw new CliError(
-        `something has started ${restarted.map(nameOf).join(", ")} during the move`,
-      );
+    await requireNoIntruder();
   }
 
   await beginStep(session, move, "start", "Starting the projects");
@@ -75,23 +77,12 @@ export async function switchToFlotilla(
 
   await beginStep(session, move, "verify", "Comparing the services with the record");
   const images = move.projects.flatMap((project) => project.images);
-  const details = move.baseline
-    ? await verifyMove(session, move.baseline, { images, volumes: move.volumes })
-    : [];
+  const options = { images, volumes: move.volumes, beforeRound: requireNoIntruder };
+  const details = move.baseline ? await verifyMove(session, move.baseline, options) : [];
   details.push(...(await differingAddresses(api, move.projects)));
+  await requireNoIntruder();
   if (details.length > 0)
     throw new CliError("the services differ from what Docker ran", { details });
-}
-
-/** Returns the projects' containers that Docker has started or created since the move stopped them. */
-export async function restartedContainers(
-  { docker }: Session,
-  { projects, lastStarts }: Arrival,
-): Promise<DockerContainer[]> {
-  const containers = await containersOfProjects(docker, projects);
-  return containers.filter(
-    ({ Id, State }) => State.Running || State.StartedAt !== lastStarts?.[Id],
-  );
 }
 
 async function stopDocker(session: Session, move: Arrival): Promise<void> {
@@ -101,8 +92,10 @@ async function stopDocker(session: Session, move: Arrival): Promise<void> {
   } = session;
   const isResumed = isSwitching(move);
   const containers = await plannedContainers(session, move);
+  move.exclusiveSince = new Date().toISOString();
   if (!isResumed) {
     refuseChangedStates(move, containers);
+    refuseIntruders(await findOutsiders(docker, move));
     const names = move.networks.map(({ network }) => network.Name);
     const others = state.projects.filter(
       ({ name }) => !move.projects.some((one) => one.name === name),

@@ -45,7 +45,7 @@ export async function guardRows(
     const exposed = own.filter((container) => escapesBlocks(container, blocked)).map(nameOf);
     if (exposed.length === 0) continue;
     const text = `no moved network blocks ${someOf(exposed)}, so docker run or another Compose, as in a user's ~/.docker or a container, can create a second one`;
-    rows.push(note(name, text, "flotilla doctor reports a second container of Compose"));
+    rows.push(note(name, text, "flotilla doctor reports a second container"));
   }
 
   return [...rows, ...(await hostJobRows({ projects, containers: all, dockerRoot }))];

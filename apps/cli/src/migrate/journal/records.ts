@@ -2,6 +2,7 @@
 import type { PostDockerSocketGrant } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { Remembered } from "@flotilla/deploy/internal";
+import type { Footprint } from "@flotilla/internal/docker-guard";
 import type { VolumeMove } from "../data/index.js";
 import type { DockerContainer, RestartPolicy } from "../docker/types.js";
 import type { MovedImage } from "../images/index.js";
@@ -81,6 +82,8 @@ export interface MovedProject {
     /** The move has begun to stop the container with `--rm`. */
     readonly isStopping?: boolean;
   };
+  /** Release 0.6.0 recorded none. The daemon reads it too. */
+  footprint?: Footprint;
   /** The units to start. */
   readonly running: readonly string[];
   /** The units of the jobs that have done their work. */
@@ -147,6 +150,8 @@ export interface Arrival extends MoveBase {
   hasCreated: boolean;
   /** The last start of each stopped container, by its ID. */
   lastStarts?: Readonly<Record<string, string>>;
+  /** The time, in ISO format, since which no other container may have run in a project's footprint. */
+  exclusiveSince?: string;
 }
 
 /** A move to Docker that is in progress. */

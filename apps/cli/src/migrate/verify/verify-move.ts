@@ -18,6 +18,8 @@ interface VerifyOptions {
   readonly volumes: readonly VolumeMove[];
   /** The time that services have to become as they were. */
   readonly timeoutMs?: number | undefined;
+  /** Called before each round of checks. It throws to end the verification at once. */
+  readonly beforeRound?: () => Promise<void>;
 }
 
 /** Returns a difference from the baseline, if there is one now. */
@@ -44,6 +46,7 @@ export function verifyMove(
   const failing = new Map<Check, string>();
   async function untilPassed(checks: readonly Check[]): Promise<void> {
     for (let pending = checks; ; pending = [...failing.keys()]) {
+      await options.beforeRound?.();
       await concurrently(pending, async (check) => {
         const problem = await check();
         if (problem === undefined) failing.delete(check);
