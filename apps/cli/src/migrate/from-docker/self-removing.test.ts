@@ -57,7 +57,7 @@ it("undoes a move during which another container has taken the name", async () =
   engine.containers[0] = dockerContainer("once", { Id: "new" });
   session.docker.container = async (key) =>
     engine.containers.find(({ Id, Name }) => Id === key || Name === `/${key}`);
-  move.projects[0].adopted.id = "gone";
+  Object.assign(move.projects[0].adopted, { id: "gone", isStopping: true });
   engine.refused = /rename/;
   await expect(replaceSelfRemoving(session, move)).rejects.toThrow("something has started once");
   await settleSelfRemoving(session, move);
