@@ -77,8 +77,8 @@ export async function guardFindings(context: FeatureContext): Promise<KnownFindi
 export async function movedButInDocker(): Promise<DockerContainer[]> {
   const journal = await readJournal();
   if (journal === undefined || journal.move) return [];
-  const moved = journal.projects.map(({ name }) => name);
-  return (await runningInDocker()).filter(({ project }) => moved.includes(project));
+  const containers = await runningInDocker();
+  return containers.filter(({ project }) => journal.projects.some(({ name }) => name === project));
 }
 
 /** Returns the footprints of the projects that have moved from this machine's Docker, by project. */
