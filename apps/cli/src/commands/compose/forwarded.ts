@@ -18,7 +18,7 @@ export async function allServices({ context }: Invocation, project: string): Pro
 
 /**
  * Returns the deployed services that Docker's `down` would remove, or undefined if it would remove all.
- * It keeps those of inactive profiles, and orphans unless it is told to remove them.
+ * It keeps those of inactive profiles, and orphans unless it has `--remove-orphans`.
  */
 export async function removedByDocker(
   invocation: Invocation,

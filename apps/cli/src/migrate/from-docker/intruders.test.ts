@@ -39,7 +39,9 @@ async function createMove(step) {
     name: "shop",
     containers: [{ id: db.Id, wasRunning: true }],
     footprint: await footprintOf(docker, [db], all),
-    ...{ images: [], definedNetworks: [], externalNetworks: [] },
+    images: [],
+    definedNetworks: [],
+    externalNetworks: [],
   };
   const move = {
     direction: "from-docker",
@@ -47,7 +49,10 @@ async function createMove(step) {
     projects: [project],
     lastStarts: { [db.Id]: BEFORE },
     exclusiveSince: STOP,
-    ...{ networks: [], volumes: [], managers: [], kept: [] },
+    networks: [],
+    volumes: [],
+    managers: [],
+    kept: [],
   };
   const journal = { state: { projects: [] }, save() {}, releaseSpace() {}, endMove: vi.fn() };
   const session = { docker, journal, context: { warn: vi.fn() }, compose: {}, say() {} };
