@@ -77,8 +77,21 @@ export async function guardFindings(context: FeatureContext): Promise<KnownFindi
 export async function movedButInDocker(): Promise<DockerContainer[]> {
   const journal = await readJournal();
   if (journal === undefined || journal.move) return [];
-  const containers = await runningInDocker();
-  return containers.filter(({ project }) => journal.projects.some(({ name }) => name === project));
+  return twinsAmong(await runningInDocker(), journal.projects);
+}
+
+/** Returns the twins of moved containers, each with its project. One of `docker run` has only its name. */
+export function twinsAmong(
+  containers: readonly DockerContainer[],
+  moved: readonly Pick<Journal["projects"][number], "name" | "footprint">[],
+): DockerContainer[] {
+  return containers.flatMap((container) => {
+    const project = moved.find(
+      ({ name, footprint }) =>
+        name === container.project || footprint?.names.includes(container.name),
+    );
+    return project === undefined ? [] : { ...container, project: project.name };
+  });
 }
 
 /** Returns the footprints of the projects that have moved from this machine's Docker, by project. */
