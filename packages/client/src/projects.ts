@@ -25,9 +25,11 @@ export class ProjectClient {
     this.connection = connection;
   }
 
-  /** Lists the projects. */
-  list(options: CallOptions = {}): Promise<ProjectInfo[]> {
-    return call(this.connection, "GET /flotilla/v1/projects", options);
+  /** Lists the projects of Compose files and, with `folders`, those of folders of units. */
+  list(options: CallOptions & { readonly folders?: boolean } = {}): Promise<ProjectInfo[]> {
+    const { folders, ...rest } = options;
+    const input = { ...rest, query: { ...(folders && { folders }) } };
+    return call(this.connection, "GET /flotilla/v1/projects", input);
   }
 
   /** Returns a project and the resources that it owns. */

@@ -59,6 +59,8 @@ export const CAPABILITIES = {
   "docker-volumes": "nothing",
   /** Can ask its Docker which paths its containers write to. */
   "docker-writers": "nothing",
+  /** As a manager, treats a folder of units as a project, and deploys it. */
+  "folder-projects": "nothing",
   /** Has cgroup v2, whose freezer pauses containers. */
   freezer: "nothing",
   /** Accepts a service's declared `HostConfig` in a deployment. */

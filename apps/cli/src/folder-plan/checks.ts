@@ -57,19 +57,21 @@ export async function refuseTakenNames(
   namesakes: Deployed,
 ): Promise<void> {
   const projects = await api.projects.list();
-  if (projects.some((project) => project.name === name)) {
+  // A first deployment that fails early leaves an empty project.
+  const inUse = projects.filter(({ revision, services }) => revision || services.length > 0);
+  if (inUse.some((project) => project.name === name)) {
     throw new CliError(`cannot use ${directory}: a Compose project is also named ${name}`, {
       code: "unit-differs",
       hint: "rename the directory",
     });
   }
   for (const unit of namesakes.values()) {
-    const owner = unit.compose?.project ?? folderOf(unit);
+    const owner = folderOf(unit) ?? unit.compose?.project;
     if (owner === undefined) {
       refuseUnrelatedUnit(directory, unit);
       continue;
     }
-    const kind = unit.compose ? "project" : "folder";
+    const kind = folderOf(unit) ? "folder" : "project";
     throw new CliError(`cannot use ${directory}: ${unit.name} belongs to the ${kind} ${owner}`, {
       code: "unit-differs",
       hint: `rename its file, or run flotilla destroy ${unit.pod ?? unit.name} first`,

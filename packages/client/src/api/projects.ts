@@ -59,6 +59,8 @@ export interface ProjectInfo {
   readonly limits: ProjectLimits;
   /** Present if it is a copy of another project. */
   readonly copy?: CopyInfo;
+  /** It was deployed from a folder of units. Each unit is one of its services. */
+  readonly isFolder?: boolean;
   /** Absent if the client that deployed it sent no source. */
   readonly source?: SourceInfo;
 }
@@ -236,8 +238,12 @@ export interface ProjectCheck {
 
 /** Routes for projects. */
 export interface ProjectRoutes {
-  /** Lists the projects, sorted by name. */
-  "GET /flotilla/v1/projects": { role: "read"; gives: ProjectInfo[] };
+  /** Lists the projects, sorted by name. Folders of units are among them only with `folders`. */
+  "GET /flotilla/v1/projects": {
+    role: "read";
+    query: { readonly folders?: boolean };
+    gives: ProjectInfo[];
+  };
   /** Returns a project and the resources that it owns. */
   "GET /flotilla/v1/projects/:name": { role: "read"; gives: ProjectDetail };
   /** Creates a project, unless it exists. */

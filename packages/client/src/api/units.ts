@@ -58,7 +58,7 @@ export interface UnitInfo {
   readonly finishedAt?: number;
   /** A Compose container that is no job has exited successfully, and does not fail over. */
   readonly exited?: boolean;
-  /** The Compose project and service that the unit belongs to. */
+  /** The project and service that the unit belongs to. With `folder`, the service is the unit itself. */
   readonly compose?: { readonly project: string; readonly service: string };
   /** The name of the folder that it was started from. Absent on older nodes. */
   readonly folder?: string;

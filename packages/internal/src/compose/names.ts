@@ -33,6 +33,16 @@ export function serviceOfUnitName(project: string, unit: string): string {
   return withoutUnitPrefix(project, unit).replace(/(@.*)?\.service$/, "");
 }
 
+/** Returns the service that a folder's unit is in its project, such as `web`, `web@1` or `dump.timer`. */
+export function serviceOfFolderUnit(unit: string): string {
+  return unit.replace(/\.service$/, "");
+}
+
+/** Tells whether a unit is the timer of a scheduled service. A folder's timer is a service itself. */
+export function isSchedule(unit: string, service: string | undefined): boolean {
+  return unit.endsWith(".timer") && unit !== service;
+}
+
 /** Returns the start of the names of a project's secrets and config files. */
 export function storedFilePrefix(project: string): string {
   return `compose.${project}.`;

@@ -24,7 +24,7 @@ export async function recoverEarlierRuns(
     // The status of an adopted unit is more exact.
     if (launch === undefined || supervisor.content(unit) !== undefined) continue;
     const file = parseUnit(unit, saved.units.get(unit)?.value.content ?? "");
-    if (!file.compose && !file.isOneOff) continue;
+    if (!file.isComposeService && !file.isOneOff) continue;
     const messages: string[] = [];
     for await (const { source, message } of supervisor.journal(unit, { lines: JOURNAL_LINES })) {
       messages.push(source === "supervisor" ? message : "");

@@ -135,7 +135,7 @@ export class RunRecorder implements Disposable {
     const file = launch === undefined ? undefined : parsed(name);
     if (launch === undefined || file === undefined) return;
     const isTimed = this.#isTimed(name, launch);
-    if (!isTimed && !file.compose && !file.isOneOff) return;
+    if (!isTimed && !file.isComposeService && !file.isOneOff) return;
     const exit = isTimed ? this.#timedExit(status, file) : this.#containerExit(status, file);
     const known = this.recordOf(name, launch);
     // Most starts need no record. One that repeats a launch replaces its exit: `flotilla restart` does.
@@ -145,7 +145,7 @@ export class RunRecorder implements Disposable {
   }
 
   #containerExit(status: UnitStatus, file: ParsedUnit | undefined): Exit | undefined {
-    const isRecorded = file?.model?.container && (file.compose || file.isOneOff);
+    const isRecorded = file?.model?.container && (file.isComposeService || file.isOneOff);
     return isRecorded ? this.#exitIn(status, file) : undefined;
   }
 

@@ -64,7 +64,7 @@ export class ExitController implements Controller {
     if (!state || !known || !file || launch === undefined) return undefined;
     const parsed = models.get(name, file);
     const isTimed = timedRunOf(view, name) !== undefined;
-    if (!isTimed && !parsed.compose && !parsed.isOneOff) return undefined;
+    if (!isTimed && !parsed.isComposeService && !parsed.isOneOff) return undefined;
     const { exited: _exited, lastRun: _lastRun, ...rest } = known;
     const lastRun = isTimed
       ? timedRun(state, launch, known.lastRun)
@@ -120,9 +120,9 @@ function timedRun(state: StateRecord, launch: string, known: Run | undefined): R
 }
 
 /** Tells whether a unit is a Compose container that may exit, and is neither a job nor in a pod. */
-function isPlain({ compose, model }: ParsedUnit): boolean {
+function isPlain({ isComposeService, model }: ParsedUnit): boolean {
   const { container, service } = model ?? {};
-  if (compose === undefined || container === undefined || container.pod) return false;
+  if (!isComposeService || container === undefined || container.pod) return false;
   return service?.type !== "oneshot" && service?.restart !== "always";
 }
 

@@ -93,8 +93,8 @@ export function recordEnd(
 /** The ends of Compose containers are always recorded, and any write to a pod is a request to start it. */
 function mayBeTimed(unit: string, { view, models }: JobContext): boolean {
   const file = view.units.get(unit)?.value;
-  const { compose, isOneOff, model } = (file && models.get(unit, file)) ?? {};
-  return !compose && !isOneOff && !model?.pod && !model?.container?.pod;
+  const { isComposeService, isOneOff, model } = (file && models.get(unit, file)) ?? {};
+  return !isComposeService && !isOneOff && !model?.pod && !model?.container?.pod;
 }
 
 function putDesired(

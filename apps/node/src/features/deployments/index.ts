@@ -49,10 +49,10 @@ import { workingGroups } from "./rollback/working-groups.js";
 import { deploymentRoutes } from "./routes.js";
 import { Sweep } from "./sweep/sweep.js";
 
+export { isJob } from "./plan/is-job.js";
 export { templateOf } from "./plan/names.js";
 export type { ProjectUnit } from "./plan/project-reader.js";
 export { updateStopOf } from "./plan/update-stop.js";
-export { isJob } from "./plan/wanted.js";
 export { groupsOf, type Member, membersOf } from "./update/members.js";
 export { servicesToUpdate } from "./update/services.js";
 export { type TagUsers, tagUsersOf } from "./update/tag-users.js";
@@ -230,6 +230,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
           "project-copies",
           "selection",
           "sources",
+          "folder-projects",
           "shared-data",
           "declarations",
         ],

@@ -59,19 +59,24 @@ export function usageByResource({ view, models, ownership }: AdoptionSource): Ma
 }
 
 /**
- * Finds the projects and owners that follow from the [X-Compose] sections of units, for deployments
- * that did not announce themselves. A unit does not say which of its resources are external, so a
- * project gets only names in its name space that no project with a longer name could have made.
+ * Finds the projects and owners that follow from the files of units, for deployments that did not
+ * announce themselves. A unit does not say which of its resources are external, so a project gets only
+ * names in its name space that no project with a longer name could have made. A folder has no name
+ * space, and gets the volumes that it alone mounts. It is left out unless `adoptsFolders`.
  */
-export function planAdoption(source: AdoptionSource): {
+export function planAdoption(
+  source: AdoptionSource,
+  adoptsFolders = true,
+): {
   readonly projects: readonly string[];
   readonly assignments: readonly Assignment[];
 } {
   const { view, ownership } = source;
   const usage = usageByResource(source);
-  const deployed = [...usage.values()].flatMap(({ kind, users }) =>
-    kind === "unit" ? [...users] : [],
-  );
+  const folders = foldersOf(source);
+  const deployed = [...usage.values()]
+    .flatMap(({ kind, users }) => (kind === "unit" ? [...users] : []))
+    .filter((project) => adoptsFolders || !folders.has(project));
   const known = [...new Set([...deployed, ...view.records.project.keys()])].filter(isProjectName);
   known.sort((a, b) => b.length - a.length);
   const assignments: Assignment[] = [];
@@ -83,7 +88,9 @@ export function planAdoption(source: AdoptionSource): {
   for (const { kind, name, users, trusted } of usage.values()) {
     const owner = ownership.ownerOf(kind, name);
     const [only = ""] = users.size === 1 ? users : [];
-    if (kind === "unit") {
+    if (folders.has(only)) {
+      if (kind === "volume" && owner === undefined && known.includes(only)) adopt(only, kind, name);
+    } else if (kind === "unit") {
       if (owner === only || !isProjectName(only) || !inNamespace(only, kind, name)) continue;
       assignments.push({ project: only, kind, name, isNew: owner !== undefined });
     } else if (owner === undefined && kind === "host") {
@@ -100,6 +107,12 @@ export function planAdoption(source: AdoptionSource): {
     adopt(project, kind, name);
   }
   return { projects: known.filter((name) => !view.records.project.has(name)), assignments };
+}
+
+function foldersOf({ view, models }: AdoptionSource): Set<string> {
+  return new Set(
+    [...view.units].flatMap(([name, { value }]) => models.get(name, value).folder ?? []),
+  );
 }
 
 /** Returns the secrets, config files and volumes that Compose has generated for a project of this name. */

@@ -11,7 +11,7 @@ import { sendJson } from "../../api/http-errors.js";
 import { flagOption, numberOption } from "../../api/query.js";
 import { type Call, type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
-import { storedDeclaration } from "./declaration/read.js";
+import { isFolderProject, storedDeclaration } from "./declaration/read.js";
 import { GRANT_KINDS } from "./grants.js";
 import { unknownProject } from "./project-writer.js";
 import { isProjectName } from "./records.js";
@@ -53,13 +53,13 @@ const MANAGER = { manager: true };
 
 /** Adds the routes of projects and their revisions. */
 export function projectRoutes(router: Router, options: RoutesOptions): void {
-  const { view, writer, revisions } = options;
-  const list = (): ProjectInfo[] => {
-    const services = servicesByProject(options);
-    return [...view.records.project.keys()].sort().map((name) => info(name, services, options));
-  };
+  const { writer, revisions } = options;
   router
-    .on("GET /flotilla/v1/projects", ({ response }) => sendJson(response, 200, list()), MANAGER)
+    .on(
+      "GET /flotilla/v1/projects",
+      ({ response, query }) => sendJson(response, 200, list(flagOption(query, "folders"), options)),
+      MANAGER,
+    )
     .on(
       "GET /flotilla/v1/projects/:name",
       (call) => sendJson(call.response, 200, detail(nameOf(call), options)),
@@ -134,6 +134,15 @@ export function nameOf({ parameters: { name = "" } }: Pick<Call, "parameters">):
   });
 }
 
+/** Lists folders only on request. The CLI of 0.6.0 refuses a folder that has the name of a listed project. */
+function list(withFolders: boolean, options: RoutesOptions): ProjectInfo[] {
+  const services = servicesByProject(options);
+  return [...options.view.records.project.keys()]
+    .sort()
+    .map((name) => info(name, services, options))
+    .filter(({ isFolder }) => withFolders || !isFolder);
+}
+
 function servicesByProject({ view, models }: RoutesOptions): Map<string, Set<string>> {
   const services = new Map<string, Set<string>>();
   for (const [name, { value }] of view.units) {
@@ -156,6 +165,7 @@ function info(
   const { from, allowEgress = false, expiresAt } = ownership.copy(name) ?? {};
   const copy = from && { copy: { from, allowEgress, ...(expiresAt && { expiresAt }) } };
   const source = storedDeclaration(name, options)?.applied.source;
+  const isFolder = isFolderProject(name, options);
   return {
     name,
     createdAt,
@@ -164,6 +174,7 @@ function info(
     grants,
     limits,
     ...copy,
+    ...(isFolder && { isFolder }),
     ...(source && { source: sourceInfoOf(source) }),
   };
 }

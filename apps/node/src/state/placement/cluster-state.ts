@@ -88,7 +88,7 @@ export function jobOf(
   const hasExited = staysFinished(run) || isStoppedAfterExit(view, name);
   const isOver = timer === undefined && !finished && hasExited;
   // With `max_replicas_per_node: 1`, a replica's room is its machine.
-  const excludesSiblings = parsed.compose !== undefined && job.fleet.conflicts.length > 0;
+  const excludesSiblings = parsed.isComposeService === true && job.fleet.conflicts.length > 0;
   const pod = parsed.model.container?.pod?.unit;
   const podFile = pod && view.units.get(pod)?.value;
   const priority = podFile ? models.get(pod, podFile).placement.priority : undefined;

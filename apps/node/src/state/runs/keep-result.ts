@@ -23,8 +23,8 @@ export function keepFinished(source: Source, name: string, content: string): Wri
  * know its results, so no write can keep those for a new file.
  */
 export function isFinishedGlobal(view: ClusterView, name: string, content: string): boolean {
-  const { compose, model } = parseUnit(name, content);
-  if (!compose || !model?.fleet.global) return false;
+  const { isComposeService, model } = parseUnit(name, content);
+  if (!isComposeService || !model?.fleet.global) return false;
 
   const machines = [...(view.states.get(name)?.keys() ?? [])];
   const runs = machines.map((machine) => runOf(view, name, machine));
@@ -35,8 +35,8 @@ export function isFinishedGlobal(view: ClusterView, name: string, content: strin
 /** A new file replaces a pod with all of its containers that are launched. */
 function stopFinishedContainers(source: Source, pod: string, content: string): Write | undefined {
   const { keys, view } = source;
-  const { compose, model } = parseUnit(pod, content);
-  const finished = ((compose && model?.pod?.containers) ?? [])
+  const { isComposeService, model } = parseUnit(pod, content);
+  const finished = (isComposeService ? (model?.pod?.containers ?? []) : [])
     .map((container) => container.model.name.name)
     .filter((name) => isFinished(runOf(view, name)));
   if (finished.length === 0) return undefined;
@@ -61,8 +61,8 @@ function rewriteFinished({ keys, view }: Source, name: string, content: string):
   const hash = unitHash(content);
   const launch = launchOf(view, name, hash);
   if (!unit || !desired || !launch || !(holdsNothing(run) || exit)) return undefined;
-  const { compose, isOneOff } = parseUnit(name, content);
-  if (!compose && !isOneOff) return undefined;
+  const { isComposeService, isOneOff } = parseUnit(name, content);
+  if (!isComposeService && !isOneOff) return undefined;
   const record = {
     ...desired.value,
     ...(run.type === "succeeded" && run.as === "container" && { exited: launch }),

@@ -4,6 +4,7 @@ import {
   importContainerName,
   importOneOff,
   ONE_OFF_LABEL,
+  serviceOfFolderUnit,
   urlOf,
 } from "@flotilla/internal/compose";
 import { type Placement, readPlacement, requestsOf } from "@flotilla/scheduler";
@@ -41,10 +42,12 @@ export interface ParsedUnit {
   readonly composeSection?: ComposeSection;
   /** The `container_name` of its service. */
   readonly containerName?: string;
-  /** The Compose service that the unit is a part of. */
+  /** The project and the service that the unit is a part of. Each unit of a folder is a service of its own. */
   readonly compose?: { readonly project: string; readonly service: string };
-  /** The name of the folder that the unit was started from. */
+  /** The name of the folder that the unit was started from, which is then its project. */
   readonly folder?: string;
+  /** It is a service of a Compose file, so its runs end as under Docker. Other units follow systemd. */
+  readonly isComposeService?: boolean;
   /** It is a container of `flotilla run`, `compose run` or `docker run`. */
   readonly isOneOff?: boolean;
   /** Its facts, unless a program has written the file itself. */
@@ -122,6 +125,8 @@ function parseUncached(name: string, content: string): ParsedUnit {
   const isOneOff = labels !== undefined && (isOfDockerRun || ONE_OFF_LABEL in labels);
   const oneOff = importOneOff(description, content);
   const folder = file.values("X-Folder", "Name").at(-1);
+  const ofComposeFile = project && service ? { project, service } : undefined;
+  const compose = folder ? { project: folder, service: serviceOfFolderUnit(name) } : ofComposeFile;
   const sites = sitesOf(model);
 
   return {
@@ -130,7 +135,8 @@ function parseUncached(name: string, content: string): ParsedUnit {
     health: checks.health,
     diagnostics: [...diagnostics, ...own],
     ...(composeSection && { composeSection }),
-    ...(project && service && { compose: { project, service } }),
+    ...(compose && { compose }),
+    ...(ofComposeFile && { isComposeService: true }),
     ...(containerName && { containerName }),
     ...(folder && { folder }),
     ...(isOneOff && { isOneOff }),

@@ -1,12 +1,12 @@
 /** Fills in the parts of an `up`'s program besides its tasks: the plan that is shown, and the files. */
 import type { PlannedContainer } from "@flotilla/client";
 import { importContainerName } from "@flotilla/internal/compose";
+import { isJob } from "./is-job.js";
 import { generatedNameOf, instanceLike, shortNameOf } from "./names.js";
 import type { ProgramBuilder } from "./program-builder.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { isCompleted, isDown, type ProjectState } from "./project-state.js";
 import { deploysNewVersion, publicAction, type ServiceChange } from "./service-change.js";
-import { isJob } from "./wanted.js";
 
 /** Adds a service's row, the effects on its containers, and its files. `destroyed` units go before it changes. */
 export function describeChange(

@@ -2,9 +2,10 @@ import type { UpRequest } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import { reachOf } from "../../../state/runs/job-inputs.js";
 import { isCompletedJob } from "../../../state/runs/run.js";
+import { isJob } from "./is-job.js";
 import { templateOf } from "./names.js";
 import type { ProjectState } from "./project-state.js";
-import { isJob, type Wanted } from "./wanted.js";
+import type { Wanted } from "./wanted.js";
 
 /**
  * Notes for each job the volumes that it can change, and sets `rerun` if it has completed on other

@@ -17,6 +17,24 @@ export function generatedNameOf(project: string, service: string, unit: string):
   return `${unitPrefix(project)}${shortNameOf(service, unit)}`;
 }
 
+/** The facts of a unit that decide its names in messages. */
+interface Named {
+  readonly name: string;
+  readonly service: string;
+  readonly folder?: string | undefined;
+  readonly containerName?: string | undefined;
+}
+
+/** Returns a unit's name in messages, and its name within the project. A folder's unit has its own in both. */
+export function displayNames(
+  project: string,
+  { name, service, folder, containerName }: Named,
+): { readonly shown: string; readonly shortName: string } {
+  if (folder) return { shown: name, shortName: service };
+  const shown = containerName ?? generatedNameOf(project, service, name);
+  return { shown, shortName: shortNameOf(service, name) };
+}
+
 /** Returns the template of an instance. Any other unit stands for itself. */
 export function templateOf(unit: string): string {
   return unit.replace(/@[^@]*\.service$/, "@.service");
@@ -27,7 +45,7 @@ export function instanceLike(template: string, other: string): string {
   return template.replace("@.", `@${replicaOf(other) ?? ""}.`);
 }
 
-/** Tells whether a unit is the timer of a scheduled service. */
+/** Tells whether a unit is a timer. */
 export function isTimer(unit: string): boolean {
   return unit.endsWith(".timer");
 }

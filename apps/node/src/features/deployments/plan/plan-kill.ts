@@ -1,9 +1,9 @@
 import type { KilledContainer, KillRequest } from "@flotilla/client";
+import { isJob } from "./is-job.js";
 import { templateOf } from "./names.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { isStoppable } from "./project-state.js";
 import { isContainer, isSelected } from "./selection.js";
-import { isJob } from "./wanted.js";
 
 /**
  * Returns the containers that `kill` signals or marks as stopped. As in Docker, SIGKILL also stops

@@ -3,6 +3,7 @@ import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { compareService } from "./compare-service.js";
 import { describeChange, describeRegrouped } from "./describe-change.js";
+import { isJob } from "./is-job.js";
 import { withJobData } from "./job-data.js";
 import { addRemovals, withPodContainers } from "./plan-removal.js";
 import { keepingStopped, refuseLostPodMembers, selectWithPodMembers } from "./pod-members.js";
@@ -24,7 +25,6 @@ import { ServiceTasks } from "./service-tasks.js";
 import { findStranded } from "./stranded.js";
 import {
   dependenciesOf,
-  isJob,
   type Member,
   type RestoredService,
   readWanted,

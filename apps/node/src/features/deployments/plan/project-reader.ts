@@ -4,16 +4,19 @@ import {
   type UnitInfo,
   type UnitRun,
 } from "@flotilla/client";
-import { unitPrefix, withoutUnitPrefix } from "@flotilla/internal/compose";
+import { withoutUnitPrefix } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { UnitReader } from "../../../api/unit-info.js";
 import { UnplacedReasons } from "../../../engine/placement/unplaced-reasons.js";
+import { modelOf } from "../../../state/placement/ties.js";
 import type { StateRecord } from "../../../state/records.js";
 import { isExtraInstance } from "../../../state/rollouts/surge.js";
 import { runOf } from "../../../state/runs/run.js";
+import { groupOf, mayBeUnitOf } from "../../../state/units/project-of-file.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Ownership } from "../../projects/index.js";
-import { generatedNameOf, isTimer, shortNameOf } from "./names.js";
+import { isJob } from "./is-job.js";
+import { displayNames, isTimer } from "./names.js";
 
 /** A unit on one machine. */
 export interface Container {
@@ -27,13 +30,18 @@ export interface Container {
 /** A unit of a project, as the planner sees it. */
 export interface ProjectUnit extends UnitInfo {
   readonly service: string;
+  /** The unit under whose name its file is deployed, such as its template. A pod's container has its own. */
+  readonly group: string;
   /** Its name in messages: Docker Compose's, such as `shop-web-2`. */
   readonly shown: string;
   /** Its name within the project, such as `web-2`. A one-off container's task has it too. */
   readonly shortName: string;
   readonly content: string;
   readonly model: UnitModel | undefined;
-  /** `extra` is the additional replica of a start-first update, and `one-off` comes from `run`. */
+  /**
+   * `container` is any unit that runs, also a folder's process, socket or target. `extra` is the additional
+   * replica of a start-first update, and `one-off` comes from `run`.
+   */
   readonly role: "container" | "template" | "pod" | "timer" | "extra" | "one-off";
   /** One for each machine if it is global, and otherwise exactly one. */
   readonly containers: readonly Container[];
@@ -66,7 +74,10 @@ export class ProjectReader {
   units(project: string, { isLimited = false } = {}): ProjectUnit[] {
     const { view, models, ownership } = this.#options;
     const names = [...view.units].flatMap(([name, { value }]) => {
-      if (!name.startsWith(unitPrefix(project)) && !models.get(name, value).oneOff) return [];
+      const parsed = models.get(name, value);
+      // A folder's units have no owner, and only an unlimited caller can write one.
+      if (parsed.folder) return parsed.folder === project && !isLimited ? name : [];
+      if (!mayBeUnitOf(project, name, parsed) && !parsed.oneOff) return [];
       const owner = ownership.ownerOf("unit", name);
       return owner === project || (owner === undefined && !isLimited) ? name : [];
     });
@@ -101,13 +112,13 @@ export class ProjectReader {
     if (file === undefined || info === undefined) return undefined;
 
     const { model } = models.get(name, file);
-    const unit = { ...info, content: file.content, model };
+    const unit = { ...info, group: groupOf(name, info), content: file.content, model };
     if (info.compose?.project === project) {
       const { service } = info.compose;
       const role = this.#roleOf(name, model);
       const containers = role === "template" ? [] : this.#containersOf(info);
-      const shown = info.containerName ?? generatedNameOf(project, service, name);
-      return { ...unit, service, shown, shortName: shortNameOf(service, name), role, containers };
+      const names = displayNames(project, { ...info, service });
+      return { ...unit, ...names, service, role, containers };
     }
 
     const { oneOff } = info;
@@ -157,6 +168,14 @@ export class ProjectReader {
     const state = view.states.get(name)?.get(machine ?? "")?.value;
     // A unit that moves may still run on its earlier machine.
     const run = runOf(view, name, machine);
-    return { run, status: containerStatus({ ...unit, run }, shown), machine, state };
+    // The cluster records no result for a job that follows another unit, because it runs wherever that does.
+    const isDone = run.type === "succeeded" && run.as === "local" && this.#isFollowingJob(name);
+    const status = isDone ? "completed" : containerStatus({ ...unit, run }, shown);
+    return { run, status, machine, state };
+  }
+
+  #isFollowingJob(name: string): boolean {
+    const model = modelOf(name, this.#options.view, this.#options.models);
+    return model !== undefined && isJob({ model }) && model.fleet.machineOf.length > 0;
   }
 }

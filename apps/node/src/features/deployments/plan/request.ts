@@ -8,10 +8,10 @@ import type {
 } from "@flotilla/client";
 import { isFinished } from "../../../state/runs/run.js";
 import type { TagDigests } from "../../images/index.js";
+import { isJob } from "./is-job.js";
 import { templateOf } from "./names.js";
 import type { ProjectUnit } from "./project-reader.js";
 import type { ProjectState } from "./project-state.js";
-import { isJob } from "./wanted.js";
 
 /** An update, by a client or by the cluster. The API does not accept its additional fields. */
 export interface Update extends UpdateRequest, Pick<UnattendedUp, "isUnattended" | "stopFirst"> {}

@@ -1,11 +1,12 @@
 /** Turns the plan of one service into the steps that change its units. */
 import type { Desired, RolloutRecord } from "../../../state/records.js";
 import { hasProtectedRoute } from "./in-place.js";
+import { isJob } from "./is-job.js";
 import { isTimer } from "./names.js";
 import type { Step } from "./program.js";
 import { isCompleted, isDown, type ProjectState } from "./project-state.js";
 import { deploysNewVersion, type ServiceChange } from "./service-change.js";
-import { isJob, type Wanted } from "./wanted.js";
+import type { Wanted } from "./wanted.js";
 
 type PutStep = Extract<Step, { type: "put" }>;
 

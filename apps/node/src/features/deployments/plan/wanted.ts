@@ -112,11 +112,6 @@ export function dependenciesOf(model: UnitModel, services: readonly Wanted[]): W
   return services.filter(({ members }) => members.some(({ unit }) => needed.includes(unit)));
 }
 
-/** Tells whether a service runs to completion. */
-export function isJob({ model }: Pick<Member, "model">): boolean {
-  return model.service?.type === "oneshot" && model.pod === undefined;
-}
-
 /** Parses a file of a project. Throws NodeError `bad-unit` if it is invalid or not the project's. */
 export function readFile(
   name: string,

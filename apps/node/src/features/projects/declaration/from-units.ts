@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { splitPins } from "@flotilla/client";
 import {
+  isSchedule,
   isSharedUploadVolume,
   isUploadSource,
   projectOfBindVolume,
@@ -50,7 +51,7 @@ export function importServices(
   files: readonly NamedFile[],
   parse: (file: NamedFile) => ParsedUnit = ({ name, content }) => parseUnit(name, content),
 ): ImportedService[] {
-  const timers = files.filter(({ name }) => name.endsWith(".timer"));
+  const timers = files.filter((file) => isSchedule(file.name, parse(file).compose?.service));
   const scheduled = new Set(timers.map((timer) => parse(timer).compose?.service));
   return files
     .filter((file) => !timers.includes(file))
@@ -104,7 +105,7 @@ export function fingerprintKeyOf(project: string): string {
 function importFile(
   project: string,
   { name, content }: NamedFile,
-  { model, compose, containerName }: ParsedUnit,
+  { model, compose, folder, containerName }: ParsedUnit,
 ): ImportedService[] {
   if (model === undefined || compose === undefined) return [];
   const { source, pins } = splitPins(withoutRecreateMark(content));
@@ -116,6 +117,7 @@ function importFile(
   const ofFile = {
     sourceHash,
     storedFiles,
+    ...(folder && { isOfFolder: true }),
     ...(restrictedNetworks.length > 0 && { restrictedNetworks }),
   };
   if (model.pod === undefined) {
@@ -137,7 +139,7 @@ function importContainer(
   containerName: string | undefined,
   identity: Pick<
     ServiceSpec,
-    "service" | "sourceHash" | "storedFiles" | "restrictedNetworks" | "pod"
+    "service" | "isOfFolder" | "sourceHash" | "storedFiles" | "restrictedNetworks" | "pod"
   >,
 ): ImportedService {
   const { ingress = [], waitFor = [] } = model.flotilla;

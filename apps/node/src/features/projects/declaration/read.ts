@@ -41,6 +41,12 @@ export function declarationOf(project: string, source: StateSource): Declaration
   return readNow(project, source).declaration;
 }
 
+/** Tells whether a project was deployed from a folder of units. It stays one while it is down. */
+export function isFolderProject(project: string, source: StateSource): boolean {
+  const { services } = declarationOf(project, source).applied;
+  return services.length > 0 && services.every(({ isOfFolder }) => isOfFolder);
+}
+
 /** Returns the part of a declaration that a revision keeps: the services that have units. */
 export function deployedSpec(project: string, source: StateSource): ProjectSpec {
   const { declaration, deployed } = readNow(project, source);
@@ -114,11 +120,10 @@ function withUnits(project: string, known: Declaration, source: StateSource): Re
   const files = importServices(project, groups, ({ name, content }) =>
     models.get(name, { content, hash: unitHash(content) }),
   );
-  const machines = machinesByUnit(project, groups, view);
-  const placed = withMachines(
-    withDeployed(known, files),
-    (service) => machines.get(deployedUnit(service)) ?? [],
-  );
+  const current = withDeployed(known, files);
+  const declaredUnits = new Set(current.applied.services.map(deployedUnit));
+  const machines = machinesByUnit(project, groups, declaredUnits, view);
+  const placed = withMachines(current, (service) => machines.get(deployedUnit(service)) ?? []);
   const record = ownership.project(project);
   const stored = storedDeclaration(project, source) ?? NOTHING_DECLARED;
   return {
@@ -131,13 +136,15 @@ function withUnits(project: string, known: Declaration, source: StateSource): Re
 function machinesByUnit(
   project: string,
   groups: readonly UnitGroup[],
+  declaredUnits: ReadonlySet<string>,
   view: ClusterView,
 ): Map<string, string[]> {
   const { sticky } = view.records;
   const machines = new Map<string, string[]>();
   for (const [unit, { value }] of sticky) {
-    if (!inNamespace(project, "unit", unit)) continue;
-    const name = parseUnitName(unit).template ?? unit;
+    const isDeclared = declaredUnits.has(unit);
+    if (!isDeclared && !inNamespace(project, "unit", unit)) continue;
+    const name = isDeclared ? unit : (parseUnitName(unit).template ?? unit);
     machines.set(name, [...(machines.get(name) ?? []), value.machine]);
   }
   for (const { name, units } of groups) {

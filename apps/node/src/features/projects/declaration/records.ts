@@ -37,12 +37,13 @@ export interface ProjectSpec {
   readonly source?: SourceRecord;
 }
 
-/** One service of a Compose file. */
+/** One service of a Compose file, or one unit of a folder. */
 export interface ServiceSpec {
   readonly service: string;
   readonly kind: "service" | "job" | "scheduled";
-  /** Its template or global unit. */
+  /** Its template or global unit, or the unit of a folder. */
   readonly unit: string;
+  readonly isOfFolder?: boolean;
   /** The template or global unit of its pod, which is deployed in its place. */
   readonly pod?: string;
   /** Identifies the deployed file without its pins. The services of a pod share it. */
@@ -79,6 +80,8 @@ export interface ServiceSettings {
   /** The services after whose update or restart it is restarted. */
   readonly restartsAfter?: readonly string[];
   readonly onePerMachine?: boolean;
+  /** A deployment loads it without starting it. */
+  readonly onDemand?: boolean;
   readonly backups?: readonly MountBackup[];
   /** A client that writes `auto-update: false` into units has deployed it. Those up to 0.5.0 left that out. */
   readonly isOptOutKnown?: boolean;
@@ -190,6 +193,7 @@ export const ServiceSettingsSchema: v.GenericSchema<ServiceSettings> = fields({
   ),
   restartsAfter: optional(names),
   onePerMachine: optional(v.boolean()),
+  onDemand: optional(v.boolean()),
   isOptOutKnown: optional(v.boolean()),
   backups: optional(
     v.array(
@@ -224,6 +228,7 @@ const service = fields({
   service: v.string(),
   kind: v.picklist(["service", "job", "scheduled"]),
   unit: v.string(),
+  isOfFolder: optional(v.boolean()),
   pod: optional(v.string()),
   sourceHash: v.string(),
   containerName: optional(v.string()),

@@ -1,18 +1,19 @@
 import { type RevisionService, splitPins } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
-import { unitPrefix, withoutRecreateMark } from "@flotilla/internal/compose";
-import { parseUnitName, type UnitModel } from "@flotilla/units";
+import { withoutRecreateMark } from "@flotilla/internal/compose";
+import type { UnitModel } from "@flotilla/units";
 import * as v from "valibot";
 import { fields } from "../../../state/kinds/kind.js";
 import { isExtraInstance } from "../../../state/rollouts/surge.js";
 import { podOf, withContainers } from "../../../state/units/pods.js";
+import { groupOf, mayBeUnitOf } from "../../../state/units/project-of-file.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { FeatureContext } from "../../feature.js";
 import { autoscaleMax } from "../../scaling/index.js";
 import type { Ownership } from "../ownership.js";
 
-/** A template with its instances, a global unit or a timer. */
+/** Units that share one file: a template with its instances, a global unit, a timer, or a folder's unit. */
 export interface UnitGroup {
   readonly name: string;
   readonly service: string;
@@ -43,11 +44,12 @@ export function deployedGroups(project: string, source: StateSource): UnitGroup[
   const { view, models, ownership } = source;
   const members = new Map<string, { service: string; names: string[] }>();
   for (const [name, { value }] of view.units) {
-    if (!name.startsWith(unitPrefix(project)) || podOf(value.content) !== undefined) continue;
-    const { compose } = models.get(name, value);
-    if (compose?.project !== project) continue;
-    if ((ownership.ownerOf("unit", name) ?? project) !== project) continue;
-    const group = parseUnitName(name).template ?? name;
+    const parsed = models.get(name, value);
+    const { compose, folder } = parsed;
+    if (compose?.project !== project || podOf(value.content) !== undefined) continue;
+    if (!mayBeUnitOf(project, name, parsed)) continue;
+    if (!folder && (ownership.ownerOf("unit", name) ?? project) !== project) continue;
+    const group = groupOf(name, parsed);
     const found = members.get(group) ?? { service: compose.service, names: [] };
     members.set(group, found);
     found.names.push(name);

@@ -2,8 +2,9 @@
 import type { UnitModel } from "@flotilla/units";
 import type { Checkpoint } from "../../../data/index.js";
 import { hasFailed, hasWorked, type StoredRevision } from "../../../projects/index.js";
+import { isJob } from "../../plan/is-job.js";
 import type { ProjectState } from "../../plan/project-state.js";
-import { isJob, type Wanted } from "../../plan/wanted.js";
+import type { Wanted } from "../../plan/wanted.js";
 
 const KEPT_BY_DEFAULT = 3;
 
