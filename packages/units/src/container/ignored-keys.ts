@@ -5,7 +5,7 @@ const NO_LABELS = "Remove it: containers get no SELinux label.";
 
 /** Lines that Podman acts on, and whose absence neither widens access nor loses data. */
 const IGNORED: readonly (readonly [line: RegExp, hint: string])[] = [
-  [/^AutoUpdate=/, "Run `flotilla deploy` to roll out a tag that has moved."],
+  [/^AutoUpdate="?local"?$/, "Run `flotilla deploy` to roll out a tag that has moved."],
   [
     /^Log(?:Opt=|Driver=(?!"?(?:journald|passthrough)"?$))/,
     "Remove it: output goes to the unit's journal, unless StandardOutput= names another place.",

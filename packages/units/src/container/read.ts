@@ -43,6 +43,7 @@ export function readContainer(
     image: own.Image ?? "",
     imageDependsOnInstance: dependsOnInstance(name, files, "Image"),
     ...defined("pull", own.Pull),
+    ...defined("autoUpdate", own.AutoUpdate),
     secrets: own.Secret ?? [],
     ...defined("name", own.ContainerName),
     ...defined("pod", readMembership(own, name)),

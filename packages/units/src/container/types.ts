@@ -125,6 +125,8 @@ export interface ContainerSection {
   /** The unit is a template whose Image= contains `%i`, so only its instances name an image. */
   readonly imageDependsOnInstance: boolean;
   readonly pull?: PullPolicy;
+  /** AutoUpdate=. A supervisor does not act on it. */
+  readonly autoUpdate?: "registry" | "local";
   /** Secret=, in order. The options are `type` (`mount` or `env`), `target`, `uid`, `gid` and `mode`. */
   readonly secrets: readonly SecretUse[];
   readonly name?: string;

@@ -1,3 +1,5 @@
+import { parseUnit } from "../../state/units/unit-models.js";
+import type { Member } from "../deployments/index.js";
 import type { Images } from "../images/index.js";
 import type { Watch } from "./watches.js";
 
@@ -11,6 +13,8 @@ export async function hasHealthCheck(
   configOf: Images["configOf"],
   signal: AbortSignal,
 ): Promise<boolean> {
+  if (watchers.some(hasProbes)) return true;
+
   // An empty command turns the image's check off.
   const commands = watchers.map(({ model }) => model.container?.health.command);
   if (commands.some((command) => command?.length)) return true;
@@ -20,4 +24,9 @@ export async function hasHealthCheck(
   const check = config["Healthcheck"] as { readonly Test?: unknown } | null | undefined;
   const [type] = Array.isArray(check?.Test) ? check.Test : [];
   return type === "CMD" || type === "CMD-SHELL";
+}
+
+/** Tells whether a container has a check in [X-Health]. */
+function hasProbes({ model, content }: Member): boolean {
+  return parseUnit(model.name.name, content).health !== undefined;
 }

@@ -9,6 +9,7 @@ import { type Images, imagesFeature } from "../images/index.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
 import { updateAnnouncements } from "./announcements.js";
 import { autoUpdateFindings } from "./findings.js";
+import { warnOfIdleSelection } from "./folders.js";
 import { AUTO_UPDATE_KINDS } from "./records.js";
 import { clusterSetting, settingsRoutes } from "./settings.js";
 import { Updater, type UpdaterOptions } from "./updater.js";
@@ -28,7 +29,7 @@ const IDLE_MS = 10_000;
 /** The number of projects that ask registries and pull at the same time. */
 const CONCURRENT_MAX = 8;
 
-/** Automatic image updates of Compose services. */
+/** Automatic image updates of Compose services and of the containers of folders. */
 export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
   name: "auto-updates",
   kinds: AUTO_UPDATE_KINDS,
@@ -52,7 +53,10 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
     const closing = new AbortController();
     return {
       capabilities: context.member.isWorker ? [] : ["auto-update-settings"],
-      resolver: autoUpdateResolver,
+      resolver: async (request) => {
+        warnOfIdleSelection(request, context.view);
+        return autoUpdateResolver(request);
+      },
       checks: { cluster: () => autoUpdateFindings(context.view) },
       contributions: [ANNOUNCEMENTS.contribute(() => updateAnnouncements(context.view))],
       start({ router, engine, resolvers }) {
@@ -96,11 +100,12 @@ function autoUpdateController(options: UpdaterOptions): Controller {
     async run(leadership) {
       const version = view.versionOf("unit");
       if (version !== asking.version) {
-        const projects = [...view.units].flatMap(
-          ([name, { value }]) =>
-            (value.content.includes("AutoUpdate=") && models.get(name, value).compose?.project) ||
-            [],
-        );
+        const projects = [...view.units].flatMap(([name, { value }]) => {
+          if (!value.content.includes("AutoUpdate=")) return [];
+          // A folder has no schedule of its own.
+          const { compose, isComposeService } = models.get(name, value);
+          return (isComposeService && compose?.project) || [];
+        });
         asking = { version, projects };
       }
       const covered = clusterSetting(view) ? view.records.project.keys() : [];

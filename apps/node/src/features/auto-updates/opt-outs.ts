@@ -2,6 +2,7 @@
 import { parseUnitFile, readComposeSection } from "@flotilla/units";
 import type { Member } from "../deployments/index.js";
 import { type ProjectSpec, settingsOf } from "../projects/index.js";
+import { isOfFolder } from "./folders.js";
 import type { Watch } from "./watches.js";
 
 /** The first value of Format= whose units always show an opt-out. */
@@ -13,7 +14,7 @@ export function hiddenOptOutOf(
   applied: ProjectSpec,
 ): string | undefined {
   if (!isInherited) return undefined;
-  const unknown = users.filter((member) => !isOptOutKnown(member, applied));
+  const unknown = users.filter((member) => !isOfFolder(member) && !isOptOutKnown(member, applied));
   if (unknown.length === 0) return undefined;
 
   const names = unknown.map(({ service }) => service).join(", ");

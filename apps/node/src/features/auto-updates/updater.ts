@@ -20,6 +20,7 @@ import {
 } from "../projects/index.js";
 import { isDue, judge, revisionBefore, type Verdict } from "./decisions.js";
 import { availableNotice, blockedNotice, failedNotice, leaveOutHint } from "./findings.js";
+import { unselectedUsersOf } from "./folders.js";
 import { hasHealthCheck } from "./health-check.js";
 import { earlierFailureOf, obstacleOf } from "./obstacles.js";
 import { hiddenOptOutOf } from "./opt-outs.js";
@@ -142,6 +143,8 @@ export class Updater {
     const report = (reason?: string): Promise<void> =>
       save({ ...checked, notice: availableNotice(this.#project, watch, digest, reason) });
     if (watch.notify) return report();
+    const unselected = unselectedUsersOf(watch.users);
+    if (unselected !== undefined) return report(unselected);
     if (watch.watchers.length === 0) return report(UNCHECKED);
     const hiddenOptOut = hiddenOptOutOf(watch, declarationOf(this.#project, this.#options).applied);
     if (hiddenOptOut !== undefined) return report(hiddenOptOut);

@@ -1,5 +1,4 @@
 import { splitPins } from "@flotilla/client";
-import { tryParseReference } from "@flotilla/image/reference";
 import {
   type AutoUpdate,
   parseUnitFile,
@@ -19,6 +18,8 @@ import {
   tagUsersOf,
 } from "../deployments/index.js";
 import type { StoredRevision, UnitGroup } from "../projects/index.js";
+import { asksForUpdates, isOfFolder } from "./folders.js";
+import { isRegistryTag } from "./registry-tag.js";
 
 /** An image tag of a project that is checked at set times. */
 export interface Watch {
@@ -78,6 +79,7 @@ function watchOf(
 ): Watch | undefined {
   const isInherited = all.every((member) => settingOf(member) === undefined);
   const effectiveSetting = (member: Member): AutoUpdate | undefined => {
+    if (isOfFolder(member)) return asksForUpdates(member.model) ? inherited : undefined;
     if (!isInherited) return settingOf(member);
     return hasOptedOut(member) ? undefined : inherited;
   };
@@ -133,9 +135,4 @@ function settingOf({ content }: Member): AutoUpdate | undefined {
 /** `auto-update: false` becomes an empty value, which earlier releases read as no setting. */
 function hasOptedOut({ content }: Member): boolean {
   return valueIn(content) === "";
-}
-
-function isRegistryTag(image: string): boolean {
-  const { registry, digest, scheme } = tryParseReference(image) ?? {};
-  return registry !== "localhost" && digest === undefined && scheme === undefined;
 }

@@ -94,7 +94,7 @@ describe("other keys of Podman", () => {
   ])("reads %j", expectSame);
 
   it.each([
-    ["AutoUpdate=registry", "3 warning ignored-key"],
+    ["AutoUpdate=local", "3 warning ignored-key"],
     ["Exec=a\nExec=b", "4 warning conflicting-settings"],
     ["ServiceName=other", "3 warning ignored-key"],
     ["PodmanArgs=--log-opt max-size=1m", "3 warning ignored-key"],
