@@ -127,6 +127,8 @@ export const CAPABILITIES = {
   "standby-orphans": "records",
   /** Gives containers access to the cluster's store. */
   store: "units",
+  /** Has /root for `%h`, and pauses the writers of paths that begin with such a specifier. */
+  "system-directories": "nothing",
   /** Verifies the signatures of images. */
   trust: "records",
   /** Was started from a slot, so `flotilla update` can update it. */

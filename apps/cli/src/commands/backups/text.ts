@@ -10,7 +10,8 @@ import { table } from "../../output/table.js";
 import { ago, bytes, longTime } from "../../output/times.js";
 
 const ADVICE =
-  "To avoid a stop, give the volume x-flotilla: { backup: freeze }, snapshots, or a dump command.";
+  "To avoid a stop, give the volume x-flotilla: { backup: freeze }, snapshots, or a dump command.\n" +
+  "In a unit's [X-Flotilla], set VolumePolicy=VOLUME snapshots=yes or backup-command=COMMAND.";
 
 function effectOf({ type, method, units, reason }: BackupItemStatus): string {
   if (type === "cluster") return "the store, the cluster key, and images that no registry has";

@@ -34,7 +34,7 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
   }
   if (settings === undefined) {
     const hint =
-      "run flotilla backup configure REPOSITORY --password-file FILE, or exclude each volume with x-flotilla: { backup: false }";
+      "run flotilla backup configure REPOSITORY --password-file FILE, or exclude each volume with x-flotilla: { backup: false }, or with VolumePolicy=VOLUME backup=none in its unit";
     // Nearly every project has a configuration file in place, of which its user has another copy.
     const hasData = items.some(
       (item) => !(item.isReadOnly && item.users.length > 0 && (item.path || item.isOverride)),

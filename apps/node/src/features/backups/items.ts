@@ -36,6 +36,7 @@ import {
   type Use,
   usesOfUnit,
 } from "../data/index.js";
+import { ownerOfUnit } from "../projects/index.js";
 import { allModels, copyKey, listVolumes } from "../volumes/index.js";
 import type { BackupContext } from "./context.js";
 import { readOnlyPaths } from "./read-only-paths.js";
@@ -125,7 +126,7 @@ export function unplacedPaths(known: Known, machine: string): Item[] {
   const uses = allModels(known)
     .filter(({ name, fleet }) => !fleet.global && !machineOfData(view, name.name))
     .flatMap((model) => {
-      const project = ownership.ownerOf("unit", model.name.name);
+      const project = ownerOfUnit(model.name.name, { view, models, ownership });
       return usesOfUnit({ view, models, ownership }, model, machine, project);
     });
   return survey(known, uses).items.filter(({ type }) => type === "path");

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { VolumeInfo } from "@flotilla/client";
 import { isDataPath, isTemporaryPath } from "../../state/data/local-data.js";
 import { modelOf } from "../../state/placement/ties.js";
-import type { DataEntry } from "../projects/index.js";
+import { type DataEntry, ownerOfUnit } from "../projects/index.js";
 import { listVolumes } from "../volumes/index.js";
 import { type DataRef, machineOfData } from "./map.js";
 import { below, whyNotData } from "./places.js";
@@ -73,7 +73,7 @@ export function splitName(name: string): [whole: string, subpath: string] {
 function volumeEntries(known: Known, volume: VolumeInfo, all: readonly Use[]): Entry[] {
   const { name, id, machine, path, snapshots, anonymous, units, destination = "" } = volume;
   const project = anonymous
-    ? known.ownership.ownerOf("unit", units[0] ?? "")
+    ? ownerOfUnit(units[0] ?? "", known)
     : known.ownership.ownerOf("volume", name);
   const uses = current(all);
   const describe = (own: readonly Use[]): Entry => {

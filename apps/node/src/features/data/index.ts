@@ -47,8 +47,10 @@
  */
 
 import { readFileSync } from "node:fs";
+import { userInfo } from "node:os";
 import { resolve } from "node:path";
 import type { Capability } from "@flotilla/internal";
+import { SYSTEM_HOME } from "../../state/data/system-directories.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
 import { localPathsFeature } from "../local-paths/index.js";
@@ -197,6 +199,7 @@ async function openData(
 
   const capabilities: Capability[] = ["checkpoints", "data-layer", "data-map", "live-capture"];
   if (hasFreezer()) capabilities.push("freezer");
+  if (hasSystemHome()) capabilities.push("system-directories");
 
   return {
     // Services for other features.
@@ -242,6 +245,15 @@ function withFreshPlaces(sessions: Sessions, refresh: () => Promise<void>): Pick
       return sessions.run(operation, ...request);
     },
   };
+}
+
+/** Tells whether `%h` is /root here. A user without an entry in /etc/passwd has no home. */
+function hasSystemHome(): boolean {
+  try {
+    return userInfo().homedir === SYSTEM_HOME;
+  } catch {
+    return false;
+  }
 }
 
 /** Tells whether this machine can freeze containers, which takes root and cgroup v2. */

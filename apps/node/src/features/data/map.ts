@@ -1,6 +1,7 @@
 import { posix } from "node:path";
 import { isWithin } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
+import { sourceOnMachine } from "../../state/data/system-directories.js";
 import { modelOf } from "../../state/placement/ties.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureContext } from "../feature.js";
@@ -28,9 +29,9 @@ export interface DataRef {
 /** A place that a unit has mounted. */
 export interface Mount extends Place {
   readonly unit: string;
-  /** Unknown on a worker, unless the unit is a Compose service. */
+  /** Unknown on a worker, unless the unit's file names it. */
   readonly project: string | undefined;
-  /** The volume or host path, as the unit names it. */
+  /** The volume or host path that the unit names. A directory such as `%h` is expanded. */
   readonly source: string;
   readonly subpath: string | undefined;
   readonly destination: string;
@@ -123,6 +124,7 @@ export class DataMap {
    */
   declaredMounts(model: UnitModel, machine?: string): DeclaredMount[] {
     const { view, models } = this.#known;
+    const home = machine || machineOfData(view, model.name.name);
     const pod = model.container?.pod && modelOf(model.container.pod.unit, view, models);
     const shares = (model.container?.shares ?? []).map(({ name, destination, readOnly }) => ({
       source: shareName(name),
@@ -135,14 +137,13 @@ export class DataMap {
         name === undefined ? [] : { source: name, subpath, destination, writable: !readOnly },
       ),
       ...(section?.binds ?? []).map(({ source, destination, readOnly }) => ({
-        source,
+        source: sourceOnMachine(view, home, source),
         subpath: undefined,
         destination,
         writable: !readOnly,
       })),
     ]);
 
-    const home = machine || machineOfData(view, model.name.name);
     const overrides = overridesOfUnit(this.#known, model, home).map((override) => ({
       source: override.source,
       subpath: undefined,

@@ -1,6 +1,7 @@
 import { posix } from "node:path";
 import { isUploadSource, withoutUnitPrefix } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
+import { sourceOnMachine } from "../../state/data/system-directories.js";
 import type { FeatureContext } from "../feature.js";
 import {
   backupOfMount,
@@ -145,9 +146,10 @@ function usesOfDatum({ view }: Known, project: string, datum: ProjectDatum): Use
     case "path": {
       const machines = source.machines.filter((id) => !view.records.member.get(id)?.value.removed);
       // Only a path that was written has machines.
-      return usesOfPath(
-        name,
-        machines.map((machine) => ({ ...use, machine, writable: writable || isRetired })),
+      return machines.flatMap((machine) =>
+        usesOfPath(sourceOnMachine(view, machine, name), [
+          { ...use, machine, writable: writable || isRetired },
+        ]),
       );
     }
     case "upload":

@@ -123,8 +123,10 @@ function isOpen(namesake: Network | undefined): boolean {
 }
 
 function deployedProjects({ view, models }: FeatureContext): Set<string | undefined> {
-  const units = [...view.units];
-  return new Set(units.map(([name, unit]) => models.get(name, unit.value).compose?.project));
+  const units = [...view.units].map(([name, unit]) => models.get(name, unit.value));
+  // A folder of the same name has not moved from Docker.
+  const services = units.filter(({ isComposeService }) => isComposeService);
+  return new Set(services.map(({ compose }) => compose?.project));
 }
 
 async function readJournal(): Promise<Journal | undefined> {

@@ -10,13 +10,31 @@ import { UPLOADS_DIRECTORY } from "../projects/index.js";
 import { containersInPlace, type MountInPlace, sourceOf } from "./in-place.js";
 import { writtenCopiesIn } from "./upload-writes.js";
 
+/** The settings and the command that a hint names. */
+interface Terms {
+  readonly binds: string;
+  readonly machine: string;
+  readonly deploy: string;
+}
+
+const COMPOSE_TERMS: Terms = {
+  binds: "in x-flotilla.binds",
+  machine: "x-flotilla.machine: ",
+  deploy: "flotilla compose up",
+};
+const FOLDER_TERMS: Terms = {
+  binds: "with Bind= in [X-Folder]",
+  machine: "Machine=",
+  deploy: "flotilla deploy on the folder",
+};
+
 /** Names the services that a path in place keeps on one machine, if the cluster has others. */
 export function tieFindings({ view, models }: FeatureContext): KnownFinding[] {
   if (view.machines.size < 2) return [];
   const findings = new Map<string, KnownFinding>();
   for (const machine of view.machines.keys()) {
     const machineName = nameOfMachine(view, machine);
-    for (const { unit, model, mounts } of containersInPlace(view, models, machine)) {
+    for (const { unit, isOfFolder, model, mounts } of containersInPlace(view, models, machine)) {
       // A service that names its machine is there on purpose. A pod does so for its containers.
       const pod = model.container?.pod?.unit;
       const placed = pod === undefined ? model : modelOf(pod, view, models);
@@ -26,28 +44,29 @@ export function tieFindings({ view, models }: FeatureContext): KnownFinding[] {
       const consequence = mounts.some(({ volume }) => volume !== undefined)
         ? "it cannot run on another machine"
         : "another machine would give it an old copy";
+      const terms = isOfFolder ? FOLDER_TERMS : COMPOSE_TERMS;
       findings.set(where, {
         severity: "warning",
         code: "path-ties-service",
         where,
         what: `it mounts ${pathsOf(mounts).join(", ")} of ${machineName} in place, so ${consequence}`,
-        hint: `${howToFree(mounts)}; to accept this, set x-flotilla.machine: ${machineName}`,
+        hint: `${howToFree(mounts, terms)}; to accept this, set ${terms.machine}${machineName}`,
       });
     }
   }
   return [...findings.values()];
 }
 
-function howToFree(mounts: readonly MountInPlace[]): string {
+function howToFree(mounts: readonly MountInPlace[], { binds, deploy }: Terms): string {
   const written = pathsOf(mounts.filter(({ readOnly }) => !readOnly));
   const read = pathsOf(mounts).filter((path) => !written.includes(path));
   const steps = [];
-  if (read.length > 0) steps.push(`set ${read.join(", ")} to upload in x-flotilla.binds`);
+  if (read.length > 0) steps.push(`set ${read.join(", ")} to upload ${binds}`);
   if (written.length > 0) {
     const choices = "to upload if it is configuration, or else to pin with a standby";
-    steps.push(`set ${written.join(", ")} in x-flotilla.binds ${choices}`);
+    steps.push(`set ${written.join(", ")} ${binds} ${choices}`);
   }
-  return `to free it, ${steps.join(", and ")}, then run flotilla compose up`;
+  return `to free it, ${steps.join(", and ")}, then run ${deploy}`;
 }
 
 function pathsOf(mounts: readonly MountInPlace[]): string[] {

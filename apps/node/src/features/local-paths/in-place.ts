@@ -18,7 +18,7 @@ export interface MountInPlace {
   readonly readOnly: boolean;
 }
 
-/** Lists the paths that the container of a Compose service mounts in place if it runs on this machine. */
+/** Lists the paths that the container of a project's service mounts in place if it runs on this machine. */
 export function mountsInPlace(
   view: ClusterView,
   machine: string,
@@ -42,11 +42,12 @@ export function mountsInPlace(
   return mounts;
 }
 
-/** A container of a Compose service that mounts paths in place. */
+/** A container of a project's service that mounts paths in place. */
 interface ContainerInPlace {
   readonly unit: string;
   readonly project: string;
   readonly service: string;
+  readonly isOfFolder: boolean;
   readonly model: UnitModel;
   readonly mounts: readonly MountInPlace[];
 }
@@ -61,11 +62,12 @@ export function containersInPlace(
     const file = view.units.get(unit)?.value;
     if (file === undefined) return [];
     const parsed = models.get(unit, file);
-    const { compose, model, isOneOff } = parsed;
+    const { compose, folder, model, isOneOff } = parsed;
     if (compose === undefined || model === undefined || isOneOff) return [];
 
     const mounts = mountsInPlace(view, machine, parsed, file.content);
-    return mounts.length === 0 ? [] : { ...compose, unit, model, mounts };
+    const isOfFolder = folder !== undefined;
+    return mounts.length === 0 ? [] : { ...compose, unit, isOfFolder, model, mounts };
   });
 }
 

@@ -3,6 +3,7 @@ import type { UnitModel, VolumePolicy } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import { isUpWith } from "../../state/capabilities/queries.js";
 import { requireUpdated } from "../../state/capabilities/require-updated.js";
+import { expandDirectory } from "../../state/data/system-directories.js";
 import { volumesOf } from "../../state/placement/ties.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { allModels } from "./catalog.js";
@@ -61,7 +62,7 @@ export function checkPolicies(model: UnitModel, view: ClusterView): void {
   const { container, pod } = model;
   const binds = [container, pod, ...(pod?.containers.map((one) => one.model.container) ?? [])];
   const paths = binds.flatMap((section) => section?.binds.map(({ source }) => source) ?? []);
-  const mounted = [...volumesOf(model), ...paths];
+  const mounted = [...volumesOf(model), ...paths.map(expandDirectory)];
   for (const { volume, snapshots } of model.flotilla.volumePolicies ?? []) {
     // A pod's container may name a volume of the pod.
     if (!mounted.includes(volume) && container?.pod === undefined) {

@@ -40,7 +40,7 @@ export function inputsOps(
   return [putOp(keys.finished(job), encodeRecord("finished", record))];
 }
 
-/** Returns the completed Compose jobs that can have changed the data of these units. Scheduled ones do not count. */
+/** Returns the completed jobs of projects that can have changed the data of these units. Scheduled ones do not count. */
 export function jobsOnDataOf(
   units: readonly string[],
   { view, models }: { readonly view: ClusterView; readonly models: UnitModels },

@@ -160,7 +160,7 @@ function withLinks<S extends Source>(
     const obstacle = obstacleToLink(known, item, machine, occupants);
     if (obstacle !== undefined) {
       warnings.push(
-        `${item.path} is restored into the volume ${name}, because ${obstacle}; to use the path again, set it to in-place in x-flotilla.binds`,
+        `${item.path} is restored into the volume ${name}, because ${obstacle}; to use the path again, set it to in-place in x-flotilla.binds, or with Bind= in a folder's [X-Folder]`,
       );
       return step;
     }

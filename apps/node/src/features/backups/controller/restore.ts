@@ -19,6 +19,7 @@ import {
   restartWarning,
   type Target,
 } from "../../data/index.js";
+import { isFolderProject } from "../../projects/index.js";
 import { listVolumes, newCopyId } from "../../volumes/index.js";
 import { resourcesOfItems } from "../claims.js";
 import type { BackupContext } from "../context.js";
@@ -169,7 +170,9 @@ export async function restoreSnapshots(
     const { earlier, missing } = await replaceAll(director, steps, request, operation);
     await view.refresh();
     for (const { project, service } of jobsOn(director, steps)) {
-      const text = `the restored data may lack the work of job ${service}; the next up of project ${project} runs it again`;
+      const isFolder = isFolderProject(project, { ...director, ownership: projects.ownership });
+      const next = isFolder ? `deploy of folder ${project}` : `up of project ${project}`;
+      const text = `the restored data may lack the work of job ${service}; the next ${next} runs it again`;
       await report({ type: "warning", text });
     }
     return steps.map((step) => {

@@ -37,7 +37,7 @@ export async function moveOverrides(
   }
 }
 
-/** Returns a note for each project that says how to get its Compose files back. */
+/** Returns a note for each project that says how to get its files back. */
 export async function sourceNotes(
   records: RecordEditor,
   items: readonly Item[],
@@ -47,6 +47,9 @@ export async function sourceNotes(
   return [...projects.keys()].flatMap((project) => {
     const { source, services } = declarations.get(project)?.applied ?? {};
     if (services?.length === 0) return [];
+    if (services?.every(({ isOfFolder }) => isOfFolder)) {
+      return `The units of folder ${project} are restored, but its unit files and env files are in no backup. You need your own copy for its next deploy.`;
+    }
     if (source === undefined) {
       return `The Compose and env files of project ${project} are in no backup. Put your own copy into its earlier folder.`;
     }

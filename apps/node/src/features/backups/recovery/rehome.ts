@@ -234,7 +234,7 @@ async function editJobs(
   const notes = new Set<string>();
   const [units, desired] = [await records.list("unit"), await records.list("desired")];
   for (const [unit, result] of await records.list("finished")) {
-    const { compose } = parseUnit(unit, units.get(unit)?.content ?? "");
+    const { compose, folder } = parseUnit(unit, units.get(unit)?.content ?? "");
     if (compose === undefined || desired.get(unit)?.timed) continue;
     const { project, service } = compose;
     const isNewer = manifest.items
@@ -245,9 +245,8 @@ async function editJobs(
       ...result,
       inputs: { ...result.inputs, isRestored: true },
     });
-    notes.add(
-      `The data may lack the work of job ${service}. The next up of project ${project} runs it again.`,
-    );
+    const next = folder ? `deploy of folder ${project}` : `up of project ${project}`;
+    notes.add(`The data may lack the work of job ${service}. The next ${next} runs it again.`);
   }
   return [...notes];
 }

@@ -126,7 +126,7 @@ class ItemRestorer implements RestoredItems {
 
     await this.#restoreAsVolume(item, snapshot);
     this.notes.push(
-      `${path} was restored into the volume ${item.name}, because ${obstacle}. To use the path again, set it to in-place in x-flotilla.binds.`,
+      `${path} was restored into the volume ${item.name}, because ${obstacle}. To use the path again, set it to in-place in x-flotilla.binds, or with Bind= in a folder's [X-Folder].`,
     );
   }
 

@@ -45,7 +45,8 @@ const GROUP = "checkpoint";
 /** A snapshot needs only metadata. */
 const SNAPSHOT_BYTES = 16 << 20;
 const ROLLBACK = "for the checkpoint and its rollback";
-const OPT_OUT = "leave it out with x-flotilla: { checkpoint: false } on its volume or mount";
+const OPT_OUT =
+  "leave it out with --leave-out, or with x-flotilla: { checkpoint: false } on its volume or mount in a Compose file";
 
 /**
  * The data of attempts on this machine's disk. A part is a snapshot in the pool, or files in

@@ -25,7 +25,7 @@ export class Room {
       "failed",
       `it needs ${mib(needed)} at ${place}, but ${mib(free)} are free`,
       {
-        hint: "free some space, or delete another checkpoint with flotilla compose rm-checkpoint; x-flotilla: { checkpoint: false } on a volume or mount leaves it out of new checkpoints",
+        hint: "free some space, or delete another checkpoint with flotilla compose rm-checkpoint; in a Compose file, x-flotilla: { checkpoint: false } on a volume or mount leaves it out of new checkpoints",
       },
     );
   }

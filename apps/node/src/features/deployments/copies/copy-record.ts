@@ -1,13 +1,19 @@
 import type { CopyRequest } from "@flotilla/client";
 import { hasCapability } from "@flotilla/internal";
-import { unitPrefix } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { withContainers } from "../../../state/units/pods.js";
+import { mayBeUnitOf } from "../../../state/units/project-of-file.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { hostsOverlap } from "../../ingress/index.js";
-import { type CopyRecord, ownedVolumes, type Projects, readHost } from "../../projects/index.js";
+import {
+  type CopyRecord,
+  isFolderProject,
+  ownedVolumes,
+  type Projects,
+  readHost,
+} from "../../projects/index.js";
 import type { Target } from "../plan/plan-up.js";
 import { addressesOf, type CopySource } from "./rules.js";
 
@@ -19,7 +25,7 @@ export function isEmpty(project: string, source: CopySource): boolean {
   const { view, models, ownership } = source;
   const hasUnit = [...view.units].some(
     ([name, { value }]) =>
-      name.startsWith(unitPrefix(project)) &&
+      mayBeUnitOf(project, name, models.get(name, value)) &&
       (ownership.ownerOf("unit", name) ?? models.get(name, value).compose?.project) === project,
   );
   return !hasUnit && ownedVolumes(project, source).size === 0;
@@ -43,6 +49,10 @@ export async function recordFor(
 
   const another = `choose a new name, as in flotilla compose -p ${from}-try up --from ${from}`;
   if (project === from) refuse("it is the same project", another);
+  if (isFolderProject(from, options)) {
+    const hint = `to try a change, run flotilla deploy --checkpoint on the folder; flotilla compose -p ${from} rollback --data undoes it`;
+    refuse("a folder of units cannot be copied", hint);
+  }
   if (options.ownership.copy(from)?.from === project) {
     const hint = `to upgrade it, run flotilla compose -p ${project} up --checkpoint with the same file`;
     refuse("it is the source of that copy", hint);

@@ -15,6 +15,7 @@ import {
   type ServiceSpec,
 } from "./records.js";
 import { joinedBackup } from "./transitions.js";
+import { ownerOfUnit } from "./unit-owner.js";
 
 /** An entry of a project's data, with its settings and with what exists of it. */
 export interface ProjectDatum extends DataEntry {
@@ -102,9 +103,14 @@ export function backupOfPath(
   backup: DataEntry["backup"],
   source: StateSource,
 ): DataEntry["backup"] {
-  const file = parseUnitName(unit).template ?? unit;
-  const own = declarationOf(project, source).applied.services.filter((one) => one.unit === file);
-  return withSettings({ id: pathId(path), backup }, own);
+  const own = serviceOf(unit, declarationOf(project, source).applied.services);
+  return withSettings({ id: pathId(path), backup }, own ? [own] : []);
+}
+
+/** Returns the service of a container. A folder's instance is a service itself, and others have their template's. */
+function serviceOf(unit: string, services: readonly ServiceSpec[]): ServiceSpec | undefined {
+  const { template } = parseUnitName(unit);
+  return services.find((one) => one.unit === unit) ?? services.find((one) => one.unit === template);
 }
 
 /** Adds the choices that are in the services' settings to those of their unit files. */
@@ -135,14 +141,13 @@ function ownedEntry(
   project: string,
   { name, anonymous, units: [unit = ""], destination = "" }: VolumeInfo,
   { applied }: Declaration,
-  { ownership }: StateSource,
+  source: StateSource,
 ): DataEntry | undefined {
-  const owner = anonymous ? ownership.ownerOf("unit", unit) : ownership.ownerOf("volume", name);
+  const owner = anonymous ? ownerOfUnit(unit, source) : source.ownership.ownerOf("volume", name);
   if (owner !== project) return undefined;
   const usual = { state: "retired", backup: {}, pause: "stop" } as const;
   if (!anonymous) return { ...usual, ...importVolume(project, name) };
-  const template = parseUnitName(unit).template ?? unit;
-  const { service, pause, settings } = applied.services.find((one) => one.unit === template) ?? {};
+  const { service, pause, settings } = serviceOf(unit, applied.services) ?? {};
   const place = containerData("anonymous", service ?? unit, destination);
   // No file can choose for an image's volume, so it follows the service's other data.
   const isFrozen = pause ?? settings?.backups?.some(({ method }) => method === "freeze");

@@ -14,7 +14,8 @@ import {
   withoutRecreateMark,
   withoutUploadVersion,
 } from "@flotilla/internal/compose";
-import type { UnitModel } from "@flotilla/units";
+import type { PodSection, UnitModel } from "@flotilla/units";
+import { expandDirectory } from "../../../state/data/system-directories.js";
 import { type ParsedUnit, parseUnit } from "../../../state/units/unit-models.js";
 import { isRestricted, joinedNetworks } from "../../../state/units/unit-networks.js";
 import type { UnitGroup } from "../revisions/deployed-state.js";
@@ -120,17 +121,32 @@ function importFile(
     ...(folder && { isOfFolder: true }),
     ...(restrictedNetworks.length > 0 && { restrictedNetworks }),
   };
-  if (model.pod === undefined) {
+  const { pod } = model;
+  if (pod === undefined) {
     return [
       importContainer(project, model, containerName, { service: compose.service, ...ofFile }),
     ];
   }
-  return model.pod.containers.flatMap((member) => {
+  return pod.containers.flatMap((member) => {
     const parsed = parseUnit(member.model.name.name, member.content);
     if (parsed.compose === undefined) return [];
     const identity = { service: parsed.compose.service, ...ofFile, pod: name };
-    return importContainer(project, member.model, parsed.containerName, identity);
+    return importContainer(
+      project,
+      withPodMounts(member.model, pod),
+      parsed.containerName,
+      identity,
+    );
   });
+}
+
+/** Gives a container the named volumes and the paths of its pod, which it mounts too. */
+function withPodMounts(model: UnitModel, pod: PodSection): UnitModel {
+  const { container } = model;
+  if (container === undefined) return model;
+  const volumes = [...container.volumes, ...pod.volumes.filter(({ name }) => name !== undefined)];
+  const binds = [...container.binds, ...pod.binds];
+  return { ...model, container: { ...container, volumes, binds } };
 }
 
 function importContainer(
@@ -181,7 +197,7 @@ function mountsOf(
       ? containerData("upload", service, target)
       : ({ id: pathId(path), source: { type: "path", path, machines: [] } } as const);
     return {
-      data: { ...place, backup: backupOfMount(model, path, target) },
+      data: { ...place, backup: backupOfMount(model, expandDirectory(path), target) },
       target,
       writable: !readOnly,
     };

@@ -13,6 +13,7 @@ export {
   declarationsVersion,
   declaredRestrictions,
   deployedSpec,
+  isFolderProject,
   loadDeclaration,
   type Reading,
   storedDeclaration,
@@ -31,4 +32,5 @@ export { type RouteEntry, routesOf } from "./routes.js";
 export { type ProjectSettings, settingsOf } from "./settings.js";
 export { concluded } from "./transitions.js";
 export { inPlaceByData, treatedMounts } from "./treatments.js";
+export { ownerOfUnit } from "./unit-owner.js";
 export { declarationWrite, type WriteSource } from "./write.js";

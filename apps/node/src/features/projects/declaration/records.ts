@@ -134,7 +134,7 @@ export interface DataEntry {
     readonly schedule?: string;
     readonly snapshots?: boolean;
   };
-  /** How its writers pause if the file chooses no method. Imported data keeps stopping them. */
+  /** How its writers pause if the file chooses no method. A Compose project's imported data keeps stopping them. */
   readonly pause: "stop" | "freeze";
 }
 

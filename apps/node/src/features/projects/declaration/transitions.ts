@@ -2,7 +2,7 @@
 import { withoutCheckout } from "@flotilla/internal/compose";
 import { isDataPath } from "../../../state/data/local-data.js";
 import { byMatchingOrder, isOpenRedirect, routeFor } from "../../../state/units/route-matching.js";
-import type { ImportedData, ImportedService } from "./from-units.js";
+import type { ImportedService } from "./from-units.js";
 import {
   type DataEntry,
   type DataId,
@@ -40,23 +40,22 @@ export function withDeployed(known: Declaration, files: readonly ImportedService
   for (const { spec } of files) {
     const before = services.get(spec.service);
     const { profiles, exposed, hostConfig, settings } = before ?? {};
-    const pause = before ? before.pause : pending && ("freeze" as const);
+    const freezes = spec.isOfFolder || (before ? before.pause : pending) !== undefined;
     const kept = {
       ...spec,
       ...(profiles && { profiles }),
       ...(exposed && { exposed }),
       ...(hostConfig && { hostConfig }),
       ...(settings && { settings }),
-      ...(pause && { pause }),
+      ...(freezes && { pause: "freeze" as const }),
     };
     const isNew = before?.sourceHash !== spec.sourceHash;
     if (isNew) changed.add(spec.service);
     services.set(spec.service, pending && isNew ? withStated(kept, pending) : kept);
   }
-  const data = files.flatMap((one) => one.data);
   const spec = pending && changed.size > 0 ? withSource(applied, pending) : applied;
   const current = withoutUploadTreatments({ ...known, applied: spec }, changed);
-  return withServices(withData(current, data), [...services.values()]);
+  return withServices(withData(current, files), [...services.values()]);
 }
 
 /** Applies a revision that an earlier release has recorded. It had no other services. */
@@ -123,13 +122,17 @@ function withStated(service: ServiceSpec, pending: Pending): ServiceSpec {
   return { ...(stated ? { ...unstated, ...stated } : service), ...(settings && { settings }) };
 }
 
-/** Adds and updates data. Data that a deployment introduces has its settings even if that one fails. */
-function withData(known: Declaration, found: readonly ImportedData[]): Declaration {
+/**
+ * Adds and updates data. Data that a deployment introduces has its settings even if that one fails.
+ * Imported data keeps the stop of earlier releases, except a folder's: no unit can ask for a freeze.
+ */
+function withData(known: Declaration, files: readonly ImportedService[]): Declaration {
   const { applied, pending } = known;
   const entries = new Map(known.data.map((entry) => [entry.id, entry]));
   const seen = new Set<DataId>();
   const exclude = new Set(applied.checkpoints.exclude);
-  for (const one of found) {
+  const ofFolder = new Set(files.flatMap(({ spec, data }) => (spec.isOfFolder ? data : [])));
+  for (const one of files.flatMap(({ data }) => data)) {
     const before = entries.get(one.id);
     const name = dataName(one.source);
     if (before === undefined && pending?.checkpoints.exclude?.includes(name)) exclude.add(name);
@@ -139,7 +142,7 @@ function withData(known: Declaration, found: readonly ImportedData[]): Declarati
       ...(before?.local && { local: before.local }),
       state: "declared",
       backup: before && seen.has(one.id) ? joinedBackup(before.backup, one.backup) : one.backup,
-      pause: before?.pause ?? (pending ? "freeze" : "stop"),
+      pause: ofFolder.has(one) ? "freeze" : (before?.pause ?? (pending ? "freeze" : "stop")),
     });
     seen.add(one.id);
   }

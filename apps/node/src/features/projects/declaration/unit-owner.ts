@@ -1,0 +1,10 @@
+import type { StateSource } from "../revisions/deployed-state.js";
+
+/** Returns the project that owns a unit, and with it that unit's anonymous volumes. A folder's unit has no record. */
+export function ownerOfUnit(
+  unit: string,
+  { view, models, ownership }: StateSource,
+): string | undefined {
+  const file = view.units.get(unit)?.value;
+  return ownership.ownerOf("unit", unit) ?? (file && models.get(unit, file).folder);
+}
