@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { existsSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestHost, waitFor } from "@flotilla/test-support";
 import { REPOSITORY } from "../../src/cluster/executables.js";
@@ -30,11 +30,27 @@ export function isInstalled(
   return false;
 }
 
+/** Gives a test its own tags of the images, in `directory`. {@link serveImages} takes that as its `storage`. */
+export function withOwnTags(directory: string) {
+  const [own, shared] = [directory, STORAGE].map((root) => join(root, "docker/registry/v2"));
+  cpSync(join(shared, "repositories"), join(own, "repositories"), { recursive: true });
+  symlinkSync(join(shared, "blobs"), join(own, "blobs"));
+  return {
+    storage: directory,
+    /** Makes `tag` name the image that the tag `to` has. */
+    move(image: string, tag: string, to: string): void {
+      const tags = join(own, "repositories", image, "_manifests/tags");
+      cpSync(join(tags, to), join(tags, tag), { recursive: true });
+    },
+  };
+}
+
 /** Serves the images, read-only, on port 5000 of a host. Its files go into `directory`. */
 export async function serveImages(
   host: Pick<TestHost, "enter">,
   directory: string,
   address = "127.0.0.1",
+  storage = STORAGE,
 ): Promise<RealProcess> {
   const settings = join(directory, "registry.yml");
   const maintenance = { readonly: { enabled: true }, uploadpurging: { enabled: false } };
@@ -42,7 +58,7 @@ export async function serveImages(
     settings,
     JSON.stringify({
       version: "0.1",
-      storage: { filesystem: { rootdirectory: STORAGE }, maintenance },
+      storage: { filesystem: { rootdirectory: storage }, maintenance },
       http: { addr: `${address}:5000` },
     }),
   );

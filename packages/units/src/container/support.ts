@@ -176,6 +176,7 @@ export const SUPPORTED: Checks = {
   AddCapability: any,
   AddDevice: each(device),
   AddHost: any,
+  AutoUpdate: any,
   ContainerName: any,
   DNS: each((server) =>
     server === "none" ? ["this value is not supported", "Give an IP address."] : undefined,
