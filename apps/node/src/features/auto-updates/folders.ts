@@ -3,7 +3,7 @@ import type { UnitModel } from "@flotilla/units";
 import { parseUnit } from "../../state/units/unit-models.js";
 import type { ResolveRequest } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import type { Member } from "../deployments/index.js";
+import { isOfFolder, type Member } from "../deployments/index.js";
 import { isRegistryTag } from "./registry-tag.js";
 import { clusterSetting } from "./settings.js";
 
@@ -14,11 +14,6 @@ const POLICIES = ["registry", "image"];
 /** Tells whether a container has `AutoUpdate=registry`, or the label that Podman makes of it. */
 export function asksForUpdates({ container }: UnitModel): boolean {
   return POLICIES.includes(container?.autoUpdate ?? container?.labels[LABEL] ?? "");
-}
-
-/** Tells whether a service is a unit of a folder. */
-export function isOfFolder({ group }: Member): boolean {
-  return parseUnit(group.name, group.content).folder !== undefined;
 }
 
 /** Returns why a tag's new image is only reported, if it would reach a folder's container that has not asked for it. */

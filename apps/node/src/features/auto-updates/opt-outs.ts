@@ -1,8 +1,7 @@
 /** Releases up to 0.5.0 wrote nothing for `auto-update: false`, so their units may hide an opt-out. */
 import { parseUnitFile, readComposeSection } from "@flotilla/units";
-import type { Member } from "../deployments/index.js";
+import { isOfFolder, type Member } from "../deployments/index.js";
 import { type ProjectSpec, settingsOf } from "../projects/index.js";
-import { isOfFolder } from "./folders.js";
 import type { Watch } from "./watches.js";
 
 /** The first value of Format= whose units always show an opt-out. */

@@ -3,7 +3,7 @@ import { attachmentOf, type UnitModel } from "@flotilla/units";
 import { staysFinished } from "../../state/runs/run.js";
 import { withContainers } from "../../state/units/pods.js";
 import type { DataRef } from "../data/index.js";
-import { isJob, type ProjectData, type ProjectUnit, templateOf } from "../deployments/index.js";
+import { groupWithPod, isJob, type ProjectData, type ProjectUnit } from "../deployments/index.js";
 
 /** What the cluster may undo without asking, if an update fails before a new container is healthy. */
 export type Recourse =
@@ -16,7 +16,7 @@ export type Recourse =
 
 /** A service that gets the new image. */
 export interface Updated {
-  /** Its template or global unit. */
+  /** Its template or global unit, or the unit of a folder. */
   readonly unit: string;
   /** Old containers keep running while a new one starts. */
   readonly overlaps: boolean;
@@ -38,9 +38,12 @@ export function recourseOf(
   const { units, kept, omitted, outside, shared, map } = data;
   const writes = ({ model }: ProjectUnit, places: readonly DataRef[]): boolean =>
     modelsOf(model).some((one) => map.writes(one, places));
-  const updateOf = ({ name, pod }: ProjectUnit): Updated | undefined =>
-    updated.find(({ unit }) => unit === templateOf(pod ?? name));
-  const containers = units.filter(({ role }) => role !== "template" && role !== "timer");
+  const updateOf = (container: ProjectUnit): Updated | undefined =>
+    updated.find(({ unit }) => unit === groupWithPod(container, units));
+  // A target has no process.
+  const containers = units.filter(
+    ({ role, model }) => role !== "template" && role !== "timer" && model?.name.type !== "target",
+  );
   const writers = containers.filter((unit) => writes(unit, [...kept, ...omitted]) || hasKeys(unit));
   const touchesData = containers
     .filter(updateOf)
@@ -52,10 +55,9 @@ export function recourseOf(
   if (shared[0])
     return none(`units outside the project could write to ${shared[0].name} meanwhile`);
   if (writers.some(hasKeys)) return none("it may have changed the project's keys in the store");
-  const isScheduled = ({ service }: ProjectUnit): boolean =>
-    units.some(
-      (one) => one.role === "timer" && one.service === service && one.desired === "launched",
-    );
+  const timers = units.filter(({ role, desired }) => role === "timer" && desired === "launched");
+  const isScheduled = ({ name, service }: ProjectUnit): boolean =>
+    timers.some((timer) => timer.service === service || timer.model?.timer?.unit === name);
   const other = writers.find((unit) => {
     const update = updateOf(unit);
     return isScheduled(unit) || (update === undefined ? hasRun(unit, sinceMs) : update.overlaps);

@@ -6,6 +6,7 @@ import type { Caller } from "../../api/auth/caller.js";
 import { commit } from "../../engine/commit.js";
 import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
+import { parseUnit } from "../../state/units/unit-models.js";
 import { deleteOp, putOp } from "../../state/writes/registry.js";
 import { type Deployer, type ProjectData, servicesToUpdate } from "../deployments/index.js";
 import type { FeatureContext } from "../feature.js";
@@ -203,10 +204,10 @@ export class Updater {
     const { services: settings } = settingsOf(declarationOf(project, this.#options).applied);
     const images = { [reference]: digest };
     const services = servicesToUpdate(groups, images, settings, view);
-    const updated = services.updated.map(({ unit, instances, update }) => ({
-      unit,
-      overlaps: instances.length > 1 || instances.includes(unit) || update?.surge === true,
-    }));
+    const updated = services.updated.map(({ unit, content, instances, update }) => {
+      const isGlobal = parseUnit(unit, content).model?.fleet.global === true;
+      return { unit, overlaps: instances.length > 1 || isGlobal || update?.surge === true };
+    });
     const at = now();
     const recourse = recourseOf(updated, dataOf(project), at);
     const id = randomUUID();

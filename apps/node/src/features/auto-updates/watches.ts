@@ -12,13 +12,14 @@ import type { ClusterView } from "../../state/view/cluster-view.js";
 import {
   groupsOf,
   isJob,
+  isOfFolder,
   type Member,
   membersOf,
   type TagUsers,
   tagUsersOf,
 } from "../deployments/index.js";
 import type { StoredRevision, UnitGroup } from "../projects/index.js";
-import { asksForUpdates, isOfFolder } from "./folders.js";
+import { asksForUpdates } from "./folders.js";
 import { isRegistryTag } from "./registry-tag.js";
 
 /** An image tag of a project that is checked at set times. */
@@ -95,7 +96,7 @@ function watchOf(
   return {
     reference,
     pinned,
-    watchers: active.filter((member) => !isJob(member)),
+    watchers: active.filter((member) => !isJob(member) && member.idle.length < member.units.length),
     users: running,
     replaced: members.filter(({ group, isStopped }) => !isStopped && groups.includes(group)),
     schedules: settings.map(({ calendar }) => calendar),

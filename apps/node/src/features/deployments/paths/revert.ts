@@ -83,7 +83,7 @@ function revertibleUnits({ tasks }: Program, { units }: ProjectState): ProjectUn
   const rolledOut = steps.flatMap((step) => (step.type === "rollout" ? step.unit : []));
   const putBack = tasks.flatMap(({ revert }) => Object.values(revert?.files ?? {}));
   const revertible = units.filter(
-    ({ name, content }) => rolledOut.includes(templateOf(name)) || putBack.includes(content),
+    ({ group, content }) => rolledOut.includes(group) || putBack.includes(content),
   );
   return [...new Map(revertible.map((unit) => [unit.content, unit])).values()];
 }
@@ -117,7 +117,7 @@ function revertingTo(
   const steps = task.steps.map((step): Step => {
     if (step.type !== "rollout") return step;
     const entries = replaced
-      .filter(({ name, content }) => templateOf(name) === step.unit && adapted.has(content))
+      .filter(({ group, content }) => group === step.unit && adapted.has(content))
       .map(({ hash, content }) => [hash, adapted.get(content)]);
     return entries.length === 0 ? step : { ...step, revertsTo: Object.fromEntries(entries) };
   });

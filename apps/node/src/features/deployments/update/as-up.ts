@@ -4,7 +4,7 @@ import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
 import { CONFINED_PIN, isConfined } from "../../../state/capabilities/confined.js";
 import { displayName, pinnedImages, type TagDigests } from "../../images/index.js";
-import { declarationOf, settingsOf } from "../../projects/index.js";
+import { declarationOf, settingsOf, type UnitGroup } from "../../projects/index.js";
 import type { UnattendedUp, Update } from "../plan/request.js";
 import { requireDeployed, type UpdateOptions } from "./deployed.js";
 import { type Member, membersOf } from "./members.js";
@@ -16,6 +16,7 @@ import {
   type TagUsers,
   tagUsersOf,
 } from "./tag-users.js";
+import { stopsWith } from "./unit-links.js";
 
 /** Returns the `up` that carries out an update. Throws NodeError if an image cannot be updated. */
 export function updateAsUp(
@@ -44,6 +45,8 @@ export function updateAsUp(
     return { ...service, content: withPins(service.content, { [CONFINED_PIN]: "required" }) };
   });
 
+  const involved = groups.filter(({ name }) => services.some(({ unit }) => unit === name));
+
   // A pod is replaced whole, and its other containers keep their images.
   const users = targets.flatMap(({ running }) => running);
   const keptImages = users.flatMap(({ group }) => [...pinnedImages(group.content)]);
@@ -62,8 +65,18 @@ export function updateAsUp(
       warnings: stoppedWarnings(project, members, users, images),
     },
     ...(isUnattended && { isUnattended }),
-    ...(stopFirst && { stopFirst }),
+    ...(stopFirst && { stopFirst: withDependants(stopFirst, involved) }),
   };
+}
+
+/** Adds the units that stop with these. Their machine would not start them again, so the update must. */
+function withDependants(names: readonly string[], groups: readonly UnitGroup[]): string[] {
+  const stopped = new Set(groups.filter(({ name }) => names.includes(name)));
+  // The loop also visits the groups that it adds.
+  for (const group of stopped) {
+    for (const other of groups) if (stopsWith(other, group)) stopped.add(other);
+  }
+  return [...stopped].map(({ name }) => name);
 }
 
 /** Pulls the images of an update that the cluster lacks, so that no service waits for a download. */
@@ -119,8 +132,8 @@ function stoppedWarnings(
     .filter((member) => usesOneOf(member, images))
     .filter(({ group }) => !users.some((user) => user.group === group));
   return leftBehind.map(
-    ({ service }) =>
-      `warning: ${service} is not running, and keeps the old image\n` +
-      `  hint: ${catchUpHint(project, [service])}`,
+    (member) =>
+      `warning: ${member.service} is not running, and keeps the old image\n` +
+      `  hint: ${catchUpHint(project, [member])}`,
   );
 }

@@ -8,7 +8,7 @@ import type { ImageTags } from "../../images/index.js";
 import { requireDeployed, type UpdateOptions } from "./deployed.js";
 import { type Member, membersOf } from "./members.js";
 import {
-  BUILT,
+  builtExclusion,
   catchUpHint,
   exclusionOf,
   registryCaller,
@@ -94,7 +94,7 @@ async function checkImage(
   const { project } = request;
   const exclusion = exclusionOf(project, users);
   if (exclusion !== undefined) {
-    const hint = users.isLeftBehind ? catchUpHint(project, services) : exclusion.hint;
+    const hint = users.isLeftBehind ? catchUpHint(project, listed) : exclusion.hint;
     return { ...image, status: "skipped", ...exclusion, hint };
   }
   try {
@@ -123,7 +123,7 @@ async function compareWithRegistry(
   const digests = [...new Set(running.flatMap(({ digest }) => digest ?? []))];
   for (const digest of digests) {
     const isUnrelated = await tags.isUnrelatedBuild(reference, digest, access, signal);
-    if (isUnrelated) return { status: "skipped", ...BUILT };
+    if (isUnrelated) return { status: "skipped", ...builtExclusion(running) };
   }
 
   // The services differ if one was stopped during an earlier update.

@@ -1,17 +1,20 @@
 import { splitPins } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
+import { isSchedule } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { conditionsOf } from "../../../state/ordering/start-conditions.js";
 import { hasEnded, runOf } from "../../../state/runs/run.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { UnitGroup } from "../../projects/index.js";
-import { instanceLike, templateOf } from "../plan/names.js";
+import { isJob } from "../plan/is-job.js";
+import { instanceLike, isTimer, templateOf } from "../plan/names.js";
+import { modelsOf, pulledBy, startableBy } from "./unit-links.js";
 
-/** A deployed service that has containers: an ordinary one, or one in a pod. */
+/** A deployed service: an ordinary one, one in a pod, or a folder's unit other than a timer. */
 export interface Member {
   readonly service: string;
-  /** Its own template or global unit, or that of its pod. */
+  /** The units that share its file, or that of its pod. */
   readonly group: UnitGroup;
   readonly model: UnitModel;
   readonly content: string;
@@ -21,7 +24,7 @@ export interface Member {
   readonly digest: string | undefined;
   /** The units of its containers. */
   readonly units: readonly string[];
-  /** An update must not start it. */
+  /** An update leaves it alone. */
   readonly isStopped: boolean;
   /** Those of `units` that are stopped or have finished while others run. An update starts none of them. */
   readonly idle: readonly string[];
@@ -29,7 +32,8 @@ export interface Member {
 
 /**
  * Returns the services of a project, including each one in a pod. A finished service counts as stopped,
- * unless it is a job that a running one waits for: that job migrates the data for the new version.
+ * unless it is a job that a running one waits for: that job migrates the data for the new version. A folder's
+ * unit does not count as stopped while another can start it, as a timer does. It must have the new image by then.
  */
 export function membersOf(groups: readonly UnitGroup[], view: ClusterView): Member[] {
   const members = groups.flatMap((group) => membersOfGroup(group, groups, view));
@@ -40,10 +44,29 @@ export function membersOf(groups: readonly UnitGroup[], view: ClusterView): Memb
   for (const member of needed) {
     for (const job of jobs) if (awaitsCompletion(member, job)) needed.add(job);
   }
+  const startable = startableUnits(groups, needed);
   return members.map((member) => {
+    if (!needed.has(member) && startable.has(member.model.name.name)) {
+      return { ...member, isStopped: false, idle: member.units };
+    }
     const isAwaited = [...needed].some((dependant) => awaitsCompletion(dependant, member));
     return { ...member, isStopped: !needed.has(member), idle: isAwaited ? [] : member.idle };
   });
+}
+
+/** Returns the units of a folder that its launched timers and these members can start, directly or not. */
+function startableUnits(groups: readonly UnitGroup[], running: ReadonlySet<Member>): Set<string> {
+  const timers = groups.filter((group) => isTimer(group.name) && isLaunched(group));
+  const starters = [...timers, ...groupsOf([...running])].flatMap(modelsOf);
+  const models = new Map(groups.flatMap(modelsOf).map((model) => [model.name.name, model]));
+
+  // The loop also visits the units that it adds.
+  const names = new Set(starters.flatMap(startableBy));
+  for (const name of names) {
+    const model = models.get(name);
+    for (const other of model ? startableBy(model) : []) names.add(other);
+  }
+  return names;
 }
 
 function membersOfGroup(
@@ -52,7 +75,7 @@ function membersOfGroup(
   view: ClusterView,
 ): Member[] {
   const { model: whole } = parseUnit(group.name, group.content);
-  if (whole === undefined || group.name.endsWith(".timer")) return [];
+  if (whole === undefined || isTimer(group.name)) return [];
 
   const timer = timerOf(group, groups);
   const isStopped = (units: readonly string[]): boolean => {
@@ -85,23 +108,29 @@ function membersOfGroup(
 
 /** Tells whether a service cannot start before a job has completed. */
 function awaitsCompletion(member: Member, job: Member): boolean {
+  if (isJob(job) && pulledBy(member.model).includes(job.group.name)) return true;
   return conditionsOf(member.model).some(
     ({ unit, state, optional }) =>
       state === "completed" && !optional && templateOf(unit) === job.group.name,
   );
 }
 
+/** Tells whether a service is a unit of a folder. */
+export function isOfFolder({ group }: Member): boolean {
+  return parseUnit(group.name, group.content).folder !== undefined;
+}
+
 function isLaunched(group: UnitGroup): boolean {
   return Object.values(group.units).includes("launched");
 }
 
-/** Returns the templates and global units that deploy these services, each once. */
+/** Returns the groups that deploy these services, each once. */
 export function groupsOf(members: readonly Member[]): UnitGroup[] {
   return [...new Set(members.map(({ group }) => group))];
 }
 
 function timerOf({ service }: UnitGroup, groups: readonly UnitGroup[]): UnitGroup | undefined {
-  return groups.find((one) => one.service === service && one.name.endsWith(".timer"));
+  return groups.find((one) => one.service === service && isSchedule(one.name, service));
 }
 
 /** Tells whether a container runs again only on a command. A global one must have ended on all machines. */

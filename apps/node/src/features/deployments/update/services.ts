@@ -4,12 +4,13 @@ import type { TagDigests } from "../../images/index.js";
 import type { ProjectSettings, UnitGroup } from "../../projects/index.js";
 import { declaredService } from "../rollback/declared-service.js";
 import { groupsOf, type Member, membersOf } from "./members.js";
+import { stopsWith } from "./unit-links.js";
 
 /** The services of an update. */
 export interface UpdateServices {
   /** All that use the tags and are not stopped, so that a job migrates the data for its version. */
   readonly updated: WantedService[];
-  /** Those that `depends_on` restarts after them. They keep their files. */
+  /** Those that `depends_on` or Requires= restarts with them. They keep their files. */
   readonly dependants: WantedService[];
   /** The services that stay stopped, even if their pod is deployed. */
   readonly inactive: string[];
@@ -44,7 +45,8 @@ export function servicesToUpdate(
     const names = running.filter((member) => member.group === group).map(({ service }) => service);
     for (const other of groupsOf(running)) {
       const { restartsAfter = [] } = settings[other.name] ?? {};
-      if (restartsAfter.some((name) => names.includes(name))) affected.add(other);
+      const restarts = restartsAfter.some((name) => names.includes(name));
+      if (restarts || stopsWith(other, group)) affected.add(other);
     }
   }
 

@@ -1,6 +1,6 @@
 import { isConfined } from "../../../state/capabilities/confined.js";
 import { mayBeInRegistry } from "../../images/index.js";
-import type { Member } from "./members.js";
+import { isOfFolder, type Member } from "./members.js";
 
 /** The services of a project that have the same image name. A project has one digest for each name. */
 export interface TagUsers {
@@ -17,11 +17,15 @@ export interface Exclusion {
   readonly hint: string;
 }
 
-/** The exclusion of an image that comes from no registry. */
-export const BUILT: Exclusion = {
-  reason: "the image was built or loaded here",
-  hint: "run flotilla compose up --build in the project's directory",
-};
+const DEPLOY_FOLDER = "run flotilla deploy --checkpoint on the folder";
+
+/** Returns the exclusion of an image that comes from no registry. */
+export function builtExclusion(users: readonly Member[]): Exclusion {
+  const hint = users.some(isOfFolder)
+    ? `build or load it again, and ${DEPLOY_FOLDER}`
+    : "run flotilla compose up --build in the project's directory";
+  return { reason: "the image was built or loaded here", hint };
+}
 
 /** Groups services by their image name. */
 export function tagUsersOf(members: readonly Member[]): TagUsers[] {
@@ -40,10 +44,12 @@ export function exclusionOf(
   if (reference.includes("@")) {
     return {
       reason: "the image is named by its digest",
-      hint: "change it in the Compose file, and run flotilla compose up --checkpoint in the project's directory",
+      hint: all.some(isOfFolder)
+        ? `change it in the unit's file, and ${DEPLOY_FOLDER}`
+        : "change it in the Compose file, and run flotilla compose up --checkpoint in the project's directory",
     };
   }
-  if (!mayBeInRegistry(reference)) return BUILT;
+  if (!mayBeInRegistry(reference)) return builtExclusion(all);
   if (running.length > 0) return undefined;
 
   const names = all.map(({ service }) => service).join(" ");
@@ -54,7 +60,9 @@ export function exclusionOf(
 }
 
 /** Returns the hint for stopped services that an update has left behind. `start` would run their old image. */
-export function catchUpHint(project: string, services: readonly string[]): string {
+export function catchUpHint(project: string, members: readonly Member[]): string {
+  if (members.some(isOfFolder)) return `to give it the new image, ${DEPLOY_FOLDER}`;
+  const services = members.map(({ service }) => service);
   const command = `flotilla compose -p ${project} up --checkpoint ${services.join(" ")}`;
   return `to start it with the new image, run ${command} in the project's directory`;
 }

@@ -1,6 +1,7 @@
 import type { DeploymentPlan, LeaveOutOffer, OmittedData, ServicePlan } from "@flotilla/client";
 import { NodeError } from "../../../../errors.js";
 import { volumesOf } from "../../../../state/placement/ties.js";
+import { timedRunOf } from "../../../../state/runs/launch.js";
 import { isCompletedJob, runOf } from "../../../../state/runs/run.js";
 import {
   type Checkpoint,
@@ -20,7 +21,6 @@ import {
   type StoredRevision,
   settingsOf,
 } from "../../../projects/index.js";
-import { templateOf } from "../../plan/names.js";
 import { readAll, type Target } from "../../plan/plan-up.js";
 import type { DataJob, Program, Step, Task, WriteStep } from "../../plan/program.js";
 import { digestOfChanges } from "../../plan/program-builder.js";
@@ -249,17 +249,20 @@ function switchSteps(
   );
   const topLevel = live.filter(({ pod }) => pod === undefined);
   const extra = topLevel.filter(({ role }) => role === "extra");
-  const resumed = topLevel.filter(
-    (unit) =>
-      unit.role === "timer" ||
-      ((unit.role === "container" || unit.role === "pod") && !isDown(unit)),
-  );
+  // A job that a timer has launched waits for its next time.
+  const resumed = topLevel
+    .filter(({ name }) => timedRunOf(view, name) === undefined)
+    .filter(
+      (unit) =>
+        unit.role === "timer" ||
+        ((unit.role === "container" || unit.role === "pod") && !isDown(unit)),
+    );
   // Launching a pod would also start its finished and stopped containers.
   const keeps = namesOf(units.filter((unit) => unit.pod !== undefined && !isLive(unit)));
   return {
     data: [
       { type: "data", job, isTrial: true },
-      { type: "end-rollouts", units: [...new Set(namesOf(units).map(templateOf))] },
+      { type: "end-rollouts", units: [...new Set(units.map(({ group }) => group))] },
       { type: "destroy", units: namesOf(extra) },
       { type: "put", units: namesOf(topLevel), desired: "loaded" },
       { type: "await", until: "stopped", units: namesOf(live) },

@@ -6,6 +6,7 @@ import { withContainers } from "../../../../state/units/pods.js";
 import { parseUnit } from "../../../../state/units/unit-models.js";
 import type { Checkpoint } from "../../../data/index.js";
 import type { StoredRevision } from "../../../projects/index.js";
+import { isJob } from "../../plan/is-job.js";
 import { templateOf } from "../../plan/names.js";
 import { planUp, readAll, type Target } from "../../plan/plan-up.js";
 import { isWrite, type Program, type Step, type WriteStep } from "../../plan/program.js";
@@ -98,7 +99,10 @@ function planFromScratch(target: Target, checkpoint: JobHistory, state: ProjectS
   };
   const services = target.services.map((service) => {
     const stored = Object.entries(service.desired ?? {});
-    const desired = stored.map(([name, value]) => [name, desiredOf(name, value)] as const);
+    const waits = isJobOnDemand(service);
+    const desired = stored.map(
+      ([name, value]) => [name, waits ? "loaded" : desiredOf(name, value)] as const,
+    );
     return { ...service, desired: Object.fromEntries(desired) };
   });
 
@@ -113,6 +117,12 @@ function planFromScratch(target: Target, checkpoint: JobHistory, state: ProjectS
     )
     .map(({ service }) => service);
   return planUp({ ...target, services, remove: [], inactive }, empty);
+}
+
+/** Such a job stays launched after a timer or a command has run it, but a rollback must not repeat it. */
+function isJobOnDemand({ unit, content, onDemand }: Target["services"][number]): boolean {
+  const { model } = parseUnit(unit, content);
+  return onDemand === true && model !== undefined && isJob({ model });
 }
 
 /**
