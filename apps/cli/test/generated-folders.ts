@@ -279,7 +279,7 @@ export async function prepareGenerated(seed: number, root: string, { prepareFold
       const context = { api, warn: print, output: { say: async (text) => print(text) } };
       const prepared = await prepareFolder(context, directory);
       for (const row of prepared.pathRows) print(row.join(" | "));
-      using _uploads = await prepared.provide();
+      await prepared.provide();
       for (const { name, content } of prepared.units) print(`## ${name}\n${content}`);
       state.units = deployedUnitsOf(prepared.units);
     } catch (error) {

@@ -19,6 +19,7 @@ export { type PathTerms, PROJECT_TERMS } from "./data/terms.js";
 export { followToEnd } from "./deployment/follow.js";
 export { queueTicket, submitQueued } from "./deployment/queue.js";
 export { reportFailure } from "./deployment/report-failure.js";
+export { reserve } from "./deployment/reservation.js";
 export { DeployError } from "./errors.js";
 export type { DeployEvent, Transfer } from "./events.js";
 export { implicitBuildArgs, sentContexts } from "./images/build-inputs.js";

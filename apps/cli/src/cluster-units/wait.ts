@@ -26,6 +26,9 @@ const STALLED_POLLS = 240;
  */
 const MISSING_POLLS = 24;
 
+/** A longer timer of Node fires at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
 const STILL_UP = "it has not ended yet, or a socket or another unit has started it again";
 
 /** The exit code of timeout(1). The requested change may still complete. */
@@ -133,6 +136,23 @@ function interrupted(what: string, reason: string): CliError {
     hint: "the cluster keeps trying; see flotilla explain and flotilla status",
     exitCode: SIGINT_EXIT,
   });
+}
+
+/** Returns a signal that aborts with the error of a timeout, for a wait that follows a stream instead of polling. */
+export function limitOf(
+  what: string,
+  { attempts, deadline = Infinity }: WaitOptions,
+): Disposable & { readonly signal: AbortSignal } {
+  const limit = new AbortController();
+  const deadlineMs = deadline - performance.now();
+  const attemptsMs = attempts ? attempts * POLL_MS : Infinity;
+  // Scripts written for fleetctl expect 1.
+  const exitCode = attemptsMs < deadlineMs ? 1 : TIMED_OUT;
+  const abort = (): void => limit.abort(timedOut(what, "it is in progress", exitCode));
+
+  const leftMs = Math.min(deadlineMs, attemptsMs, TIMER_MS_MAX);
+  const timer = setTimeout(abort, Math.max(0, leftMs));
+  return { signal: limit.signal, [Symbol.dispose]: () => clearTimeout(timer) };
 }
 
 /** Returns the error for a wait that timed out. */

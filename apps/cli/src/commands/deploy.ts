@@ -35,7 +35,10 @@ interface DeployOptions extends GivenWaitOptions {
   readonly canary: string;
   readonly revert: boolean;
   readonly startFirst?: boolean;
+  readonly checkpoint?: boolean;
 }
+
+type Strategy = Required<Omit<PutRollout, "content" | "surge">> & Pick<PutRollout, "surge">;
 
 interface RollbackOptions extends GivenWaitOptions {
   readonly to?: string;
@@ -56,6 +59,7 @@ export function addRollouts(program: Command, context: (command: Command) => Con
     .option("--canary <n>", "pause after this many units until flotilla promote", "0")
     .option("--start-first", "run an extra instance on the new file before any other is stopped")
     .option("--no-revert", "if a unit fails, stop the rollout instead of rolling back")
+    .option("--checkpoint", "keep a folder's data first, for compose rollback --data")
     .addOption(formatOption())
     .action((file: string, options: DeployOptions, command: Command) =>
       deploy(context(command), file, options),
@@ -152,7 +156,8 @@ function historyText(revisions: readonly RolloutRevision[]): string {
 
 async function deploy(context: Context, file: string, options: DeployOptions): Promise<void> {
   const folder = await folderArgument(context.api, "deploy", [file]);
-  if (folder !== undefined) return deployFolder(context, folder, options);
+  if (folder !== undefined) return deployDirectory(context, folder, options);
+  if (options.checkpoint) throw new CliError("--checkpoint needs a folder", { exitCode: 2 });
 
   const unit = unitArgument(podPathOf(file) ?? file);
   const content = readDeployedFile(unit);
@@ -168,8 +173,7 @@ async function deploy(context: Context, file: string, options: DeployOptions): P
   await rollOut(context, unit.name.name, { content, ...strategy }, options);
 }
 
-/** Gives each changed unit of a folder a rollout of its own, in the order of their start. */
-async function deployFolder(
+async function deployDirectory(
   context: Context,
   folder: string,
   options: DeployOptions,
@@ -177,26 +181,20 @@ async function deployFolder(
   const strategy = strategyOf(options);
   if (strategy.canaries !== 0 || strategy.atOnce !== 1 || strategy.surge) {
     throw new CliError("--at-once, --canary and --start-first do not apply to a folder", {
-      hint: "a folder's units are updated one at a time",
+      hint: "a folder's units are updated in the order of their start",
       exitCode: 2,
     });
   }
 
-  // The list of outcomes must be the only document.
-  const { output } = context;
-  const quiet = { ...context, output: output.writingBy((text) => output.say(text)) };
-  const { applyFolder } = await import("../unit-actions/folder/apply.js");
+  const { healthyMs, deadlineMs, revert } = strategy;
+  const settings = { healthyMs, deadlineMs, revert, checkpoint: options.checkpoint };
+  const { deployFolder } = await import("../unit-actions/folder/deploy.js");
   return withOutcomes(context, (own) =>
-    applyFolder(own, folder, {
-      ...waitOptions(options),
-      verb: "deploy",
-      replace: true,
-      rollOut: (name, content) => rollOut(quiet, name, { content, ...strategy }, options),
-    }),
+    deployFolder(own, folder, { ...waitOptions(options), ...settings, verb: "deploy" }),
   );
 }
 
-function strategyOf(options: DeployOptions): Omit<PutRollout, "content"> {
+function strategyOf(options: DeployOptions): Strategy {
   return {
     atOnce: numberOption("--at-once", options.atOnce, 1),
     healthyMs: spanOption("--healthy", options.healthy),

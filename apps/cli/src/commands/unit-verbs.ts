@@ -30,8 +30,8 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
           const folder = await folderArgument(own.api, verb, units);
           if (folder === undefined) return raiseState(own, units, state, wait);
           // Imported lazily, because it loads the Compose converter.
-          const { applyFolder } = await import("../unit-actions/folder/apply.js");
-          await applyFolder(own, folder, wait);
+          const { startFolder } = await import("../unit-actions/folder/deploy.js");
+          await startFolder(own, folder, wait);
         });
       });
   };

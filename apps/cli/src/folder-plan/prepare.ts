@@ -1,10 +1,9 @@
-/** Turns a directory into ordinary units and their desired states. The cluster knows nothing else of it. */
+/** Turns a directory into the units of a project, and compares them with the cluster's. */
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
 import type { DesiredState } from "@flotilla/client";
 import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
 import { StoredFiles } from "@flotilla/deploy/internal";
-import { messageOf } from "@flotilla/internal";
 import { labelOf } from "@flotilla/internal/node";
 import { formatDiagnostic } from "@flotilla/units";
 import type { Context } from "../command-context.js";
@@ -36,16 +35,14 @@ import {
   readUnits,
   SECTION,
 } from "./deployed.js";
-import { type PlannedPaths, planPaths } from "./paths.js";
+import { planPaths } from "./paths.js";
 
 /** A unit as the folder wants it. */
 export interface WantedUnit {
   readonly name: string;
   readonly content: string;
-  /** The least state that it should have. A timer or a command may have raised it. */
+  /** The state in which a first start leaves it. */
   readonly desired: DesiredState;
-  /** It has no machine until another unit has one. */
-  readonly isFollower: boolean;
   /** The cluster's version. */
   readonly known: DeployedUnit | undefined;
   /** The cluster has another file for it. */
@@ -54,16 +51,18 @@ export interface WantedUnit {
 
 /** The changes that a folder asks of a cluster. */
 export interface PreparedFolder {
+  /** The name of its project. */
+  readonly name: string;
   /** The templates, and then the units in the order of their start. */
   readonly units: readonly WantedUnit[];
-  /** The containers that should run in its pods. */
-  readonly containers: readonly string[];
+  /** The containers of its pods, each with whether the folder starts it. */
+  readonly containers: readonly { readonly name: string; readonly isStarted: boolean }[];
   /** The units that it had before, and no longer defines. */
   readonly removed: readonly DeployedUnit[];
   /** Explains each local path: verb, path, explanation. */
   readonly pathRows: readonly string[][];
-  /** Sends the variables, uploads and volumes that the units need. They are kept until the result is disposed of. */
-  readonly provide: () => Promise<Disposable>;
+  /** Sends the variables, uploads and volumes that the units need. The project must be reserved. */
+  readonly provide: (signal?: AbortSignal) => Promise<void>;
 }
 
 /** Reads a directory and the cluster, and prints the warnings. It changes nothing. */
@@ -108,36 +107,21 @@ export async function prepareFolder(context: Context, directory: string): Promis
   const units = [...own, ...scaledInstances(own, deployed)];
   const containers = folder.units.flatMap((unit) => unit.containers);
   return {
+    name: folder.name,
     units,
-    containers: containers
-      .filter((container) => launched.has(container))
-      .map(({ name }) => name.name),
+    containers: containers.map((draft) => ({
+      name: draft.name.name,
+      isStarted: launched.has(draft),
+    })),
     removed: [...deployed.values()].filter(
       ({ name, pod }) => pod === undefined && !units.some((unit) => unit.name === name),
     ),
     pathRows: paths.rows,
-    provide: () => provide(context, stored, [...secrets, ...paths.files], paths),
+    async provide(signal) {
+      await stored.store([...secrets, ...paths.files], signal);
+      await paths.createVolumes();
+    },
   };
-}
-
-async function provide(
-  { warn }: Context,
-  stored: StoredFiles,
-  files: readonly StoredFile[],
-  { createVolumes }: PlannedPaths,
-): Promise<Disposable> {
-  // A unit names its new files only when its turn comes, which may be long after the upload.
-  const kept = stored.keep(files, (error) =>
-    warn(printable(`warning: cannot renew the folder's uploads: ${messageOf(error)}`)),
-  );
-  try {
-    await stored.store(files);
-    await createVolumes();
-    return kept;
-  } catch (error) {
-    kept[Symbol.dispose]();
-    throw error;
-  }
 }
 
 /** Returns what [Install] enables, with all that it pulls in. If it enables nothing, the whole folder counts. */
@@ -212,7 +196,6 @@ function wantedUnits(
         name,
         content,
         desired: launched.has(unit.own) ? "launched" : idle,
-        isFollower: fleet.machineOf.length > 0,
         known,
         isEdited: known !== undefined && known.source !== content,
       };

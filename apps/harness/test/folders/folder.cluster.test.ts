@@ -81,3 +81,47 @@ it("warns of the lines of single units that have no effect", async () => {
   expect(warnings).toMatch(/all.target:2:\d+: warning: Wants=part.service does not start/);
   expect(warnings).not.toContain("network-online");
 });
+
+const ENABLED = "[Install]\nWantedBy=default.target\n";
+const server = (script: string): string =>
+  `[Service]\nExecStart=/bin/sh -c '${script}'\nRestart=always\n${ENABLED}`;
+
+it("brings a removed unit back if its successor crashes, and can undo one that works", async () => {
+  const log = pathOf("wiki.log");
+  const folder = writeFolder(pathOf("wiki"), {
+    "web.service": server(`echo web >>${log}; exec sleep 1000`),
+    "cache.service": server("exec sleep 1000"),
+  });
+  await ok("start", folder);
+
+  rmSync(`${folder}web.service`);
+  writeFolder(folder, { "site.service": server("sleep 0.3; exit 1") });
+  expect(await one.flotilla("deploy", folder)).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/cannot start site: .*; it was rolled back/),
+  });
+  expect(await one.member.api.findUnit("site.service")).toBeUndefined();
+  expect(linesOf(log)).toEqual(["web", "web"]);
+
+  writeFolder(folder, { "site.service": server(`echo site >>${log}; exec sleep 1000`) });
+  await ok("deploy", "--healthy=0", folder);
+  expect(await one.member.api.findUnit("web.service")).toBeUndefined();
+
+  await ok("compose", "-p", "wiki", "rollback");
+  expect(await one.member.api.findUnit("site.service")).toBeUndefined();
+  expect(linesOf(log)).toEqual(["web", "web", "site", "web"]);
+  await ok("destroy", folder);
+});
+
+it("stops a timer that the folder no longer enables", async () => {
+  const folder = writeFolder(pathOf("jobs"), {
+    "prune.timer": "[Timer]\nOnCalendar=*:*:*\n[Install]\nWantedBy=timers.target\n",
+    "prune.service": job("true"),
+    "queue.service": server("exec sleep 1000"),
+  });
+  await ok("start", folder);
+  edit(`${folder}prune.timer`, "[Install]\nWantedBy=timers.target\n", "");
+  await ok("deploy", "--healthy=0", folder);
+  expect(await one.member.api.unit("prune.timer")).toMatchObject({ desired: "inactive" });
+  expect(await one.member.api.unit("prune.service")).toMatchObject({ desired: "loaded" });
+});

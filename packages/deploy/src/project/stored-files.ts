@@ -6,9 +6,6 @@ import { callOptions } from "../context.js";
 
 type Kind = StoredFile["kind"];
 
-/** The cluster deletes a file that no unit names once it has not been stored for ten minutes. */
-const RENEWAL_MS = 120_000;
-
 /**
  * A project's secrets and config files in the cluster. Each name ends with a keyed hash of the value,
  * so a new value changes the unit and is rolled out, and back, with it. The key is a config file,
@@ -74,33 +71,6 @@ export class StoredFiles {
       signal?.throwIfAborted();
       await this.#set(file, signal);
     });
-  }
-
-  /**
-   * Keeps stored files in the cluster until the result is disposed of. It is for a command that has no
-   * reservation, and submits its units one by one. A failed renewal is reported, and repeated with the next.
-   */
-  keep(files: readonly StoredFile[], onFailure: (error: unknown) => void): Disposable {
-    let isRenewing = false;
-    const renew = async (): Promise<void> => {
-      if (isRenewing || files.length === 0) return;
-      isRenewing = true;
-      await this.#storeUnused(files).catch(onFailure);
-      isRenewing = false;
-    };
-    const timer = setInterval(renew, RENEWAL_MS).unref();
-    return { [Symbol.dispose]: () => clearInterval(timer) };
-  }
-
-  /** Stores again the files that no unit names now. An update may have taken a file's earlier user. */
-  async #storeUnused(files: readonly StoredFile[]): Promise<void> {
-    const { secrets } = this.#api;
-    for (const kind of ["secret", "config"] as const) {
-      const used = namesOf((await secrets.list(kind)).filter(isUsed));
-      const unused = files.filter((file) => file.kind === kind && !used.has(file.name));
-      const values = new Map(unused.map(({ name, value }) => [name, value]));
-      for (const [name, value] of values) await secrets.set(kind, name, value);
-    }
   }
 
   /** Stores the key, so that the next fingerprints are the same. */

@@ -19,9 +19,14 @@ export interface Followed extends ProgressOptions {
 }
 
 /** Prints a deployment's progress until it has ended. Rejects with its first failure. */
-export async function follow(context: Context, followed: Followed): Promise<DeploymentInfo> {
+export async function follow(
+  context: Context,
+  followed: Followed,
+  signal?: AbortSignal,
+): Promise<DeploymentInfo> {
   using printer = new ProgressPrinter(context, followed);
   const steps = deployContext(context, {
+    signal,
     onEvent: (event) => (event.type === "progress" ? printer.print(event.deployment) : undefined),
   });
   return await followToEnd(steps, followed).catch((error: unknown) => printer.rethrow(error));

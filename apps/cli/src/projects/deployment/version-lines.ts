@@ -11,8 +11,10 @@ export function versionLines({ versions = [] }: DeploymentInfo): string[] {
   const lines = versions.map(({ service, version, image, digest, status, containers }) => {
     const count = containers > 1 ? ` x${containers}` : "";
     const pinned = digest ? `${image} (${shortDigest(digest)})` : image;
+    // A plain unit has no image.
+    const facts = [...(pinned ? [pinned] : []), status + count];
     const word = WORDS[version].padEnd(WORDS.previous.length);
-    return printable(`  ${service.padEnd(width)}  ${word}  ${pinned}, ${status}${count}`);
+    return printable(`  ${service.padEnd(width)}  ${word}  ${facts.join(", ")}`);
   });
   return ["The services now have:", ...lines];
 }

@@ -93,6 +93,7 @@ function serviceRow(
   const count = instances.length;
   const replicas = `${count} ${count === 1 ? "replica" : "replicas"}`;
   if (action === "remove") return [action, service, ""];
+  if (plan.unit !== undefined) return unitRow(plan, plan.unit);
   if (action === "schedule") return [action, service, "its timer is set"];
   if (action === "create") {
     if (timer ?? converted?.timer) return [action, service, "job, runs on its schedule"];
@@ -112,6 +113,21 @@ function serviceRow(
     ...(mayChange && changed.length === 0 ? ["updated if its image changes"] : []),
   ];
   return [action === "none" ? "keep" : action, service, notes.join("; ") || "unchanged"];
+}
+
+/** Returns the row of a folder's unit. */
+function unitRow(plan: ServicePlan, unit: string): string[] {
+  const { action, changed, start, onDemand, stops, inPlace, recreateReason } = plan;
+  const notes = [
+    ...(changed.length > 0 ? [`changed: ${changed.join(", ")}`] : []),
+    ...(inPlace ? ["in place, without a restart"] : []),
+    ...(recreateReason ? [`recreated, because ${recreateReason}`] : []),
+    ...(stops ? ["the folder does not start it"] : []),
+    ...(onDemand && action === "create" ? ["on demand"] : []),
+  ];
+  const onlyLoads = onDemand && start.length > 0 && action === "start";
+  const verb = action === "none" ? "keep" : action;
+  return [onlyLoads ? "load" : verb, unit, notes.join("; ")];
 }
 
 function changeText(changed: readonly string[]): string {

@@ -1,7 +1,9 @@
 import type { PlanRequest, PlanResult } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { prepareFolder } from "../../folder-plan/prepare.js";
-import { isNewWarning, pathsText, planRequestOf, refuseEdits } from "./apply.js";
+import { placementRequest, refuseEdits, requireFolderProjects } from "./checks.js";
+import { folderPlanText, pathsText } from "./plan-text.js";
+import { DEPLOY, deployRequest, startRequest } from "./request.js";
 import { membersOf } from "./stop.js";
 
 /** Simulates `start`, `deploy`, `stop` or `destroy` of a folder. */
@@ -20,6 +22,11 @@ export async function planFolder(
   return { request, result: { ...result, units } };
 }
 
+/** The warnings about lines were printed when the folder was read, with the right files. */
+function isNewWarning(warning: string): boolean {
+  return !/^\S+:\d+:\d+: /.test(warning);
+}
+
 async function requestOf(
   context: Context,
   verb: string,
@@ -27,10 +34,13 @@ async function requestOf(
   { replace }: { readonly replace: boolean },
 ): Promise<PlanRequest> {
   if (verb === "start" || verb === "deploy") {
+    await requireFolderProjects(context.api, directory);
     const prepared = await prepareFolder(context, directory);
     if (verb === "start" && !replace) refuseEdits(directory, prepared);
-    await context.output.say(pathsText(prepared));
-    return planRequestOf(prepared);
+    const up = verb === "start" ? startRequest(prepared) : deployRequest(prepared, DEPLOY);
+    const plan = await context.api.deployments.plan(prepared.name, up);
+    await context.output.say(pathsText(prepared) + folderPlanText(prepared.name, plan));
+    return placementRequest(prepared);
   }
 
   const members = await membersOf(context.api, directory);

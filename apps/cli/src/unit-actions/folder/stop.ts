@@ -1,11 +1,15 @@
 /** `stop` and `destroy` of a folder. They go by the cluster's units, so they work whatever the files say now. */
 import type { Client } from "@flotilla/client";
+import { allUpDeployersHave } from "@flotilla/internal";
+import { serviceOfFolderUnit } from "@flotilla/internal/compose";
 import type { UnitContext } from "../../cluster-units/outcome.js";
 import { CliError } from "../../errors.js";
 import { Graph } from "../../folder-compiler/graph.js";
+import { folderNameOf } from "../../folder-compiler/listing.js";
 import { type DeployedUnit, readDeployed } from "../../folder-plan/deployed.js";
+import { muted } from "../../projects/muted.js";
 import { type DesireOptions, report, takeAll } from "../desire.js";
-import { destroy } from "../destroy.js";
+import { destroy, reportRemovals } from "../destroy.js";
 
 const TRIGGER = /\.(?:timer|socket|path|automount)$/;
 
@@ -27,7 +31,7 @@ export async function stopFolder(
   await stopInOrder(context, await membersOf(context.api, directory), options);
 }
 
-/** Removes a folder's units. Its volumes stay. */
+/** Removes a folder's units. Its volumes and its project's history stay. */
 export async function destroyFolder(
   context: UnitContext,
   directory: string,
@@ -37,12 +41,23 @@ export async function destroyFolder(
   const silent = { ...context, outcomes: { add: async () => undefined } };
   await stopInOrder(silent, members, options);
 
-  const names = members.map(({ name }) => name);
-  await destroy(context, names, options);
+  const { api } = context;
+  const names = members.filter(({ pod }) => pod === undefined).map(({ name }) => name);
+  if (!allUpDeployersHave(await api.machines(), "folder-projects")) {
+    return destroy(context, names, options);
+  }
+
+  // Imported lazily, because it loads the Compose converter.
+  const { deploy, submitInTurn } = await import("../../projects/deployment/submit.js");
+  const project = folderNameOf(directory);
+  const services = members.map(({ name }) => serviceOfFolderUnit(name));
+  const submit = options.block ? deploy : submitInTurn;
+  await submit(muted(context), project, { action: "down", services });
+  await reportRemovals(context, names, options);
 }
 
 /** Stops units in the reverse order of their start. Those that would start others again come first. */
-export async function stopInOrder(
+async function stopInOrder(
   context: UnitContext,
   units: readonly DeployedUnit[],
   options: DesireOptions,

@@ -15,7 +15,7 @@ import { unitPrefix } from "@flotilla/internal/compose";
 import type { RequestOp } from "@flotilla/kv";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
-import { parseUnit } from "../../state/units/unit-models.js";
+import { isFromFolder, parseUnit } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { deleteOp, putOp } from "../../state/writes/registry.js";
 import { pinnedImages } from "./pins.js";
@@ -49,7 +49,8 @@ export function ownValue(view: ClusterView, project: string, tag: string): TagVa
   const known = view.records.projectTag.get(`${project}/${tag}`);
   if (known !== undefined) return { digest: known.value.digest, revision: known.modRevision };
   for (const [name, { value }] of view.units) {
-    const digest = name.startsWith(unitPrefix(project)) && pinnedImages(value.content).get(tag);
+    const mayBeOwn = name.startsWith(unitPrefix(project)) || isFromFolder(value.content);
+    const digest = mayBeOwn && pinnedImages(value.content).get(tag);
     if (digest && parseUnit(name, value.content).compose?.project === project) {
       return { digest, revision: 0 };
     }

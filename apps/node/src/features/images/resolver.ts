@@ -235,16 +235,17 @@ export class ImageResolver {
     return { digest: tag.digest, platforms: record.platforms, failure };
   }
 
-  /** Returns the image that a tag stands for in the unit's Compose project, unless the unit pulls. */
+  /** Returns the image that a tag stands for in the unit's project, unless the unit pulls. */
   async #findInProject(
     reference: string,
     pull: ContainerSection["pull"] | undefined,
-    { name, content, digestOf }: ImageRequest,
+    { name, content, digestOf, hasLookedUp }: ImageRequest,
     own: ProjectImages | undefined,
   ): Promise<(Resolved & { readonly failure?: undefined }) | undefined> {
     const { view, writer } = this.#options;
     const project = projectOfFile(name, content);
-    if (project === undefined || (pull !== "missing" && pull !== "never")) return undefined;
+    const asksRegistry = pull !== "missing" && pull !== "never" && !hasLookedUp;
+    if (project === undefined || asksRegistry) return undefined;
     await writer.catchUp();
     const digest = digestOf
       ? digestOf(reference)

@@ -175,6 +175,11 @@ export function isFromCompose(content: string): boolean {
   return /^\[X-Compose\]$/m.test(content);
 }
 
+/** Returns false for a file that has no `folder`, without the cost of parsing it. */
+export function isFromFolder(content: string): boolean {
+  return content.includes("[X-Folder]");
+}
+
 /** Returns false for a file that is neither a container nor a pod, without the cost of parsing it. */
 export function mayHaveContainers(content: string): boolean {
   return content.includes("[Container]") || content.includes("[Pod]");

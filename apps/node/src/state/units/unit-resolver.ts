@@ -15,6 +15,8 @@ export interface Submitter {
   readonly copyOf?: string | undefined;
   /** Returns the digest that the deployment was planned with for an image reference. */
   readonly digestOf?: ((reference: string) => string | undefined) | undefined;
+  /** The deployment has asked the registries already, so `digestOf` applies whatever Pull= says. */
+  readonly hasLookedUp?: boolean | undefined;
 }
 
 /** A unit or template, and a file for it. */

@@ -45,6 +45,12 @@ export interface ServicePlan {
   readonly timer?: string;
   /** It runs to completion. Only an `up` and a rollback say so, and earlier releases do not. */
   readonly isJob?: boolean;
+  /** Present if the service is one unit of a folder, and has no replicas. */
+  readonly unit?: string;
+  /** It is only loaded. */
+  readonly onDemand?: boolean;
+  /** It is launched now, and stops because it is wanted only on demand. */
+  readonly stops?: boolean;
 }
 
 /** The effect of a deployment on one container. A global service counts as one. */

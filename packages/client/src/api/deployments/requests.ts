@@ -24,16 +24,29 @@ export interface ServiceUpdate {
    * or one of its dependencies has a writable volume, because it may be migrating the data.
    */
   readonly strict?: boolean;
+  /**
+   * A replica that is created or started must stay healthy for `healthyMs` too, and fails once it keeps
+   * crashing. The managers need the capability `folder-projects`.
+   */
+  readonly monitorsStarts?: boolean;
 }
 
-/** A service, or a pod that stands for several. Its file names the project and service in [X-Compose]. */
+/**
+ * A service, or a pod that stands for several. Its file names the project and service in [X-Compose]. A file
+ * that names the project in [X-Folder] is a service of its own, and needs the capability `folder-projects`.
+ */
 export interface WantedService {
-  /** A template or a global unit. */
+  /** A template or a global unit. In a folder, it is any unit. */
   readonly unit: string;
-  /** The unit file. Its `WaitFor=` lines order the deployment. */
+  /** The unit file. Its dependencies order the deployment. */
   readonly content: string;
-  /** The template's instances, or the global unit. An autoscaled service keeps its live count. */
+  /** The template's instances, or else the unit. An autoscaled service keeps its live count. */
   readonly instances: readonly string[];
+  /**
+   * It is only loaded, and waits for a timer, a socket, another unit or a command. If it is launched, it
+   * is stopped, unless a timer launches it.
+   */
+  readonly onDemand?: boolean;
   /** The timer that starts a scheduled job. */
   readonly timer?: { readonly unit: string; readonly content: string };
   /** Default: one replica at a time, with 2 s of monitoring, 5 minutes and a rollback. */
@@ -60,6 +73,16 @@ export interface UpRequest {
   readonly services: readonly WantedService[];
   /** Deployed services to remove first, such as orphans. */
   readonly remove?: readonly string[];
+  /**
+   * Deployed services to stop first, and to remove once all others are ready. If one of those fails instead,
+   * the whole change is undone. The managers need the capability `folder-projects`.
+   */
+  readonly retire?: readonly string[];
+  /**
+   * Looks the tags of the services' images up as their `Pull=` says, so that one which has moved updates its
+   * service. A plan does not. The managers need the capability `folder-projects`.
+   */
+  readonly lookUpTags?: boolean;
   /** Services in these pods that are neither started again nor waited for. */
   readonly inactive?: readonly string[];
   /**
@@ -84,8 +107,11 @@ export interface UpRequest {
    * succeeded. The managers need the capability `path-treatments`.
    */
   readonly paths?: readonly PathMount[];
-  /** The state that containers must reach. `created` leaves new ones stopped. Default: `ready`. */
-  readonly until?: "created" | "started" | "ready";
+  /**
+   * The state that containers must reach. `created` leaves new ones stopped. `launched` waits for no start,
+   * and needs the capability `folder-projects`. Default: `ready`.
+   */
+  readonly until?: "created" | "launched" | "started" | "ready";
   /** Services that must be `ready` even if `until` is `started`, besides those that others wait for. */
   readonly awaited?: readonly string[];
   /** Overrides the services' time limits, in milliseconds. */

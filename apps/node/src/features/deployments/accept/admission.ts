@@ -56,6 +56,7 @@ async function pinFiles(
     alongside: modelsAfter(program),
     copyOf: copy?.record?.from,
     digestOf: state.digestOf,
+    hasLookedUp: request.action === "up" && request.images !== undefined,
   };
   const services = request.action === "up" ? request.services : [];
   const recreated = services

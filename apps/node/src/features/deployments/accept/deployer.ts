@@ -17,6 +17,7 @@ import { pullImages, updateAsUp } from "../update/as-up.js";
 import { admit } from "./admission.js";
 import { withDefaultSelection } from "./default-selection.js";
 import { handlerOf } from "./handlers/index.js";
+import { withTagsLookedUp } from "./look-up-tags.js";
 import type { DeployerOptions, Parts } from "./parts.js";
 import { stagedDigests } from "./staged-images.js";
 import { handOver, refuseEnded } from "./steps.js";
@@ -122,13 +123,16 @@ export class Deployer {
   /** Plans, checks and stores a deployment. Throws NodeError before any unit changes if it is refused. */
   async submit(project: string, id: string, body: Submission, caller: Caller): Promise<Submitted> {
     const { deployments, view } = this.#parts;
-    const { request, expected, after } = body;
+    const { expected, after } = body;
     await view.refresh();
 
     // A repeated submission gets the first one's result.
     const known = deployments.find(project, id);
     if (known?.record.tasks !== undefined) return this.#submitted(known);
 
+    const given = body.request;
+    const looksUp = given.action === "up" && given.lookUpTags && caller.project === undefined;
+    const request = looksUp ? await withTagsLookedUp(given, this.#parts.resolvers) : given;
     const staged = stagedDigests(known?.record ?? {});
     const planAsExpected = async (): Promise<Planned> => {
       const planned = await this.#plan(project, request, caller, staged);

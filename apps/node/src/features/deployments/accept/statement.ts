@@ -24,7 +24,7 @@ export function statementOfUp(
 ): Statement {
   // An update overrides some settings, for itself only.
   if (request.update) return nothingStated(declaration);
-  const { services, declared = [], remove = [], checkpointPolicy } = request;
+  const { services, declared = [], remove = [], retire = [], checkpointPolicy } = request;
   const files = services.map(({ unit: name, content }) => ({ name, content }));
   const settings = services.map((service) => {
     const isKnown = isOptOutKnown(service, request, declaration);
@@ -38,7 +38,7 @@ export function statementOfUp(
       paths: request.paths,
       inPlace: inPlaceByData(request.paths, importServices(project, files)),
     }),
-    leaving: [...remove, ...(request.partial ? [] : undeclared(request, declaration))],
+    leaving: [...remove, ...retire, ...(request.partial ? [] : undeclared(request, declaration))],
   };
 }
 
@@ -65,11 +65,12 @@ function nothingStated({ applied: { checkpoints } }: Declaration): Statement {
 }
 
 function settingsIn(service: WantedService): ServiceSettings {
-  const { update, restartsAfter = [], onePerMachine, backups = [] } = service;
+  const { update, restartsAfter = [], onePerMachine, onDemand, backups = [] } = service;
   return {
     ...(update && { update }),
     ...(restartsAfter.length > 0 && { restartsAfter }),
     ...(onePerMachine && { onePerMachine }),
+    ...(onDemand && { onDemand }),
     ...(backups.length > 0 && { backups }),
   };
 }

@@ -14,6 +14,7 @@ import {
   declarationWrite,
   type Reading,
 } from "../../projects/index.js";
+import { isTimer } from "../plan/names.js";
 import type { Program, Task } from "../plan/program.js";
 import { putOps } from "../plan/put-ops.js";
 import { holdWrites } from "../protection/holds.js";
@@ -148,7 +149,7 @@ export async function submitNewServices(
   const writes = tasks
     .filter(({ action }) => action === "create")
     .flatMap(({ steps }) => steps.flatMap((step) => (step.type === "put" ? step : [])))
-    .filter(({ file = "" }) => file.endsWith(".service"))
+    .filter(({ file = "" }) => file !== "" && !isTimer(file))
     .filter(({ file = "" }) => !removesUnits || mountsData(file, files[file] ?? ""))
     .flatMap(({ units, file = "" }) =>
       units.map((unit) => ({

@@ -109,7 +109,7 @@ function containersOf(
   const order = [...services];
   const units = reader
     .units(stored.project)
-    .filter(({ model }) => model?.container !== undefined)
+    .filter(({ model }) => model?.container !== undefined || (model?.service && !model.pod))
     .filter(({ role, service, shortName }) =>
       services.has(role === "one-off" ? shortName : service),
     )

@@ -51,8 +51,9 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
   if (waiting === undefined) return recordInputs(step, run);
 
   const awaits = awaitedBy(waiting.name, view, models);
+  const option = waiting.folder ? "--deadline" : "--wait-timeout";
   const outcome = inTime(run, waiting.shown, {
-    hint: `the cluster keeps trying; see flotilla compose -p ${project} ps, or raise --wait-timeout`,
+    hint: `the cluster keeps trying; see flotilla compose -p ${project} ps, or raise ${option}`,
     ...(awaits ? { details: [awaits] } : { unit: waiting.name }),
   });
   if (outcome.type !== "wait") return outcome;
@@ -141,6 +142,7 @@ function failed(
   const isUnplaced =
     status === "unplaced" ||
     (machine === undefined && unit.desired !== "inactive" && why !== "was stopped");
+  const command = unit.folder ? "deploy" : "up";
   const verb = step.until === "created" ? "create" : "start";
   return {
     type: "fail",
@@ -149,7 +151,7 @@ function failed(
       message: `cannot ${verb} ${service}: ${shown} ${why}${isUnplaced ? `: ${unplaced}` : ""}`,
       hint: isUnplaced
         ? `it starts as soon as a machine can run it; flotilla explain ${name} shows more`
-        : `flotilla compose -p ${project} logs ${service} shows more; fix it and run up again`,
+        : `flotilla compose -p ${project} logs ${service} shows more; fix it and run ${command} again`,
       ...(machine !== undefined && !isUnplaced && { unit: name, machine }),
     },
   };

@@ -83,7 +83,8 @@ function isLaunchedBy(
 ): boolean {
   if (desired !== "launched" || (role !== "container" && role !== "pod")) return false;
   // A rollout in progress brings the previous version back.
-  if (isMoving(view.rollouts.get(templateOf(pod ?? name))?.value)) return false;
+  const rolledOut = [pod ?? name, templateOf(pod ?? name)];
+  if (rolledOut.some((unit) => isMoving(view.rollouts.get(unit)?.value))) return false;
 
   const records = [view.desired.get(name), view.units.get(name)];
   return records.some((record) => record !== undefined && record.modRevision > createRevision);

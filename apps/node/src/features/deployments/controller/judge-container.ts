@@ -2,6 +2,7 @@ import { isOneOf } from "@flotilla/internal";
 import { modelOf } from "../../../state/placement/ties.js";
 import { hasOtherMachine } from "../../../state/placement/unprepared.js";
 import { startOf } from "../plan/hooks.js";
+import { isJob } from "../plan/is-job.js";
 import type { AwaitStep } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
 import { Readiness, UNPLACED, UNPLACED_MS, type Verdict } from "../plan/readiness.js";
@@ -125,8 +126,9 @@ function readinessOf(
     run.memory.judges.get(key) ??
     new Readiness({
       isKnown: step.known?.includes(name) === true,
-      isJob: model?.service?.type === "oneshot" && !global,
+      isJob: model !== undefined && isJob({ model }) && !global,
       isPatient: run.task.patient === true,
+      monitorMs: model?.service === undefined ? undefined : step.monitorMs,
     });
   run.memory.judges.set(key, readiness);
   return readiness.judge(container, run.nowMs);

@@ -1,14 +1,13 @@
 import { isOneOf } from "@flotilla/internal";
 import { unitHash } from "../../../state/writes/registry.js";
 import { isJob } from "../plan/is-job.js";
-import { templateOf } from "../plan/names.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
 
 /** Returns the services of which a container with the program's file is healthy, or runs without a check. */
 export function servingServices(units: readonly ProjectUnit[], { files }: Program): Set<string> {
-  const hasNewFile = ({ name, containers }: ProjectUnit): boolean => {
-    const file = files[templateOf(name)];
+  const hasNewFile = ({ group, containers }: ProjectUnit): boolean => {
+    const file = files[group];
     return file !== undefined && containers.some(({ state }) => state?.hash === unitHash(file));
   };
 

@@ -2,7 +2,6 @@ import { type ServiceVersion, splitPins } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { unitHash } from "../../../state/writes/registry.js";
-import { templateOf } from "../plan/names.js";
 import type { Program } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
 import { deploysNewVersion } from "../plan/service-change.js";
@@ -21,9 +20,7 @@ export function versionsAfter(program: Program, units: readonly ProjectUnit[]): 
     // The file that a deployment writes is that of the pod.
     const deployed = byName.get(unit.pod ?? unit.name) ?? unit;
     // A service that was to change its shape has no new file for its old units.
-    const file = changed.has(deployed.service)
-      ? (program.files[templateOf(deployed.name)] ?? "")
-      : undefined;
+    const file = changed.has(deployed.service) ? (program.files[deployed.group] ?? "") : undefined;
 
     for (const container of unit.containers) {
       const { version, content } = versionOn(container, deployed, file);

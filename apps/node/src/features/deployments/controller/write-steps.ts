@@ -7,6 +7,7 @@ import { newRollout } from "../../../state/rollouts/new-rollout.js";
 import { newRollback } from "../../../state/rollouts/rollback.js";
 import { instancesOf } from "../../../state/units/instances.js";
 import { checkPodChange } from "../../../state/units/pods.js";
+import { isFromFolder } from "../../../state/units/unit-models.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/view/unreadable.js";
 import {
   deleteOp,
@@ -19,7 +20,7 @@ import { dropWrites } from "../../data/index.js";
 import { versionOf } from "../../projects/index.js";
 import { isRestarting, newRestart } from "../../restarts/index.js";
 import { homeToContainers } from "../../volumes/index.js";
-import { templateOf } from "../plan/names.js";
+import { fileFor } from "../plan/names.js";
 import type { WriteStep } from "../plan/program.js";
 import { putOps } from "../plan/put-ops.js";
 import { STABLE_MS } from "../plan/readiness.js";
@@ -67,7 +68,10 @@ function destroy({ units, keepsHomes }: StepOf<"destroy">, run: StepRun): Outcom
   const { keys, view } = run;
   // Templates and timers go first, or they could bring an instance back.
   const sources = units.filter((name) => /@\.|\.timer$/.test(name));
-  const instances = units.flatMap((name) => (name.includes("@.") ? instancesOf(name, view) : []));
+  const instances = units
+    .flatMap((name) => (name.includes("@.") ? instancesOf(name, view) : []))
+    // A folder's instance may have a file of its own, and is destroyed only by name.
+    .filter((name) => !isFromFolder(view.units.get(name)?.value.content ?? ""));
   const all = new Set([...sources, ...units, ...instances]);
   const writes = [...all].map((name) => [
     ...(keepsHomes ? [] : homeToContainers(name, run)),
@@ -197,7 +201,7 @@ function beginRestart({ unit, units, awaitLast }: StepOf<"restart">, run: StepRu
 function havePulled(units: readonly string[], { view, files, effects }: StepRun): boolean {
   const pending = units.flatMap((unit) => {
     const machines = [...(view.states.get(unit)?.keys() ?? [])];
-    const content = files[templateOf(unit)] ?? "";
+    const content = fileFor(files, unit) ?? "";
     return machines.filter((machine) => !effects.hasPulled(machine, content));
   });
   return pending.length === 0;

@@ -9,7 +9,7 @@ import { changedKeys, hasNewImage, REGROUPED, submittedText } from "./changed-ke
 import { describeSameContainers, whyNotInPlace } from "./in-place.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { hasStatus, isDown, type ProjectState } from "./project-state.js";
-import type { Wanted } from "./wanted.js";
+import { idleStateOf, type Wanted } from "./wanted.js";
 
 /** The facts about a service that do not follow from its units. */
 export interface Circumstances {
@@ -125,6 +125,7 @@ function needsStart(
   // The states are given, as by a checkpoint, which knows the containers that ran with its data.
   if (wanted.desired !== undefined) return false;
   if (wanted.stopped.includes(replica.name)) return false;
+  if (wanted.onDemand) return replica.desired === "inactive" && idleStateOf(wanted) === "loaded";
 
   const activeMembers = state.units
     .filter(({ pod, service }) => pod === replica.name && !inactive.includes(service))
@@ -215,7 +216,10 @@ function planRecreation(
   const hasWorkingVersion =
     template !== undefined && replicas.some((replica) => isWorking(replica, state));
   const revertsRollout = wanted.isRestored && state.incomingFile(wanted.unit) !== undefined;
-  return { replace, action: hasWorkingVersion || revertsRollout ? "update" : "replace" };
+  // A rollout leaves the desired state alone, which a timer may change at any time.
+  const keepsState = wanted.onDemand === true && replicas.length > 0;
+  const isRollout = hasWorkingVersion || revertsRollout || keepsState;
+  return { replace, action: isRollout ? "update" : "replace" };
 }
 
 /** Tells whether a replica runs, is starting or has completed. */

@@ -2,30 +2,37 @@
 import type { PlannedContainer } from "@flotilla/client";
 import { importContainerName } from "@flotilla/internal/compose";
 import { isJob } from "./is-job.js";
-import { generatedNameOf, instanceLike, shortNameOf } from "./names.js";
+import { displayNames, instanceLike, isTimer } from "./names.js";
 import type { ProgramBuilder } from "./program-builder.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { isCompleted, isDown, type ProjectState } from "./project-state.js";
 import { deploysNewVersion, publicAction, type ServiceChange } from "./service-change.js";
 
-/** Adds a service's row, the effects on its containers, and its files. `destroyed` units go before it changes. */
+/**
+ * Adds a service's row, the effects on its containers, and its files. `destroyed` units go before it changes,
+ * and it is stopped by then if it `isDisabled`.
+ */
 export function describeChange(
   builder: ProgramBuilder,
   change: ServiceChange,
   state: ProjectState,
   destroyed: readonly ProjectUnit[],
+  isDisabled: boolean,
 ): void {
   const { wanted, plan } = change;
   const action = publicAction(plan);
   const timer = plan.action === "none" ? undefined : wanted.timer?.unit;
   builder.services.push({
     ...plan,
-    action,
+    action: isDisabled && action === "none" ? "stop" : action,
     ...(timer && { timer }),
     ...(isJob(wanted) && { isJob: true }),
+    ...(wanted.folder && { unit: wanted.unit }),
+    ...(wanted.onDemand && { onDemand: true }),
+    ...(isDisabled && { stops: true }),
   });
 
-  describeContainers(builder, change, state, destroyed);
+  if (!isTimer(wanted.unit)) describeContainers(builder, change, state, destroyed);
   if (action !== "none") addFiles(builder, change, state);
 }
 
@@ -56,6 +63,7 @@ function describeContainers(
   destroyed: readonly ProjectUnit[],
 ): void {
   const { wanted, plan } = change;
+  const { folder } = wanted;
   const containers = state.units.filter(({ role }) => role === "container");
 
   // These count as removed, unless the loop below finds a successor.
@@ -68,10 +76,9 @@ function describeContainers(
       const name = instanceLike(unit, instance);
       const existing = containers.find((container) => container.name === name);
       if (existing === undefined) {
-        const givenName = importContainerName(model.unit.description ?? "");
-        const shown = givenName ?? generatedNameOf(state.project, service, name);
-        const shortName = shortNameOf(service, name);
-        builder.note({ name, shown, shortName, service, role: "container" }, "create");
+        const containerName = importContainerName(model.unit.description ?? "");
+        const names = displayNames(state.project, { name, service, folder, containerName });
+        builder.note({ ...names, name, service, role: "container" }, "create");
       } else if (ending.includes(existing) || destroyed.includes(existing)) {
         builder.note(existing, "replace");
       } else {

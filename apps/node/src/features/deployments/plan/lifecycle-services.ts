@@ -1,7 +1,14 @@
 import type { LifecycleRequest } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
 import type { ProjectUnit } from "./project-reader.js";
-import { conditionsOf, isCompleted, type ProjectState, serviceNamed } from "./project-state.js";
+import {
+  conditionsOf,
+  groupWithPod,
+  isCompleted,
+  type ProjectState,
+  serviceNamed,
+  servicesBefore,
+} from "./project-state.js";
 import { followersOf, isSelected, refuseUnknown } from "./selection.js";
 
 /** A deployed service, as a `start`, `stop` or `restart` sees it. */
@@ -49,9 +56,9 @@ export function selectServices(request: LifecycleRequest, state: ProjectState): 
 
 /** Groups a project's units into services. If the request names units, only those count. */
 function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
-  const units = state.units.filter(
-    ({ name, role }) => role !== "one-off" && (request.units?.includes(name) ?? true),
-  );
+  const units = state.units
+    .filter(({ name, role }) => role !== "one-off" && (request.units?.includes(name) ?? true))
+    .filter((unit) => !staysIdle(unit, request, state));
   const resumes = request.action === "start" && request.resume !== undefined;
   const services = [...new Set(units.map(({ service }) => service))].map((name): Service => {
     const own = units.filter(({ service }) => service === name);
@@ -68,11 +75,18 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
     };
   });
 
-  for (const { containers, needs } of services) {
-    const named = conditionsOf(containers[0]?.model).map(({ unit }) => serviceNamed(unit, state));
-    needs.push(...services.filter(({ name }) => named.includes(name)));
+  for (const { name, containers, timer, needs } of services) {
+    const named = servicesBefore((containers[0] ?? timer)?.model, state);
+    needs.push(...services.filter((other) => other.name !== name && named.includes(other.name)));
   }
   return services;
+}
+
+/** Tells whether a `start` or `restart` leaves a unit on demand alone, because it does not name it. */
+function staysIdle(unit: ProjectUnit, request: LifecycleRequest, state: ProjectState): boolean {
+  const isNamed = request.units !== undefined || request.services?.includes(unit.service);
+  if (request.action === "stop" || isNamed) return false;
+  return state.settings()[groupWithPod(unit, state.units)]?.onDemand === true;
 }
 
 /** Tells whether a `restart` leaves out a dependency of the service that has these units. */

@@ -1,7 +1,7 @@
 import type { LifecycleRequest } from "@flotilla/client";
 import { hasPostStart } from "./hooks.js";
 import type { Service } from "./lifecycle-services.js";
-import { namesOf, templateOf } from "./names.js";
+import { namesOf } from "./names.js";
 import type { Step } from "./program.js";
 import type { ProgramBuilder } from "./program-builder.js";
 import type { ProjectUnit } from "./project-reader.js";
@@ -94,7 +94,7 @@ export function restartSteps(
   if (first === undefined) return steps;
 
   for (const container of live) builder.note(container, "restart");
-  const unit = templateOf(first.name);
+  const unit = first.group;
   const hooks: Step = { type: "await", until: "started", units: namesOf(live), mayVanish: true };
   return [
     ...steps,

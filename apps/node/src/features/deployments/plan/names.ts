@@ -40,6 +40,11 @@ export function templateOf(unit: string): string {
   return unit.replace(/@[^@]*\.service$/, "@.service");
 }
 
+/** Returns the file that a program has for a unit: its own, or else that of its template. */
+export function fileFor(files: Readonly<Record<string, string>>, unit: string): string | undefined {
+  return files[unit] ?? files[templateOf(unit)];
+}
+
 /** Returns the instance of `template` that has the same number as `other`. */
 export function instanceLike(template: string, other: string): string {
   return template.replace("@.", `@${replicaOf(other) ?? ""}.`);

@@ -3,12 +3,7 @@ import { NodeError } from "../../../errors.js";
 import type { Gate, Program, Step } from "./program.js";
 import { ProgramBuilder } from "./program-builder.js";
 import type { ProjectUnit } from "./project-reader.js";
-import {
-  conditionsOf,
-  inDependencyOrder,
-  type ProjectState,
-  serviceNamed,
-} from "./project-state.js";
+import { inDependencyOrder, type ProjectState, servicesBefore } from "./project-state.js";
 import { reachOf, refuseUnknown } from "./selection.js";
 
 /** Plans `down`. */
@@ -71,8 +66,8 @@ export function destroySteps(builder: ProgramBuilder, units: readonly ProjectUni
 }
 
 /**
- * Adds the tasks that destroy units, dependants first. The plan shows their services as removed,
- * except the `kept` ones, which still have other units.
+ * Adds the tasks that destroy units, dependants first, once all earlier tasks have succeeded. The plan
+ * shows their services as removed, except the `kept` ones, which still have other units.
  */
 export function addRemovals(
   builder: ProgramBuilder,
@@ -90,9 +85,10 @@ export function addRemovals(
   };
 
   // One-off containers go first, each in a task of its own.
+  const earlier = builder.afterAll();
   for (const unit of units) {
     if (unit.role === "container" || unit.role === "one-off") builder.note(unit, "remove");
-    if (unit.role === "one-off") addTask(unit.shortName, [unit], []);
+    if (unit.role === "one-off") addTask(unit.shortName, [unit], earlier);
   }
   const afterOneOffs = builder.afterAll();
 
@@ -126,9 +122,7 @@ function removedAfter(
   const ownerOf = (unit: ProjectUnit): string =>
     units.find(({ name }) => name === unit.pod)?.service ?? unit.service;
   const owned = units.filter((unit) => ownerOf(unit) === service);
-  const dependencies = owned
-    .flatMap(({ model }) => conditionsOf(model))
-    .map((condition) => serviceNamed(condition.unit, state));
+  const dependencies = owned.flatMap(({ model }) => servicesBefore(model, state));
   const needed = units.filter((unit) => dependencies.includes(unit.service));
   return new Set([...needed.map(ownerOf), ...owned.map((unit) => unit.service)]);
 }

@@ -59,7 +59,7 @@ export function planRevert(
  * Returns the steps that roll a pod's earlier file out again. They restart nothing if the pod's own
  * update has been reverted, or has not begun.
  */
-function updateBack({ unit, update: { atOnce, deadlineMs } }: Wanted): Step[] {
+export function updateBack({ unit, update: { atOnce, deadlineMs } }: Wanted): Step[] {
   const strategy = { atOnce, deadlineMs, healthyMs: 0, revert: false, canaries: 0 };
   return [
     { type: "await-idle", unit },

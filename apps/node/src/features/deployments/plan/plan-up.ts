@@ -5,6 +5,7 @@ import { compareService } from "./compare-service.js";
 import { describeChange, describeRegrouped } from "./describe-change.js";
 import { isJob } from "./is-job.js";
 import { withJobData } from "./job-data.js";
+import { isTimer, namesOf } from "./names.js";
 import { addRemovals, withPodContainers } from "./plan-removal.js";
 import { keepingStopped, refuseLostPodMembers, selectWithPodMembers } from "./pod-members.js";
 import type { Program } from "./program.js";
@@ -13,6 +14,7 @@ import type { Container, ProjectUnit } from "./project-reader.js";
 import { inDependencyOrder, type ProjectState } from "./project-state.js";
 import { isBlockedByNoRecreate, Regrouping } from "./regrouping.js";
 import type { UnattendedUp } from "./request.js";
+import { Retirement } from "./retirement.js";
 import { withTakersFirst } from "./route-moves.js";
 import {
   mustBecomeReady,
@@ -22,6 +24,7 @@ import {
   type UpOptions,
 } from "./service-change.js";
 import { ServiceTasks } from "./service-tasks.js";
+import { StartOrder } from "./start-order.js";
 import { findStranded } from "./stranded.js";
 import {
   dependenciesOf,
@@ -51,26 +54,34 @@ export interface Target extends Omit<UpRequest, "action"> {
 }
 
 /**
- * Plans the change from the deployed services to the wanted ones. The program removes orphans, then changes
- * each service once its dependencies allow it, and finally deletes unused secrets and config files.
+ * Plans the change from the deployed services to the wanted ones. The program removes orphans and stops what
+ * must no longer run. It then changes each service once its dependencies allow it, removes the retired
+ * services, and finally deletes unused secrets and config files.
  */
-export function planUp(target: Target, state: ProjectState): Program {
-  const { unselected = [], inactive = unselected, restores } = target;
+export function planUp(target: Target, present: ProjectState): Program {
+  const { unselected = [], inactive = unselected, remove = [], retire = [], restores } = target;
 
   // Choose the services to deploy, in dependency order.
-  const selected = selectWithPodMembers(readAll(target, state), unselected, state);
-  const withStates = selected.map((wanted) => keepingStopped(wanted, inactive, state));
-  const services = withJobData(withStates, target, state);
+  const selected = selectWithPodMembers(readAll(target, present), unselected, present);
+  const withStates = selected.map((wanted) => keepingStopped(wanted, inactive, present));
+  const services = withJobData(withStates, target, present);
   const names = serviceNames(services);
+  const order = new StartOrder(services, present, [...remove, ...retire]);
+  if (restores === undefined) refuseOtherKind(services, present);
 
   // Find the units to destroy: those of services that join or leave a pod, and those of orphans.
-  const regrouping = new Regrouping(services, state);
+  const regrouping = new Regrouping(services, present);
   regrouping.refuseUnplaceable();
   const regrouped = regrouping.oldUnits;
-  const orphans = findOrphans(target, names, state).filter((unit) => !regrouped.includes(unit));
-  const destroyed = [...orphans, ...regrouped];
+  const unitsOf = (leaving: readonly string[]): ProjectUnit[] =>
+    findOrphans(leaving, names, present).filter((unit) => !regrouped.includes(unit));
+  const orphans = unitsOf(remove);
+  const retirement = new Retirement(unitsOf(retire), services, order, present);
 
   // Decide what happens to each service.
+  const state = retirement.stateAfterStop();
+  const destroyedNames = namesOf([...orphans, ...regrouped]);
+  const destroyed = state.units.filter(({ name }) => destroyedNames.includes(name));
   const changes = compareServices(services, { ...target, inactive }, state, destroyed);
   const stranded = findStranded(changes, state);
   const strandedUnits = stranded.map(({ unit }) => unit);
@@ -79,23 +90,29 @@ export function planUp(target: Target, state: ProjectState): Program {
   const builder = new ProgramBuilder(target);
   addRemovals(builder, orphans, state, names);
   describeRegrouped(builder, regrouped, names);
-  const hasRemovals = builder.tasks.length > 0;
+  retirement.addStop(builder);
 
-  // Add the services, the way back from a failed change of pods, and the cleanup.
-  const tasks = new ServiceTasks(builder, regrouping, withoutUnits(state, destroyed));
-  for (const { change, takers } of withTakersFirst(changes, regrouping, state)) {
-    describeChange(builder, change, state, destroyed);
+  // Add the services, the ways back from a failure, and the cleanup.
+  const tasks = new ServiceTasks(builder, regrouping, order, withoutUnits(state, destroyed));
+  const ordered = withTakersFirst(changes, regrouping, order, state);
+  for (const { change, takers } of ordered) {
+    describeChange(builder, change, state, destroyed, retirement.disables(change.wanted));
     tasks.add(change, strandedUnits, takers);
   }
   if (target.until !== "created") regrouping.addReverts(builder);
-  if (builder.services.some(({ action }) => action !== "none")) builder.cleanUp();
+  retirement.addEnd(
+    builder,
+    ordered.map(({ change }) => change),
+  );
+  const changesServices = builder.services.some(({ action }) => action !== "none");
+  if (changesServices) builder.cleanUp();
 
   // A destroyed template frees its share of the project's limits.
   for (const { name, content, role } of destroyed) {
     if (role === "template") builder.runs.push({ name, content, instances: 0 });
   }
 
-  const settled = !hasRemovals && changes.every((change) => isSettled(change, state));
+  const settled = !changesServices && changes.every((change) => isSettled(change, state));
   const warnings = [...(target.warnings ?? []), ...stranded.map(({ warning }) => warning)];
   const program = builder.build({ settled, restores, warnings });
   refuseLostPodMembers(program.plan.containers, names, target, state);
@@ -121,9 +138,22 @@ export function readAll(target: Target, state: ProjectState): Wanted[] {
   ]);
 }
 
-/** Returns the units of the services that the request removes. */
+/** Throws NodeError if a folder and a Compose file would share a project. Each would remove the other's units. */
+function refuseOtherKind(services: readonly Wanted[], { project, units }: ProjectState): void {
+  const isFolder = services.some(({ folder }) => folder);
+  const deployed = units.filter(({ role }) => role !== "one-off");
+  const hasOwn = deployed.some(({ folder }) => (folder !== undefined) === isFolder);
+  if (services.length === 0 || deployed.length === 0 || hasOwn) return;
+
+  const other = isFolder ? "a Compose project" : "a folder of units";
+  throw new NodeError("project-conflict", `cannot deploy ${project}: ${other} has that name`, {
+    hint: isFolder ? "rename the directory" : "choose another project name with -p",
+  });
+}
+
+/** Returns the units of those of the services to `remove` that are not wanted. */
 function findOrphans(
-  { remove = [] }: Target,
+  remove: readonly string[],
   wantedNames: readonly string[],
   state: ProjectState,
 ): ProjectUnit[] {
@@ -169,7 +199,7 @@ function withoutUnits(state: ProjectState, units: readonly ProjectUnit[]): Proje
 function isSettled(change: ServiceChange, { units }: ProjectState): boolean {
   const { wanted, plan, onlyCreates, inactive, unawaited } = change;
   if (publicAction(plan) !== "none") return false;
-  if (onlyCreates || wanted.timer !== undefined) return true;
+  if (onlyCreates || wanted.onDemand || isTimer(wanted.timer?.unit ?? wanted.unit)) return true;
 
   const activeMembers = wanted.members.filter(({ service }) => !inactive.includes(service));
   for (const member of activeMembers) {

@@ -82,6 +82,8 @@ export interface AwaitStep {
   readonly pods?: readonly string[];
   /** Containers that are known to stay up, because they ran before or an update has monitored them. */
   readonly known?: readonly string[];
+  /** The others must stay up and healthy for this long, and fail once they keep crashing. */
+  readonly monitorMs?: number;
   /** The starts whose `post_start` had failed before. As in Docker, only the command that ran it fails. */
   readonly excused?: readonly string[];
   /** An autoscaler may remove some. */

@@ -8,7 +8,6 @@ import { withoutUnitPrefix } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { UnitReader } from "../../../api/unit-info.js";
 import { UnplacedReasons } from "../../../engine/placement/unplaced-reasons.js";
-import { modelOf } from "../../../state/placement/ties.js";
 import type { StateRecord } from "../../../state/records.js";
 import { isExtraInstance } from "../../../state/rollouts/surge.js";
 import { runOf } from "../../../state/runs/run.js";
@@ -168,14 +167,16 @@ export class ProjectReader {
     const state = view.states.get(name)?.get(machine ?? "")?.value;
     // A unit that moves may still run on its earlier machine.
     const run = runOf(view, name, machine);
-    // The cluster records no result for a job that follows another unit, because it runs wherever that does.
-    const isDone = run.type === "succeeded" && run.as === "local" && this.#isFollowingJob(name);
+    const isDone = run.type === "succeeded" && this.#completesOnSuccess(name);
     const status = isDone ? "completed" : containerStatus({ ...unit, run }, shown);
     return { run, status, machine, state };
   }
 
-  #isFollowingJob(name: string): boolean {
-    const model = modelOf(name, this.#options.view, this.#options.models);
-    return model !== undefined && isJob({ model }) && model.fleet.machineOf.length > 0;
+  /** As under systemd, a job has done its work even if it follows another unit, or a timer has started it. */
+  #completesOnSuccess(name: string): boolean {
+    const { view, models } = this.#options;
+    const file = view.units.get(name)?.value;
+    const { model, isComposeService } = (file && models.get(name, file)) ?? {};
+    return model !== undefined && isJob({ model }) && !model.fleet.global && !isComposeService;
   }
 }

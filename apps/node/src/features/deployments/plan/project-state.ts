@@ -1,11 +1,11 @@
 import type { ContainerStatus, ServiceUpdate } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
-import { isCompletedJob } from "../../../state/runs/run.js";
+import type { UnitModel } from "@flotilla/units";
+import { conditionsOf } from "../../../state/ordering/start-conditions.js";
 import type { ServiceSettings } from "../../projects/index.js";
-import { templateOf } from "./names.js";
 import type { Container, ProjectUnit } from "./project-reader.js";
 
-export { conditionsOf } from "../../../state/ordering/start-conditions.js";
+export { conditionsOf };
 
 /** Everything that the planner knows about the cluster. */
 export interface ProjectState {
@@ -65,23 +65,49 @@ export function isLive({ containers }: ProjectUnit): boolean {
 }
 
 /** Tells whether a unit is a job that has done its work. */
-export function isCompleted({ containers }: ProjectUnit): boolean {
-  return containers.some(({ run }) => isCompletedJob(run));
+export function isCompleted(unit: ProjectUnit): boolean {
+  return hasStatus(unit, "completed");
 }
 
 /** Tells whether a container is at rest, and has not completed. */
 export function isDown({ containers }: ProjectUnit): boolean {
-  return containers.some((container) => isAtRest(container) && !isCompletedJob(container.run));
+  return containers.some((container) => isAtRest(container) && container.status !== "completed");
 }
 
 /** Tells whether a stop has an effect on a container. A completed job keeps its result for its dependants. */
-export function isStoppable({ run, status }: Container): boolean {
-  return status !== "stopped" && !isCompletedJob(run);
+export function isStoppable({ status }: Container): boolean {
+  return status !== "stopped" && status !== "completed";
+}
+
+/** Returns the unit under whose name a unit's file is deployed. A pod's file has its containers. */
+export function groupWithPod({ group, pod }: ProjectUnit, units: readonly ProjectUnit[]): string {
+  if (pod === undefined) return group;
+  return units.find(({ name }) => name === pod)?.group ?? group;
+}
+
+/** Returns a project as it is once these units have been stopped. */
+export function withStopped(state: ProjectState, stopped: readonly ProjectUnit[]): ProjectState {
+  const units = state.units.map((unit): ProjectUnit => {
+    if (!stopped.includes(unit)) return unit;
+    const containers = unit.containers.map((container) => ({
+      ...container,
+      status: "stopped" as const,
+    }));
+    return { ...unit, desired: "loaded", containers };
+  });
+  return { ...state, units };
 }
 
 /** Returns the deployed service that a start condition names. */
 export function serviceNamed(unit: string, { units }: ProjectState): string | undefined {
-  return units.find(({ name, role }) => role !== "one-off" && templateOf(name) === unit)?.service;
+  return units.find(({ group, role }) => role !== "one-off" && group === unit)?.service;
+}
+
+/** Returns the deployed services that start before a unit, and stop after it. */
+export function servicesBefore(model: UnitModel | undefined, state: ProjectState): string[] {
+  const awaited = conditionsOf(model).map(({ unit }) => unit);
+  const names = [awaited, model?.unit.after ?? [], model?.timer?.unit ?? []].flat();
+  return names.flatMap((unit) => serviceNamed(unit, state) ?? []);
 }
 
 /**

@@ -1,3 +1,4 @@
+import { isOneOf } from "@flotilla/internal";
 import type { Container } from "./project-reader.js";
 
 /** The verdict on one container. `failed` has a reason that follows the container's name. */
@@ -33,6 +34,8 @@ export interface ReadinessOptions {
   readonly isJob: boolean;
   /** It may be unhealthy until the deadline. */
   readonly isPatient: boolean;
+  /** Unless it is known, it must stay up and healthy for this long, and fails once it keeps crashing. */
+  readonly monitorMs?: number | undefined;
 }
 
 /** Judges one container by what it does over time. */
@@ -49,6 +52,7 @@ export class Readiness {
   /** Records an observation, and returns the verdict. `nowMs` is the time of a monotonic clock. */
   judge({ status, state }: Container, nowMs: number): Verdict {
     const { isKnown, isJob, isPatient } = this.#options;
+    const monitorMs = isKnown ? undefined : this.#options.monitorMs;
 
     // Measure how long the container has had this status and this process.
     const seen = `${status} ${state?.mainPid}`;
@@ -69,15 +73,19 @@ export class Readiness {
     // Only the restarts since the first observation count.
     if (state !== undefined && status !== "pending") {
       this.#restartsAtFirst ??= state.restarts;
-      if (status === "restarting" && state.restarts > this.#restartsAtFirst)
-        return { type: "looping" };
+      const restarts = state.restarts - this.#restartsAtFirst;
+      if (monitorMs !== undefined && restarts >= RESTARTS_MAX) {
+        return { type: "failed", reason: "keeps exiting" };
+      }
+      if (status === "restarting" && restarts > 0) return { type: "looping" };
     }
 
     if (isJob) return { type: "waiting" };
-    if (status === "healthy") return { type: "ready" };
-    if (status !== "running" && status !== "exited") return { type: "waiting" };
+    if (!isOneOf(status, ["healthy", "running", "exited"])) return { type: "waiting" };
+
     // A container also looks exited for a moment between two restarts.
-    const leftMs = isKnown && !state?.restarts ? 0 : STABLE_MS - lastedMs;
+    const isProven = status === "healthy" || (isKnown && !state?.restarts);
+    const leftMs = Math.max(isProven ? 0 : STABLE_MS, monitorMs ?? 0) - lastedMs;
     return leftMs > 0 ? { type: "waiting", leftMs } : { type: "ready" };
   }
 }

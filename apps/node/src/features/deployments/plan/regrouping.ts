@@ -1,12 +1,12 @@
 import { NodeError } from "../../../errors.js";
 import { volumesOf } from "../../../state/placement/ties.js";
-import { instanceLike, templateOf } from "./names.js";
+import { instanceLike } from "./names.js";
 import { destroySteps } from "./plan-removal.js";
 import { planRevert } from "./plan-revert.js";
 import type { Gate, Step } from "./program.js";
 import type { ProgramBuilder } from "./program-builder.js";
 import type { ProjectUnit } from "./project-reader.js";
-import { isLive, type ProjectState } from "./project-state.js";
+import { groupWithPod, isLive, type ProjectState } from "./project-state.js";
 import { reachesData } from "./service-change.js";
 import { dependenciesOf, serviceNames, type Wanted } from "./wanted.js";
 
@@ -149,18 +149,19 @@ function findReplacements(services: readonly Wanted[], { units }: ProjectState):
   }
 
   const oldTemplates = new Set<string>();
-  for (const { name, service, pod, role, model } of units) {
+  for (const unit of units) {
+    const { service, pod, role, model } = unit;
     const wanted = wantedByService.get(service);
     if (wanted === undefined || role === "one-off") continue;
 
     const hasPod = pod !== undefined || model?.pod !== undefined;
     const getsPod = wanted.model.pod !== undefined;
-    const template = templateOf(pod ?? name);
+    const template = groupWithPod(unit, units);
     if ((hasPod || getsPod) && template !== wanted.unit) oldTemplates.add(template);
   }
 
   return [...oldTemplates].map((template) => {
-    const oldUnits = units.filter(({ name, pod }) => templateOf(pod ?? name) === template);
+    const oldUnits = units.filter((unit) => groupWithPod(unit, units) === template);
     const successors = oldUnits.flatMap(({ service }) => wantedByService.get(service) ?? []);
     return { oldUnits, successors: [...new Set(successors)] };
   });

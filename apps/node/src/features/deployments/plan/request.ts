@@ -9,9 +9,8 @@ import type {
 import { isFinished } from "../../../state/runs/run.js";
 import type { TagDigests } from "../../images/index.js";
 import { isJob } from "./is-job.js";
-import { templateOf } from "./names.js";
 import type { ProjectUnit } from "./project-reader.js";
-import type { ProjectState } from "./project-state.js";
+import { groupWithPod, type ProjectState, withStopped } from "./project-state.js";
 
 /** An update, by a client or by the cluster. The API does not accept its additional fields. */
 export interface Update extends UpdateRequest, Pick<UnattendedUp, "isUnattended" | "stopFirst"> {}
@@ -30,6 +29,8 @@ export interface UnattendedUp extends UpRequest {
   readonly isUnattended?: boolean;
   /** The digests to deploy. They become the project's own. */
   readonly images?: TagDigests;
+  /** The problems that were met before it was planned. */
+  readonly warnings?: readonly string[];
   /** The digests that its other images keep, even if the project has built or pulled newer ones. */
   readonly keptImages?: TagDigests;
   /**
@@ -62,26 +63,17 @@ export interface Submission extends PutDeployment {
 export function stoppedFirst(request: Request, { units }: ProjectState): ProjectUnit[] {
   const { stopFirst = [] } = request.action === "up" ? request : {};
   return units.filter(
-    ({ name, pod, role, desired, model }) =>
-      stopFirst.includes(templateOf(pod ?? name)) &&
-      (role === "container" || role === "pod") &&
-      desired === "launched" &&
-      !(model && isJob({ model })),
+    (unit) =>
+      stopFirst.includes(groupWithPod(unit, units)) &&
+      (unit.role === "container" || unit.role === "pod") &&
+      unit.desired === "launched" &&
+      !(unit.model && isJob({ model: unit.model })),
   );
 }
 
 /** Returns a project as it is once the request has stopped those units. */
 export function afterStopping(request: Request, state: ProjectState): ProjectState {
-  const stopped = stoppedFirst(request, state);
-  const units = state.units.map((unit): ProjectUnit => {
-    if (!stopped.includes(unit)) return unit;
-    const containers = unit.containers.map((container) => ({
-      ...container,
-      status: "stopped" as const,
-    }));
-    return { ...unit, desired: "loaded", containers };
-  });
-  return { ...state, units };
+  return withStopped(state, stoppedFirst(request, state));
 }
 
 /**

@@ -6,6 +6,7 @@ import type { UnitModel } from "@flotilla/units";
 import { inDependencyOrder, type ProjectState } from "./project-state.js";
 import type { Regrouping } from "./regrouping.js";
 import type { ServiceChange } from "./service-change.js";
+import type { StartOrder } from "./start-order.js";
 import { dependenciesOf, type Member, serviceNames, type Wanted } from "./wanted.js";
 
 /** A service's change, and the services that must be ready before it gives its routes to them. */
@@ -22,6 +23,7 @@ export interface OrderedChange {
 export function withTakersFirst(
   changes: readonly ServiceChange[],
   regrouping: Regrouping,
+  order: StartOrder,
   state: ProjectState,
 ): OrderedChange[] {
   const services = changes.map(({ wanted }) => wanted);
@@ -29,6 +31,7 @@ export function withTakersFirst(
   const needs = (wanted: Wanted): Wanted[] => [
     ...dependenciesOf(wanted.model, services),
     ...regrouping.prerequisitesOf(wanted),
+    ...order.predecessorsOf(wanted),
     ...services.filter(({ members }) => members.some((one) => takers.get(wanted)?.includes(one))),
   ];
   const waitsFor = (wanted: Wanted, other: Wanted): boolean => {

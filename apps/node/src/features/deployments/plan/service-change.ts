@@ -1,7 +1,6 @@
 import type { ServicePlan, UpRequest } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { withContainers } from "../../../state/units/pods.js";
-import { templateOf } from "./names.js";
 import { conditionsOf, isLive, type ProjectState } from "./project-state.js";
 import { dependenciesOf, type Member, type Wanted } from "./wanted.js";
 
@@ -17,6 +16,8 @@ export interface ServiceChange {
   readonly plan: ServicePlan;
   /** Its containers are created, but not started. */
   readonly onlyCreates: boolean;
+  /** No start of its containers is awaited, unless they must become ready. */
+  readonly onlyLaunches: boolean;
   /** The time limit for a container to become healthy, in milliseconds. */
   readonly deadlineMs: number;
   /** It or one of its dependencies has a writable volume. */
@@ -45,6 +46,7 @@ export function serviceChange(
     wanted,
     plan,
     onlyCreates: options.until === "created",
+    onlyLaunches: options.until === "launched",
     deadlineMs: options.deadlineMs ?? wanted.update.deadlineMs,
     hasData,
     patient: hasData && deploysNewVersion(plan) && wanted.update.strict !== true,
@@ -71,7 +73,7 @@ export function reachesData(
   { units }: ProjectState,
 ): boolean {
   const needed = conditionsOf(wanted.model).map(({ unit }) => unit);
-  const deployedDependencies = units.filter(({ name }) => needed.includes(templateOf(name)));
+  const deployedDependencies = units.filter(({ group }) => needed.includes(group));
   const wantedDependencies = dependenciesOf(wanted.model, services);
 
   return [wanted, ...wantedDependencies, ...deployedDependencies]
@@ -86,7 +88,8 @@ export function mustBecomeReady(
   services: readonly Wanted[],
   options: UpOptions,
 ): boolean {
-  if (options.until !== "started" || options.awaited?.includes(member.service)) return true;
+  const awaitsAll = !isOneOf(options.until, ["launched", "started"]);
+  if (awaitsAll || options.awaited?.includes(member.service)) return true;
 
   const conditions = services.flatMap(({ model }) => conditionsOf(model));
   return conditions.some(({ unit, state }) => unit === member.unit && state !== "started");

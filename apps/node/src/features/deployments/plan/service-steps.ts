@@ -6,7 +6,7 @@ import { isTimer } from "./names.js";
 import type { Step } from "./program.js";
 import { isCompleted, isDown, type ProjectState } from "./project-state.js";
 import { deploysNewVersion, type ServiceChange } from "./service-change.js";
-import type { Wanted } from "./wanted.js";
+import { idleStateOf, type Wanted } from "./wanted.js";
 
 type PutStep = Extract<Step, { type: "put" }>;
 
@@ -30,6 +30,7 @@ export function launchSteps(
     ...removalSteps(removedFirst, state),
     ...inPlaceSteps(change),
     ...replicaSteps(change, state),
+    ...separateStartSteps(change),
     ...timerSteps(change, state),
     ...removalSteps(removedLast, state),
     ...protectionCheckSteps(change, state),
@@ -75,10 +76,11 @@ export function createSteps(
 }
 
 /** Returns the desired state of a new instance. Only its timer starts a scheduled job. */
-export function desiredOf({ timer, desired, stopped }: Wanted, instance: string): Desired {
+export function desiredOf(wanted: Wanted, instance: string): Desired {
+  const { timer, desired, stopped, onDemand } = wanted;
   if (timer) return "inactive";
   if (stopped.includes(instance)) return "loaded";
-  return desired?.[instance] ?? "launched";
+  return desired?.[instance] ?? (onDemand ? idleStateOf(wanted) : "launched");
 }
 
 /** Returns the steps that give the existing units their new file, if that leaves the containers alone. */
@@ -124,9 +126,25 @@ function replicaSteps(change: ServiceChange, state: ProjectState): Step[] {
   const units = plan.start.flatMap((instance) => unitsToStart(instance, change, state));
   // A rollout has run the job already.
   const again = wanted.rerun === true && plan.action !== "update";
-  if (units.length > 0)
-    steps.push({ type: "put", units, desired: "launched", ...(again && { again }) });
+  const desired = wanted.onDemand ? "loaded" : "launched";
+  if (units.length > 0) steps.push({ type: "put", units, desired, ...(again && { again }) });
   return steps;
+}
+
+/** Returns the steps that start the active containers with StartWithPod=no, once their pod has made them. */
+function separateStartSteps({ wanted, plan, inactive }: ServiceChange): Step[] {
+  if (!deploysNewVersion(plan) || wanted.desired !== undefined) return [];
+  const pods = wanted.instances.filter((instance) => desiredOf(wanted, instance) === "launched");
+  const units = wanted.members
+    .filter(({ model }) => model.container?.pod?.startsWithPod === false)
+    .filter(({ service }) => !inactive.includes(service))
+    .flatMap(({ instances }) => instances)
+    .filter((name) => !wanted.stopped.includes(name));
+  if (pods.length === 0 || units.length === 0) return [];
+  return [
+    { type: "await", until: "started", units: [], pods },
+    { type: "put", units, desired: "launched" },
+  ];
 }
 
 /** Returns the steps that give units the service's file: one for each desired state. A template is inactive. */

@@ -1,3 +1,4 @@
+import { isClusterTimer } from "../../../state/runs/launch.js";
 import { failedStarts } from "./hooks.js";
 import { instanceLike } from "./names.js";
 import type { AwaitStep, Gate, Step, Task } from "./program.js";
@@ -7,6 +8,7 @@ import { STABLE_MS } from "./readiness.js";
 import type { Regrouping } from "./regrouping.js";
 import { publicAction, type ServiceChange } from "./service-change.js";
 import { createSteps, desiredOf, launchSteps } from "./service-steps.js";
+import type { StartOrder } from "./start-order.js";
 import type { Member, Wanted } from "./wanted.js";
 
 /** The indexes of the tasks that end when a service is launched, and when it is ready. */
@@ -22,15 +24,22 @@ interface Milestones {
 export class ServiceTasks {
   readonly #builder: ProgramBuilder;
   readonly #regrouping: Regrouping;
+  readonly #order: StartOrder;
   readonly #state: ProjectState;
   /** Every service waits for the tasks that the program had at first. */
   readonly #earlierTasks: readonly Gate[];
   /** By the template or global unit of each member that was added. */
   readonly #milestones = new Map<string, Milestones>();
 
-  constructor(builder: ProgramBuilder, regrouping: Regrouping, state: ProjectState) {
+  constructor(
+    builder: ProgramBuilder,
+    regrouping: Regrouping,
+    order: StartOrder,
+    state: ProjectState,
+  ) {
     this.#builder = builder;
     this.#regrouping = regrouping;
+    this.#order = order;
     this.#state = state;
     this.#earlierTasks = builder.afterAll();
   }
@@ -60,6 +69,7 @@ export class ServiceTasks {
     for (const stopped of [wanted, ...teardown.alsoStops]) {
       after.push(...this.#dependencyGates(stopped));
     }
+    after.push(...this.#orderGates(wanted));
     for (const taker of takers) {
       const ready = this.#milestones.get(taker.unit)?.ready;
       if (ready !== undefined) after.push({ task: ready, required: true });
@@ -89,6 +99,16 @@ export class ServiceTasks {
     });
   }
 
+  /** Returns a gate for each unit that must have its file first. Their machine orders the starts themselves. */
+  #orderGates(wanted: Wanted): Gate[] {
+    return this.#order.predecessorsOf(wanted).flatMap((earlier) => {
+      const milestones = this.#milestones.get(earlier.unit);
+      if (milestones === undefined) return [];
+      const mustBeLoaded = earlier.onDemand && !this.#order.isBeingPlaced(earlier);
+      return { task: mustBeLoaded ? milestones.ready : milestones.launched, required: true };
+    });
+  }
+
   #addReadinessTasks(change: ServiceChange, launched: number, stranded: readonly string[]): void {
     const { wanted, inactive } = change;
     const members = wanted.members.filter(({ service }) => !inactive.includes(service));
@@ -101,7 +121,9 @@ export class ServiceTasks {
     const memberTasks = members.map((_member, index) => nextTask + index);
 
     for (const member of members) {
-      const step = readinessStep(member, change, this.#state);
+      const step = wanted.onDemand
+        ? loadingStep(change, this.#order)
+        : readinessStep(member, change, this.#state);
       const units = step.units.filter((unit) => !stranded.includes(unit));
       const ready = this.#builder.add({
         ...commonFields(change),
@@ -112,6 +134,7 @@ export class ServiceTasks {
       });
       this.#milestones.set(member.unit, { launched, ready });
     }
+    if (wanted.model.pod) this.#milestones.set(wanted.unit, { launched, ready: launched });
   }
 }
 
@@ -121,15 +144,31 @@ function commonFields(change: ServiceChange): Pick<Task, "action" | "deadlineMs"
   return { action: publicAction(plan), deadlineMs, ...(patient && { patient }) };
 }
 
+/**
+ * Returns the step that waits until its machine has the new file of a unit on demand. That of a timer's job
+ * has no units, because the job may be launched at any time.
+ */
+function loadingStep({ wanted, plan, onlyLaunches }: ServiceChange, order: StartOrder): AwaitStep {
+  const isAwaited = plan.action !== "none" && !onlyLaunches && !order.isTimed(wanted);
+  const loaded = wanted.instances.filter((instance) => desiredOf(wanted, instance) === "loaded");
+  return { type: "await", until: "created", units: isAwaited ? loaded : [] };
+}
+
 /** Returns the step that waits for a member's containers. */
 function readinessStep(member: Member, change: ServiceChange, state: ProjectState): AwaitStep {
   const { wanted, plan, unawaited } = change;
   const { instances, jobVolumes, files } = wanted;
+  const { monitorsStarts, healthyMs } = wanted.update;
   const containerIn = (instance: string): string => instanceLike(member.unit, instance);
-  const launched = instances.filter((instance) => desiredOf(wanted, instance) === "launched");
+  const isUnawaited = unawaited.includes(member.service);
+  // A timer of the cluster has no machine that could report it.
+  const isWatched = !isClusterTimer(wanted.model) && !(change.onlyLaunches && isUnawaited);
+  const launched = instances.filter(
+    (instance) => isWatched && desiredOf(wanted, instance) === "launched",
+  );
 
   // A container need not prove that it stays up if it is untouched, or a rollout has monitored it.
-  const wasMonitored = plan.action === "update" && wanted.update.healthyMs >= STABLE_MS;
+  const wasMonitored = plan.action === "update" && healthyMs >= STABLE_MS;
   const starting = [...plan.add, ...plan.start];
   const running = instances.filter((instance) => !starting.includes(instance));
   const stable = plan.action === "none" || wasMonitored ? running : [];
@@ -138,11 +177,12 @@ function readinessStep(member: Member, change: ServiceChange, state: ProjectStat
   const inputs = jobVolumes && { volumes: jobVolumes, ...(files && { files }) };
   return {
     type: "await",
-    until: unawaited.includes(member.service) ? "started" : "ready",
+    until: isUnawaited ? "started" : "ready",
     units: launched.map(containerIn).filter((name) => !wanted.stopped.includes(name)),
     known: stable.map(containerIn),
     pods: wanted.model.pod ? instances : [],
     mayVanish: wanted.isAutoscaled,
+    ...(monitorsStarts && { monitorMs: healthyMs }),
     ...(alreadyFailing.length > 0 && { excused: alreadyFailing }),
     ...(inputs && { inputs }),
   };

@@ -6,7 +6,7 @@ import { volumesOf } from "../../../state/placement/ties.js";
 import { type ParsedUnit, parseUnit } from "../../../state/units/unit-models.js";
 import type { FeatureContext } from "../../feature.js";
 import { allModels, chooseHome, connectedGroup, usersByVolume } from "../../volumes/index.js";
-import { templateOf } from "./names.js";
+import { fileFor, templateOf } from "./names.js";
 import type { Program } from "./program.js";
 import { readFile } from "./wanted.js";
 
@@ -28,7 +28,7 @@ export function newVolumeHomes(
 ): Record<string, string> {
   const units = plan.services
     .flatMap(({ instances }) => instances)
-    .map((name) => ({ name, content: files[templateOf(name)] ?? "" }));
+    .map((name) => ({ name, content: fileFor(files, name) ?? "" }));
   const homes = chooseHomes(units, (name) => known.view.units.has(name), known);
 
   // A service that joins or leaves a pod stays on its machine.
@@ -36,7 +36,7 @@ export function newVolumeHomes(
     steps.flatMap((step) => (step.type === "put" ? Object.entries(step.machines ?? {}) : [])),
   );
   for (const [unit, machine] of kept) {
-    const { model } = parseUnit(unit, files[templateOf(unit)] ?? "");
+    const { model } = parseUnit(unit, fileFor(files, unit) ?? "");
     for (const volume of model ? volumesOf(model) : []) {
       if (!known.view.records.volume.has(volume)) homes[volume] ??= machine;
     }

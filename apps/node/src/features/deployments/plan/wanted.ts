@@ -1,8 +1,9 @@
 import type { ServiceUpdate, WantedService } from "@flotilla/client";
-import { unitPrefix } from "@flotilla/internal/compose";
-import { formatDiagnostic, type UnitModel } from "@flotilla/units";
+import { formatDiagnostic, parseUnitName, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import type { Desired } from "../../../state/records.js";
+import { isClusterTimer } from "../../../state/runs/launch.js";
+import { mayBeUnitOf } from "../../../state/units/project-of-file.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { instanceLike, isTimer, replicaOf, templateOf } from "./names.js";
 import { conditionsOf, DEFAULT_UPDATE, type ProjectState } from "./project-state.js";
@@ -28,6 +29,8 @@ export interface Member {
 export interface Wanted extends RestoredService {
   /** A pod has the name of the service that owns it. */
   readonly service: string;
+  /** The folder that its file is from, if any. */
+  readonly folder: string | undefined;
   readonly model: UnitModel;
   readonly update: ServiceUpdate;
   readonly isAutoscaled: boolean;
@@ -46,12 +49,14 @@ export function readWanted(
   keptStopped: readonly string[] = [],
 ): Wanted {
   const { unit, content, timer, update = DEFAULT_UPDATE } = given;
-  const { model, service } = readFile(unit, content, state);
-  checkUnitNames(given);
+  const { model, service, folder } = readFile(unit, content, state);
+  if (folder === undefined) checkUnitNames(given);
+  else checkSingleUnit(given);
   checkTimer(given, service, state);
 
   const bounds = state.boundsOf(unit) ?? model.flotilla.autoscale;
-  const isAutoscaled = bounds !== undefined && given.instances.length > 0 && timer === undefined;
+  const hasReplicas = model.name.isTemplate && given.instances.length > 0;
+  const isAutoscaled = bounds !== undefined && hasReplicas && timer === undefined;
   const keepsCount = isAutoscaled && given.desired === undefined;
   const instances = keepsCount
     ? autoscaledInstances(given, service, bounds, state)
@@ -73,7 +78,7 @@ export function readWanted(
     .flatMap((member) => member.instances)
     .filter((name) => keptStopped.includes(name))
     .filter((name) => state.units.find((stored) => stored.name === name)?.desired !== "launched");
-  return { ...given, service, model, update, instances, isAutoscaled, members, stopped };
+  return { ...given, service, folder, model, update, instances, isAutoscaled, members, stopped };
 }
 
 /** Throws NodeError unless the service is a template with numbered instances, or a single unit. */
@@ -92,6 +97,15 @@ function checkUnitNames({ unit, instances }: WantedService): void {
   }
 }
 
+/** Throws NodeError unless a unit is its own only instance, or a template without any. */
+function checkSingleUnit({ unit, instances }: WantedService): void {
+  const expected = parseUnitName(unit).isTemplate ? [] : [unit];
+  if (instances.join() === expected.join()) return;
+  throw new NodeError("bad-request", `services: ${unit} cannot have these instances`, {
+    hint: "in a folder, each instance is a service of its own",
+  });
+}
+
 /** Throws NodeError if the given timer is another kind of unit, or belongs to another service. */
 function checkTimer({ timer }: WantedService, service: string, state: ProjectState): void {
   if (timer === undefined) return;
@@ -101,9 +115,12 @@ function checkTimer({ timer }: WantedService, service: string, state: ProjectSta
   throw new NodeError("bad-request", `services: ${timer.unit} is not a timer of ${service}`);
 }
 
-/** Returns the names of these services, with all members of each pod. */
+/** Returns the names of these services, with all members of each pod. A folder's pod has a name of its own. */
 export function serviceNames(services: readonly Wanted[]): string[] {
-  return services.flatMap(({ members }) => members.map(({ service }) => service));
+  return services.flatMap(({ service, members }) => {
+    const names = members.map((member) => member.service);
+    return names.includes(service) ? names : [...names, service];
+  });
 }
 
 /** Returns those of the wanted services that a file waits for. */
@@ -112,20 +129,25 @@ export function dependenciesOf(model: UnitModel, services: readonly Wanted[]): W
   return services.filter(({ members }) => members.some(({ unit }) => needed.includes(unit)));
 }
 
+/** Returns the desired state of a unit that waits to be started. A timer of the cluster needs no machine. */
+export function idleStateOf({ model }: Pick<Wanted, "model">): Desired {
+  return isClusterTimer(model) ? "inactive" : "loaded";
+}
+
 /** Parses a file of a project. Throws NodeError `bad-unit` if it is invalid or not the project's. */
 export function readFile(
   name: string,
   content: string,
   { project }: Pick<ProjectState, "project">,
-): { readonly model: UnitModel; readonly service: string } {
-  const { model, compose, diagnostics } = parseUnit(name, content);
+): Pick<Wanted, "model" | "service" | "folder"> {
+  const { model, compose, folder, diagnostics } = parseUnit(name, content);
   if (model === undefined) {
     throw new NodeError("bad-unit", `${name} is not a valid unit`, {
       diagnostics: diagnostics.map((diagnostic) => formatDiagnostic(diagnostic)),
     });
   }
-  if (compose?.project === project && name.startsWith(unitPrefix(project))) {
-    return { model, service: compose.service };
+  if (compose?.project === project && mayBeUnitOf(project, name, { folder })) {
+    return { model, service: compose.service, folder };
   }
   throw new NodeError("bad-unit", `${name} is not a unit of project ${project}`, {
     hint: `its name must start with ${project}-, and [X-Compose] must have Project=${project} and Service=`,
@@ -145,7 +167,7 @@ function autoscaledInstances(
   }
 
   const existing = units
-    .filter(({ name, role }) => role !== "extra" && templateOf(name) === unit)
+    .filter(({ group, role }) => role !== "extra" && group === unit)
     .flatMap(({ name }) => replicaOf(name) ?? [])
     .sort((a, b) => a - b);
   const requested = scaled || existing.length === 0 ? instances.length : existing.length;

@@ -1,8 +1,9 @@
 import type { ServiceUpdate, WantedService } from "@flotilla/client";
+import { isSchedule } from "@flotilla/internal/compose";
 import { withContainers } from "../../../state/units/pods.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
-import type { ProjectSettings, UnitGroup } from "../../projects/index.js";
+import type { ProjectSettings, ServiceSettings, UnitGroup } from "../../projects/index.js";
 import { isTimer } from "../plan/names.js";
 import { DEFAULT_UPDATE } from "../plan/project-state.js";
 
@@ -19,8 +20,11 @@ export function declaredService(
   view: ClusterView,
 ): WantedService & { readonly update: ServiceUpdate } {
   const { name, service, content, units } = group;
-  const timer = groups.find((other) => other.service === service && isTimer(other.name));
-  const { update = guessedUpdate(group, view), ...rest } = settings[name] ?? {};
+  const timer = groups.find(
+    (other) => other.service === service && isSchedule(other.name, service),
+  );
+  const { update = guessedUpdate(group, view), ...rest } =
+    settings[name] ?? guessedSettings(group, groups);
   return {
     ...rest,
     unit: name,
@@ -29,6 +33,17 @@ export function declaredService(
     update,
     ...(timer && { timer: { unit: timer.name, content: timer.content } }),
   };
+}
+
+/** An earlier release has stored no settings for a folder. A unit is on demand if only a timer launches it, or nothing. */
+function guessedSettings(group: UnitGroup, groups: readonly UnitGroup[]): ServiceSettings {
+  const { name, content, units } = group;
+  const { folder, model } = parseUnit(name, content);
+  if (folder === undefined || model?.name.isTemplate) return {};
+
+  const timers = groups.filter((other) => isTimer(other.name));
+  const timed = timers.map((timer) => parseUnit(timer.name, timer.content).model?.timer?.unit);
+  return { onDemand: timed.includes(name) || units[name] !== "launched" };
 }
 
 /**

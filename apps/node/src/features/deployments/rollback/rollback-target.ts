@@ -1,4 +1,5 @@
 import { type Pins, splitPins, withPins } from "@flotilla/client";
+import { isSchedule } from "@flotilla/internal/compose";
 import type { FeatureContext } from "../../feature.js";
 import type { TagDigests } from "../../images/index.js";
 import {
@@ -92,7 +93,7 @@ export function rollbackTarget(
       ...(scope.data && { desired: storedStates(group, groups, isIdle) }),
     };
   };
-  const services = groups.filter(({ name }) => !isTimer(name)).map(restore);
+  const services = groups.filter(({ name, service }) => !isSchedule(name, service)).map(restore);
 
   // The planner removes only those of these that are not among `services`.
   const remove = deployed
@@ -178,9 +179,13 @@ function exceptInSharedPods(
 }
 
 /** Tells whether an `up` would start a service or its schedule. */
-function isStopped({ service, kind }: ServiceSpec, units: Project["units"]): boolean {
+function isStopped(
+  { service, kind, unit, settings }: ServiceSpec,
+  units: Project["units"],
+): boolean {
+  if (settings?.onDemand) return false;
   const own = units.filter((unit) => unit.service === service);
-  return kind === "scheduled"
+  return kind === "scheduled" || isTimer(unit)
     ? own.some(({ role, desired }) => role === "timer" && desired !== "launched")
     : own.some((unit) => unit.role === "container" && isDown(unit));
 }

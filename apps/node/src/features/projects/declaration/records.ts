@@ -189,6 +189,7 @@ export const ServiceSettingsSchema: v.GenericSchema<ServiceSettings> = fields({
       revert: v.boolean(),
       surge: v.boolean(),
       strict: optional(v.boolean()),
+      monitorsStarts: optional(v.boolean()),
     }),
   ),
   restartsAfter: optional(names),

@@ -1,3 +1,4 @@
+import { serviceOfFolderUnit } from "@flotilla/internal/compose";
 import { type UnitGroup, versionOf } from "./deployed-state.js";
 
 /** The part of a revision that says which of its services were seen to work. */
@@ -8,12 +9,17 @@ interface Judged {
   readonly unconfirmed?: readonly string[];
 }
 
-/** Returns the groups that can be seen to work. A scheduled job, or a service without replicas, cannot. */
+/**
+ * Returns the groups that can be seen to work. A scheduled job cannot, nor can a service without replicas,
+ * or a folder's unit that is not launched.
+ */
 export function runnableGroups(groups: readonly UnitGroup[]): UnitGroup[] {
   const scheduled = groups.flatMap(({ name, service }) => (name.endsWith(".timer") ? service : []));
-  return groups.filter(
-    ({ service, units }) => Object.keys(units).length > 0 && !scheduled.includes(service),
-  );
+  const isIdleUnit = ({ name, service, units }: UnitGroup): boolean =>
+    service === serviceOfFolderUnit(name) && units[name] !== "launched";
+  return groups
+    .filter(({ service, units }) => Object.keys(units).length > 0 && !scheduled.includes(service))
+    .filter((group) => !isIdleUnit(group));
 }
 
 /**

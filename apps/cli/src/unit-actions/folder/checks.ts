@@ -1,0 +1,62 @@
+/** The checks that `start`, `deploy` and their plans apply to a prepared folder. */
+import type { Client, PlanRequest } from "@flotilla/client";
+import { requireUpdated } from "@flotilla/deploy/internal/light";
+import { allUpDeployersHave } from "@flotilla/internal";
+import { CliError } from "../../errors.js";
+import type { PreparedFolder } from "../../folder-plan/prepare.js";
+
+/** Throws unless every manager can deploy a folder. */
+export async function requireFolderProjects(api: Client, directory: string): Promise<void> {
+  await requireUpdated(api, `deploy ${directory}`);
+  if (allUpDeployersHave(await api.machines(), "folder-projects")) return;
+  throw new CliError(`cannot deploy ${directory}: a manager still runs a release before 0.7.0`, {
+    code: "update-conflict",
+    hint: "first run flotilla update apply",
+  });
+}
+
+/** Throws if the cluster uses other files than the folder. */
+export function refuseEdits(directory: string, { units, removed }: PreparedFolder): void {
+  // A first start that has failed may have left some files, of which none is in use.
+  const deployed = [...units.flatMap(({ known }) => known ?? []), ...removed];
+  if (deployed.every(({ desired }) => desired === "inactive")) return;
+
+  const details = [
+    ...units.filter(({ isEdited }) => isEdited).map(({ name }) => `${name} has changed`),
+    ...removed.map(({ name }) => `${name} is no longer in the folder`),
+  ];
+  if (details.length === 0) return;
+  throw new CliError(`cannot start ${directory}: the cluster has another version of it`, {
+    code: "unit-differs",
+    details,
+    hint: `flotilla deploy ${directory} applies the changes, and flotilla plan deploy ${directory} shows them`,
+  });
+}
+
+/** Returns the request that simulates where the folder's units would run. */
+export function placementRequest({ units, removed }: PreparedFolder): PlanRequest {
+  return {
+    units: units.map(({ name, content, desired, known }) => {
+      // A timer may have launched a unit that the folder only loads.
+      const stays = known?.desired === desired || known?.desired === "launched";
+      return { name, content, ...(!stays && { desired }) };
+    }),
+    destroy: removed.map(({ name }) => name),
+  };
+}
+
+/** Has the cluster check all files. Throws if a unit would lose its machine and find no other. */
+export async function refuseStranded(
+  api: Client,
+  directory: string,
+  prepared: PreparedFolder,
+): Promise<void> {
+  const { waiting } = await api.plan(placementRequest(prepared));
+  const placed = prepared.units.filter(({ known }) => known?.target !== undefined);
+  const stranded = waiting.filter(({ unit }) => placed.some(({ name }) => name === unit));
+  if (stranded.length === 0) return;
+  throw new CliError(`cannot deploy ${directory}: some of its units would have no machine`, {
+    details: stranded.map(({ unit, reason }) => `${unit}: ${reason}`),
+    hint: "units that depend on each other need one machine; change their placement rules, or bring their data together with flotilla volume move",
+  });
+}

@@ -1,0 +1,152 @@
+/** `start` and `deploy` of a folder. They submit it as a project, and the cluster deploys that. */
+import { isActiveDeployment, type SubmittedDeployment, type UpRequest } from "@flotilla/client";
+import { isOvertaken, type QueueTicket } from "@flotilla/client/internal";
+import { queueTicket, reserve } from "@flotilla/deploy/internal";
+import type { UnitContext } from "../../cluster-units/outcome.js";
+import { withTheirContainers } from "../../cluster-units/pod-arguments.js";
+import { limitOf } from "../../cluster-units/wait.js";
+import type { Context } from "../../command-context.js";
+import { folderNameOf } from "../../folder-compiler/listing.js";
+import { type PreparedFolder, prepareFolder } from "../../folder-plan/prepare.js";
+import { interruptibly } from "../../local-process/on-interrupt.js";
+import { deployContext } from "../../projects/deploy-context.js";
+import { follow } from "../../projects/deployment/follow.js";
+import { printWarnings } from "../../projects/deployment/plan.js";
+import { muted } from "../../projects/muted.js";
+import { type DesireOptions, report } from "../desire.js";
+import { refuseEdits, refuseStranded, requireFolderProjects } from "./checks.js";
+import { folderPlanText, pathsText } from "./plan-text.js";
+import { type DeploySettings, deployRequest, startRequest } from "./request.js";
+
+/** Returns the request for a folder, or throws if the command refuses it. */
+type RequestOf = (prepared: PreparedFolder) => UpRequest;
+
+interface SubmittedFolder {
+  readonly prepared: PreparedFolder;
+  readonly submitted: SubmittedDeployment;
+}
+
+/** `flotilla start`. With `replace`, edited and removed files apply. Otherwise they are an error. */
+export async function startFolder(
+  context: UnitContext,
+  directory: string,
+  options: DesireOptions & { readonly replace: boolean },
+): Promise<void> {
+  const folder = await submitFolder(context, directory, (prepared) => {
+    if (!options.replace) refuseEdits(directory, prepared);
+    return startRequest(prepared);
+  });
+  // Without edits, the deployment only writes the units, which the next command may need.
+  if (options.block || !options.replace) await followFolder(muted(context), folder, options);
+  await reportUnits(context, folder.prepared, options);
+}
+
+/** `flotilla deploy`. */
+export async function deployFolder(
+  context: UnitContext,
+  directory: string,
+  options: DesireOptions & DeploySettings,
+): Promise<void> {
+  const folder = await submitFolder(context, directory, (prepared) =>
+    deployRequest(prepared, options),
+  );
+  await context.output.say(folderPlanText(folder.prepared.name, folder.submitted.plan));
+  if (options.block) await followFolder(context, folder, options);
+  await reportUnits(context, folder.prepared, options);
+}
+
+/** Submits a folder once its project has no other deployment. The files depend on what is deployed. */
+async function submitFolder(
+  context: Context,
+  directory: string,
+  requestOf: RequestOf,
+): Promise<SubmittedFolder> {
+  await requireFolderProjects(context.api, directory);
+  const folder = await interruptibly(async (signal) => {
+    await using ticket = queueTicket(deployContext(context, { signal }), folderNameOf(directory));
+    for (;;) {
+      try {
+        const result = await attempt(context, directory, requestOf, ticket, signal);
+        if (result !== "busy") return result;
+      } catch (error) {
+        if (!isOvertaken(error)) throw error;
+      }
+      await ticket.wait();
+    }
+  });
+  printWarnings(context, folder.submitted.plan);
+  return folder;
+}
+
+/** Prepares, checks and submits a folder. Returns `busy` if its project has an active deployment. */
+async function attempt(
+  context: Context,
+  directory: string,
+  requestOf: RequestOf,
+  ticket: QueueTicket,
+  signal: AbortSignal,
+): Promise<SubmittedFolder | "busy"> {
+  const { api, output } = context;
+  const deployments = await api.deployments.list(folderNameOf(directory));
+  if (deployments.some(isActiveDeployment)) return "busy";
+
+  const prepared = await prepareFolder(context, directory);
+  const request = requestOf(prepared);
+  await refuseStranded(api, directory, prepared);
+  await output.say(pathsText(prepared));
+
+  // Reserve the project, so that no other deployment deletes what is sent.
+  const after = deployments.at(-1)?.id ?? "";
+  await using reservation = await reserve({ api, signal }, prepared.name, ticket.id, { after });
+  ticket.markUsed();
+  try {
+    await prepared.provide(reservation.signal);
+    const submitted = await ticket.submit({ request });
+    reservation.handOver();
+    return { prepared, submitted };
+  } catch (error) {
+    throw await reservation.explain(error);
+  }
+}
+
+/** Follows a deployment within the command's time limit. */
+async function followFolder(
+  context: Context,
+  { prepared, submitted }: SubmittedFolder,
+  options: DesireOptions,
+): Promise<void> {
+  using limit = limitOf(`the deployment of ${prepared.name}`, options);
+  await follow(context, submitted, limit.signal).catch((error: unknown) => {
+    throw limit.signal.aborted ? limit.signal.reason : error;
+  });
+}
+
+/** Reports the outcome for each unit. It waits for those that start, and lists the others, which may never run. */
+async function reportUnits(
+  context: UnitContext,
+  { units, removed }: PreparedFolder,
+  options: DesireOptions,
+): Promise<void> {
+  const { api, outcomes } = context;
+  for (const { name } of removed) {
+    if (options.block)
+      await outcomes.add({ unit: name, result: "destroyed" }, `Destroyed ${name}\n`);
+    else await outcomes.add({ unit: name, result: "triggered" });
+  }
+
+  const listed = new Map((await api.units()).map((unit) => [unit.name, unit]));
+  const launched = units.filter(({ desired }) => desired === "launched");
+  const started = launched.flatMap(({ name }) => listed.get(name) ?? []);
+  await report(context, await withTheirContainers(api, started), "launched", options);
+  for (const { name } of launched.filter((unit) => !listed.has(unit.name))) {
+    await outcomes.add(
+      { unit: name, result: "triggered" },
+      `Triggered unit ${name} ${options.verb}\n`,
+    );
+  }
+
+  for (const { name, desired } of units.filter((unit) => !launched.includes(unit))) {
+    const text = desired === "loaded" ? "loaded, and runs on demand" : "submitted";
+    await outcomes.add({ unit: name, result: desired }, `Unit ${name} ${text}\n`);
+  }
+}

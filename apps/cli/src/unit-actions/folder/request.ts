@@ -1,0 +1,77 @@
+/** Turns a prepared folder into the request for its deployment. */
+import type { ServiceUpdate, UpRequest, WantedService } from "@flotilla/client";
+import { serviceOfFolderUnit } from "@flotilla/internal/compose";
+import { parseUnitName } from "@flotilla/units";
+import type { PreparedFolder, WantedUnit } from "../../folder-plan/prepare.js";
+
+/** The options of `flotilla deploy` that reach the cluster. */
+export interface DeploySettings extends Pick<ServiceUpdate, "healthyMs" | "deadlineMs" | "revert"> {
+  readonly checkpoint?: boolean | undefined;
+}
+
+/** The defaults of `flotilla deploy`. */
+export const DEPLOY: DeploySettings = { healthyMs: 5_000, deadlineMs: 300_000, revert: true };
+
+/** The settings of `flotilla start`, which monitors no edit and undoes none. */
+const START: DeploySettings = { ...DEPLOY, healthyMs: 0, revert: false };
+
+/** Returns the request of `deploy`, after which the cluster is as a first start would leave it. */
+export function deployRequest(prepared: PreparedFolder, settings: DeploySettings): UpRequest {
+  const { checkpoint } = settings;
+  const services = prepared.units.map((unit) => serviceOf(unit, settings));
+  return { ...requestOf(prepared, services), ...(checkpoint && { checkpoint }) };
+}
+
+/**
+ * Returns the request of `start`. It waits for no health, and leaves an unedited unit as it is: with its
+ * image, and running if a command has started it.
+ */
+export function startRequest(prepared: PreparedFolder): UpRequest {
+  const services = prepared.units.flatMap((unit): WantedService[] => {
+    const { known, isEdited, desired } = unit;
+    const service = serviceOf(unit, START);
+    if (known === undefined || isEdited) return [service];
+    if (known.desired === "launched" && desired !== "launched") return [];
+    return [{ ...service, recreate: "never" }];
+  });
+  return { ...requestOf(prepared, services), until: "launched" };
+}
+
+function requestOf(prepared: PreparedFolder, services: readonly WantedService[]): UpRequest {
+  const { units, containers, removed } = prepared;
+  return {
+    action: "up",
+    services,
+    retire: removed.map(nameInProject),
+    inactive: containers.filter(({ isStarted }) => !isStarted).map(nameInProject),
+    declared: [...units, ...containers].map((unit) => ({
+      service: nameInProject(unit),
+      profiles: [],
+    })),
+    lookUpTags: true,
+  };
+}
+
+function serviceOf(unit: WantedUnit, settings: DeploySettings): WantedService {
+  const { name, content, desired } = unit;
+  const { healthyMs, deadlineMs, revert } = settings;
+  const { isTemplate } = parseUnitName(name);
+  return {
+    unit: name,
+    content,
+    instances: isTemplate ? [] : [name],
+    ...(!isTemplate && desired !== "launched" && { onDemand: true }),
+    update: {
+      atOnce: 1,
+      surge: false,
+      healthyMs: Math.ceil(healthyMs),
+      deadlineMs: Math.ceil(deadlineMs),
+      revert,
+      monitorsStarts: true,
+    },
+  };
+}
+
+function nameInProject({ name }: { readonly name: string }): string {
+  return serviceOfFolderUnit(name);
+}
