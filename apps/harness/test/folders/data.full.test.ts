@@ -83,6 +83,9 @@ DefaultInstance=1
 `,
   "tools.pod": `[Pod]\nNetwork=backend.network\n${ENABLED}\n`,
   "console.container": `[Container]\n${IMAGE}\nPod=tools.pod\n${IDLE}\n`,
+  // It runs without being launched.
+  "index.path": `[Path]\nPathExists=${SPECIFIER}/invoices\n${ENABLED}\n`,
+  "index.container": `[Container]\n${IMAGE}\n${IDLE}\nVolume=shop-index:/index\n`,
   "purge.timer": `[Timer]\nOnCalendar=2199-01-01\n${ENABLED}\n`,
   "purge.container": `[Unit]
 After=db.container
@@ -136,14 +139,15 @@ describe.runIf(canRun)("a folder with PostgreSQL", { timeout: TIMEOUT_MS }, () =
 
   const compose = (...args: string[]) => flotilla("compose", "-p", "shop", ...args);
 
-  /** Writes a row, and a line into each path. */
+  /** Writes a row, and a line into each path and the other volume. */
   async function order(item: string): Promise<void> {
     const row = `psql -c "INSERT INTO orders VALUES ('${item}')"`;
     const lines = `echo ${item} | tee -a /invoices/orders >> /photos/orders`;
     expect(await shell(cluster, "app", `${row} && ${lines}`)).toBe("INSERT 0 1");
+    await prints(cluster, "index", `echo ${item} >> /index/orders && echo done`, "done");
   }
 
-  /** Waits until the database and both paths have exactly these orders, and all servers run. */
+  /** Waits until the database and all files have exactly these orders, and all servers run. */
   async function hasOrders(...items: string[]): Promise<void> {
     const rows = "psql -Atc 'SELECT item FROM orders'";
     const expected = [...items, ...items, ...items, "currency=EUR"].join("\n");
@@ -153,6 +157,7 @@ describe.runIf(canRun)("a folder with PostgreSQL", { timeout: TIMEOUT_MS }, () =
       `${rows}; cat /invoices/orders /photos/orders /shop.ini`,
       expected,
     );
+    await prints(cluster, "index", "cat /index/orders", items.join("\n"));
     for (const unit of ["worker@1", "console"]) await prints(cluster, unit, "echo up", "up");
     for (const name of ["shop.target", "purge.timer"]) {
       expect((await cluster.api.unit(name)).desired).toBe("launched");
@@ -164,7 +169,7 @@ describe.runIf(canRun)("a folder with PostgreSQL", { timeout: TIMEOUT_MS }, () =
 
   /** Returns the digests that the units of the folder have, each once. */
   async function images(): Promise<string[]> {
-    const names = ["db", "migrate", "app", "worker@", "worker@1", "tools-pod", "purge"];
+    const names = ["db", "migrate", "app", "worker@", "worker@1", "tools-pod", "purge", "index"];
     const units = await Promise.all(names.map((name) => cluster.api.unit(`${name}.service`)));
     return [...new Set(units.map(({ content }) => /sha256:\w+/.exec(content)[0]))];
   }
