@@ -71,6 +71,7 @@ export const AREAS = {
     sources: [packages("units"), cli("folder- unit- cluster-units"), commands("units")],
     tests: [
       harnessTests("folders units fleet comparison/quadlet compatibility/timers"),
+      harnessTests("compatibility/folders-upgrade simulation"),
       harnessTests("compatibility/paths-upgrade"),
     ],
   },

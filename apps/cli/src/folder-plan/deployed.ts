@@ -1,4 +1,4 @@
-/** Finds a folder's units in the cluster. Each has an [X-Folder] section, and there is no other record. */
+/** Finds a folder's units in the cluster. Each has an [X-Folder] section. */
 import { resolve } from "node:path";
 import { type Client, splitPins, type UnitDetail } from "@flotilla/client";
 import { concurrently } from "@flotilla/internal";

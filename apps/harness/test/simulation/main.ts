@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { generate } from "./generate.js";
+import { generateFolders } from "./generate-folders.js";
 import { generateTimers } from "./generate-timers.js";
 import { isKnown } from "./known-failures.js";
 import { Product } from "./product.js";
@@ -18,6 +19,7 @@ const USAGE = `Usage: npm run simulate -w @flotilla/harness -- [options]
   --seconds N      begin further seeds for this long
   --steps N        the number of steps of each seed (default 30)
   --timers         generate scenarios of timers and faults instead of projects and commands
+  --folders        generate scenarios of a folder of units instead
   --scenario FILE  run a saved scenario, or a list of them, instead of seeds
   --kind TEXT      fail on the kinds that contain this text, also known ones, and on no others
   --no-shrink      print failures without shrinking them
@@ -33,6 +35,7 @@ const OPTIONS = {
   seconds: { type: "string", default: "0" },
   steps: { type: "string", default: "30" },
   timers: { type: "boolean" },
+  folders: { type: "boolean" },
   scenario: { type: "string" },
   kind: { type: "string" },
   "no-shrink": { type: "boolean" },
@@ -69,6 +72,11 @@ function readScenarios(file: string): Scenario[] {
   }
 }
 
+function generatorOf({ timers, folders }) {
+  if (timers) return generateTimers;
+  return folders ? generateFolders : generate;
+}
+
 function* scenariosOf(options): Generator<Scenario> {
   if (options.scenarios) return yield* options.scenarios;
   for (
@@ -76,7 +84,7 @@ function* scenariosOf(options): Generator<Scenario> {
     count < Number(options.seeds) || process.uptime() < Number(options.seconds);
     count++
   ) {
-    const generator = options.timers ? generateTimers : generate;
+    const generator = generatorOf(options);
     yield generator(Number(options.seed) + count, Number(options.steps));
   }
 }

@@ -3,6 +3,7 @@ import type { Product } from "./product.js";
 import { watchCheckpoints } from "./promises/checkpoints.js";
 import { watchDeclarations } from "./promises/declarations.js";
 import { watchDeployments } from "./promises/deployments.js";
+import { watchFolders } from "./promises/folders.js";
 import { watchHints } from "./promises/hints.js";
 import { watchReboots } from "./promises/reboots.js";
 import { watchRequests } from "./promises/requests.js";
@@ -37,6 +38,8 @@ const WATCHERS = [
   watchHints,
   watchDeclarations,
 ];
+/** A scenario with a folder has no Compose project. */
+const FOLDER_WATCHERS = [watchCrashes, watchFolders];
 /** No scenario needs this many. A product that spins would otherwise hang the run. */
 const EVENTS_MAX = 3_000_000;
 
@@ -53,7 +56,8 @@ export async function run(
   { until, log }: RunOptions = {},
 ): Promise<World> {
   const world = new World(product, scenario, log);
-  for (const watch of WATCHERS) watch(world);
+  const hasFolder = scenario.steps.some(({ type }) => type === "write-folder");
+  for (const watch of hasFolder ? FOLDER_WATCHERS : WATCHERS) watch(world);
   watchTimers(world, scenario);
 
   function onError(error): void {

@@ -1,4 +1,5 @@
 // A scenario is plain data, so that it can be shrunk, saved and run again.
+import type { Folder } from "./folder.js";
 import type { Project, Release, Service } from "./project.js";
 
 export type Step =
@@ -12,6 +13,8 @@ export type Step =
   | { type: "hint"; choice: number }
   | { type: "edit"; directory: string; service: string; change: Partial<Service> }
   | { type: "edit-source"; directory: string; release: Release }
+  /** Replaces the files of the folder of units. */
+  | { type: "write-folder"; folder: Folder }
   /** Moves a service's tag in the registry. */
   | { type: "publish"; service: string; release: Release }
   /** `machine` is a name or a reference, or `all`. */

@@ -15,3 +15,9 @@ it(`runs scheduled jobs once for each elapse with ${SEED}`, LIMIT, async () => {
   const { status, text } = await simulate(["--timers", SEED, "--seeds=10", "--no-shrink"]);
   expect(status, text).toBe(0);
 });
+
+it(`leaves a folder as its first start would with ${SEED}`, LIMIT, async () => {
+  const seeds = byDepth({ small: "--seeds=4", full: "--seeds=40" });
+  const { status, text } = await simulate(["--folders", SEED, seeds, "--no-shrink"]);
+  expect(status, text).toBe(0);
+});

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { generate } from "./generate.js";
+import { generateFolders } from "./generate-folders.js";
 import { TIMER_SITUATIONS } from "./generate-timers.js";
 import { isKnown } from "./known-failures.js";
 import { POD_SITUATIONS } from "./pod-situations.js";
@@ -17,6 +18,7 @@ const SITUATIONS = {
   ...POD_SITUATIONS,
   ...ROUTE_SITUATIONS,
   ...TIMER_SITUATIONS,
+  "a folder loses a unit, and its others fail in turn": generateFolders(1, 7),
 };
 const SEEDS = [1, 2, 3, 4, 5, 6];
 const STEPS = 30;

@@ -4,6 +4,7 @@ import { Applications } from "./application.js";
 import { Cluster, DATA_DIRECTORY, type Machine } from "./cluster.js";
 import { Command } from "./command.js";
 import { damageRecords } from "./damage.js";
+import { FOLDER_NAME, type Folder, folderFiles } from "./folder.js";
 import { type Host, Kernel } from "./kernel/host.js";
 import type { Product } from "./product.js";
 import { dockerfileOf, filesOf, type Project, type Release, tagOf } from "./project.js";
@@ -40,6 +41,8 @@ export class World extends EventEmitter {
   readonly failures: Failure[] = [];
   /** The projects' files as they are now, by directory. */
   readonly files: Record<string, Project>;
+  /** The folder of units as it is now, if the scenario has one. */
+  folder: Folder | undefined;
   /** The releases that the registry's tags have had, by service. */
   readonly published = new Map<string, Release[]>();
   /** All commands so far, oldest first. */
@@ -253,6 +256,8 @@ export class World extends EventEmitter {
       }
       case "edit-source":
         return this.#edit(step.directory, { release: step.release });
+      case "write-folder":
+        return this.#writeFolder(step.folder);
       case "publish":
         return this.#publish(step.service, step.release);
       case "reboot":
@@ -406,6 +411,17 @@ export class World extends EventEmitter {
     for (const [path, content] of Object.entries(filesOf(directory, this.files[directory]))) {
       this.#write(`${directory}/${path}`, content);
     }
+  }
+
+  #writeFolder(folder: Folder): void {
+    const files = folderFiles(folder);
+    for (const name of Object.keys(folderFiles(this.folder ?? {}))) {
+      if (name in files) continue;
+      this.transcript.shell(`rm ${FOLDER_NAME}/${name}`);
+      this.#console.disk.remove(`/srv/${FOLDER_NAME}/${name}`);
+    }
+    for (const [name, text] of Object.entries(files)) this.#write(`${FOLDER_NAME}/${name}`, text);
+    this.folder = folder;
   }
 
   #write(path: string, content: string): void {

@@ -54,6 +54,7 @@ function printOutcome({ warn }: Context, deployment: DeploymentInfo): void {
   const { project, action, services, data, checkpointOf } = deployment;
   const skipped = services
     .filter((progress) => progress.state === "skipped" && progress.action !== "none")
+    .filter((progress) => progress.action !== "remove" || action !== "up")
     .map((progress) => progress.service);
   if (skipped.length > 0) {
     const verbs = isOneOf(action, ["up", "rollback"]) ? "started or updated" : "finished";

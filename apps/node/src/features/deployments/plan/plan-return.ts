@@ -1,3 +1,4 @@
+import { withDependants } from "./dependants.js";
 import { isJob } from "./is-job.js";
 import { namesOf } from "./names.js";
 import { updateBack } from "./plan-revert.js";
@@ -8,52 +9,76 @@ import { deploysNewVersion, type ServiceChange } from "./service-change.js";
 import type { Wanted } from "./wanted.js";
 
 /**
- * Plans the return of a whole project to `state`, after its `stopped` units have made room for these changes.
- * A new unit may have the data of a stopped one, and an updated unit may require the new one, so no change
- * can stay.
+ * Plans the return of a whole project to `state`, after some of its units have stopped for these changes. A
+ * new unit may have the data of a stopped one, and an updated unit may require the new one, so no change
+ * can stay. A unit that still runs its earlier file is not restarted.
  */
-export function planReturn(
-  changes: readonly ServiceChange[],
-  stopped: readonly ProjectUnit[],
-  { units }: ProjectState,
-): Revert {
-  const deployed = new Map(units.map((unit) => [unit.name, unit]));
+export function planReturn(changes: readonly ServiceChange[], state: ProjectState): Revert {
+  const deployed = new Map(state.units.map((unit) => [unit.name, unit]));
   const rewrites = changes.filter(({ plan }) => deploysNewVersion(plan) || plan.inPlace);
   const rewritten = rewrites.map(({ wanted }) => wanted);
   const created = rewritten.filter(({ unit }) => !deployed.has(unit));
   const updated = rewritten.filter(({ unit }) => deployed.has(unit));
-
-  // The units that did not exist go again, and those that did not run stop again.
   const added = created
     .flatMap((wanted) => [wanted, ...wanted.members])
     .flatMap(({ instances }) => instances)
     .filter((name) => !deployed.has(name));
-  const enabled = changes
-    .flatMap(({ wanted }) => (wanted.onDemand ? [] : wanted.instances))
-    .filter((name) => deployed.has(name) && deployed.get(name)?.desired !== "launched");
 
   // A job that was in progress is not repeated.
-  const running = units.filter(isLive).filter(({ model }) => !(model && isJob({ model })));
-  const idleInPods = units.filter((unit) => unit.pod !== undefined && !isLive(unit));
-  const returning = running.filter((unit) => unit.role === "container" && stopped.includes(unit));
+  const running = state.units.filter(isLive).filter(({ model }) => !(model && isJob({ model })));
+  const halted = namesOf(unitsToHalt(changes, running, state));
+  const keeps = namesOf(state.units.filter((unit) => unit.pod && !running.includes(unit)));
+  const restore = (wanted: Wanted): Step[] => {
+    const { unit } = wanted;
+    const keepsRunning = namesOf(running).includes(unit) && !halted.includes(unit);
+    if (keepsRunning)
+      return [{ type: "put", units: [unit], desired: "launched", file: unit, keeps }];
+    return restoreIdle(wanted);
+  };
+  const onDemandFirst = updated.toSorted((a, b) => Number(!a.onDemand) - Number(!b.onDemand));
+  const containers = running.filter(({ role }) => role === "container");
 
   return {
     hasData: rewrites.some(({ hasData }) => hasData),
     files: Object.fromEntries(updated.map(({ unit }) => [unit, deployed.get(unit)?.content ?? ""])),
     steps: [
       { type: "destroy", units: created.map(({ unit }) => unit) },
-      { type: "put", units: enabled, desired: "loaded" },
+      { type: "put", units: halted, desired: "loaded" },
       { type: "await", until: "gone", units: [...new Set(added)] },
-      { type: "await", until: "stopped", units: enabled },
-      ...updated.flatMap(restoreSteps),
-      { type: "put", units: namesOf(running), desired: "launched", keeps: namesOf(idleInPods) },
-      { type: "await", until: "ready", units: namesOf(returning) },
+      { type: "await", until: "stopped", units: halted },
+      ...onDemandFirst.flatMap(restore),
+      { type: "put", units: namesOf(running), desired: "launched", keeps },
+      { type: "await", until: "started", units: namesOf(containers), mayVanish: true },
     ],
   };
 }
 
-/** Returns the steps that give a unit its earlier file. A rollout of a template would reach its instances. */
-function restoreSteps(wanted: Wanted): Step[] {
+/** Returns the units that did not run and that the changes launch, with all that stop with them. */
+function unitsToHalt(
+  changes: readonly ServiceChange[],
+  running: readonly ProjectUnit[],
+  state: ProjectState,
+): ProjectUnit[] {
+  const launched = changes
+    .filter(({ wanted, plan }) => !wanted.onDemand && plan.action !== "none")
+    .flatMap(({ wanted }) => wanted.instances);
+  const enabled = state.units.filter(
+    (unit) => launched.includes(unit.name) && !running.includes(unit),
+  );
+
+  // Each unit may have either of its files by then.
+  const nextModels = changes
+    .flatMap(({ wanted }) => [wanted, ...wanted.members])
+    .map(({ model }) => model);
+  const reached = withDependants(enabled, state, nextModels);
+  return reached.filter((unit) => enabled.includes(unit) || running.includes(unit));
+}
+
+/**
+ * Returns the steps that give a unit its earlier file, and leave its desired state alone. A rollout of a
+ * template would reach its instances.
+ */
+function restoreIdle(wanted: Wanted): Step[] {
   const { unit, model, instances } = wanted;
   const isBareTemplate = model.name.isTemplate && instances.length === 0;
   if (isBareTemplate) return [{ type: "put", units: [unit], desired: "inactive", file: unit }];

@@ -1,6 +1,6 @@
-import { namedBy, STOPS_WITH } from "@flotilla/units";
+import { withDependants } from "./dependants.js";
 import { isTimer, namesOf } from "./names.js";
-import { addRemovals, withPodContainers } from "./plan-removal.js";
+import { addRemovals } from "./plan-removal.js";
 import { planReturn } from "./plan-return.js";
 import type { Step } from "./program.js";
 import type { ProgramBuilder } from "./program-builder.js";
@@ -91,22 +91,9 @@ export class Retirement {
         deadlineMs: builder.stopMs,
         after: watched.map(({ task }) => ({ task, required: false })),
         steps: [],
-        revert: planReturn(changes, this.#stopped, this.#state),
+        revert: planReturn(changes, this.#state),
       });
     }
     addRemovals(builder, this.#retired, this.#state);
   }
-}
-
-/** Adds the units that systemd stops together with these, and the containers of the pods among them. */
-function withDependants(units: readonly ProjectUnit[], state: ProjectState): ProjectUnit[] {
-  const found = new Set(withPodContainers(units, state));
-  // The loop also visits the units that it adds.
-  for (const { name } of found) {
-    const dependants = state.units.filter(
-      ({ model }) => model !== undefined && namedBy(model, STOPS_WITH).includes(name),
-    );
-    for (const unit of withPodContainers(dependants, state)) found.add(unit);
-  }
-  return [...found];
 }

@@ -1,0 +1,98 @@
+// Promises 4 and 5, for a folder: after a deploy, the cluster is as a first start of its files would leave it.
+import type { Command } from "../command.js";
+import type { Task } from "../edges/runtime.js";
+import { type Folder, folderFiles, startedIn, unitNameOf } from "../folder.js";
+import type { World } from "../world.js";
+
+/** A stopped or replaced program needs a moment. */
+const GRACE_MS = 5_000;
+
+/** Lists the servers that a first start runs, each with its version. */
+function serversOf(folder: Folder): string[] {
+  return startedIn(folder)
+    .filter((stem) => folder[stem].kind === "server")
+    .map((stem) => `${unitNameOf(folder, stem)} ${folder[stem].version}`)
+    .sort();
+}
+
+export function watchFolders(world: World): void {
+  const { clock } = world;
+  const programs = new Set<Task>();
+  const running = () =>
+    [...programs]
+      .filter(({ isAlive, host, env }) => isAlive && host.isOn && Number(env.SECONDS) > 1)
+      .map(({ sandbox, env }) => `${sandbox.id} ${env.VERSION}`)
+      .sort();
+  /** The files and the servers with which each command began. */
+  const began = new Map<Command, { folder: Folder; servers: string[] }>();
+  /** The files of the last deployment that worked, while no later one has changed a part of them. */
+  let lastGood: Folder | undefined;
+  let hasFailed = false;
+
+  async function expectServers(kind: string, expected: readonly string[]): Promise<void> {
+    if (await clock.until(() => running().join() === expected.join(), GRACE_MS)) return;
+    world.report(kind, `[${running()}] run, not [${expected}]`);
+  }
+
+  async function expectFirstStart(verb: string, folder: Folder): Promise<void> {
+    await expectServers(`4/other servers run after ${verb}`, serversOf(folder));
+
+    const units = (await world.query("list-unit-files")) ?? [];
+    const [names, files] = [units.map(({ name }) => name), Object.keys(folderFiles(folder))];
+    if (names.sort().join() !== files.sort().join()) {
+      world.report(`4/other units exist after ${verb}`, `[${names}], not [${files}]`);
+    }
+    for (const [stem, { timer }] of Object.entries(folder)) {
+      const isLaunched = units.some(
+        ({ name, desired }) => name === `${stem}.timer` && desired === "launched",
+      );
+      if (isLaunched !== (timer === "enabled"))
+        world.report(`4/a timer is wrong after ${verb}`, stem);
+    }
+  }
+
+  async function checkDeploy(command: Command): Promise<void> {
+    const { folder, servers } = began.get(command);
+    const isBroken = startedIn(folder).some((stem) => folder[stem].crashes);
+    if (command.succeeded) {
+      lastGood = folder;
+      hasFailed = false;
+      return expectFirstStart(command.verb, folder);
+    }
+    hasFailed = true;
+    if (command.sawFault) lastGood = undefined;
+    else if (!isBroken) world.report("4/a deploy of working files failed", command.output);
+
+    // The servers that the new files keep, or all if a removed one had to return.
+    const wanted = startedIn(folder).map((stem) => unitNameOf(folder, stem));
+    const hasRemoval = servers.some((server) => !(server.split(" ")[0] in folderFiles(folder)));
+    if (command.sawFault) return;
+    if (hasRemoval) return expectServers("5/a failed deploy did not return", servers);
+    const kept = servers
+      .map((server) => server.split(" ")[0])
+      .filter((unit) => wanted.includes(unit));
+    const lost = () => kept.filter((unit) => !running().some((one) => one.startsWith(`${unit} `)));
+    if (await clock.until(() => lost().length === 0, GRACE_MS)) return;
+    world.report("5/a failed deploy stopped a server", `${lost()}: ${command.output}`);
+  }
+
+  async function checkRollback(command: Command): Promise<void> {
+    const expected = hasFailed ? lastGood : undefined;
+    lastGood = undefined;
+    if (expected === undefined) return;
+    if (command.succeeded) await expectFirstStart("a rollback", expected);
+    else world.report("5/a rollback after a failed deploy failed", command.output);
+  }
+
+  world.on("program", (task: Task) => programs.add(task));
+  world.on("begin", (command: Command) => {
+    if (world.folder) began.set(command, { folder: world.folder, servers: running() });
+  });
+  world.checks.push(async (commands) => {
+    for (const command of commands.filter((one) => began.has(one))) {
+      const isFirstStart = command.verb === "start" && command.operands[0] === "./";
+      if (command.verb === "deploy" || isFirstStart) await checkDeploy(command);
+      if (command.verb === "compose rollback") await checkRollback(command);
+    }
+  });
+}
