@@ -318,3 +318,21 @@ it("does not bring a sidekick back while another unit that it requires is stoppe
   await desire("db.service", "launched");
   await expect.poll(active).toContain("announce.service");
 });
+
+it("starts a path unit only once the service that it triggers has its new file", async () => {
+  let release: (() => void) | undefined;
+  const beforeStop = () =>
+    new Promise<undefined>((resolve) => (release = () => resolve(undefined)));
+  const { put, active } = await startMachine({ "index.service": "" }, { beforeStop });
+  await expect.poll(active, { timeout: 10_000 }).toEqual(["index.service"]);
+  await put("index.service", "[Unit]\nDescription=edited");
+  await expect.poll(() => release, { timeout: 10_000 }).toBeDefined();
+
+  await put("index.path", "[Path]\nPathExists=/");
+  await put("other.service", "");
+  await expect.poll(active, { timeout: 10_000 }).toContain("other.service");
+  expect(active()).not.toContain("index.path");
+
+  release();
+  await expect.poll(active, { timeout: 10_000 }).toContain("index.path");
+});

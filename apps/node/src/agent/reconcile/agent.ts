@@ -220,11 +220,11 @@ export class Agent implements AsyncDisposable {
   }
 
   /**
-   * Returns the unstarted units that this machine has not claimed yet, plus every unit that would
-   * start one of them. They wait only for the claims, never for each other's start.
+   * Returns the unstarted units that this machine has not claimed yet, and the `outdated` ones, plus every
+   * unit that would start one of them. They wait only for claims and files, never for each other's start.
    */
-  #unclaimed(): ReadonlySet<string> {
-    const names = new Set<string>();
+  #unclaimed(outdated: readonly string[]): ReadonlySet<string> {
+    const names = new Set(outdated);
     for (const [name, { loaded }] of this.#workers) {
       const isNext = loaded !== undefined && loaded.launch === undefined;
       if (isNext && !this.#options.hasClaimed(name)) names.add(name);
@@ -250,10 +250,17 @@ export class Agent implements AsyncDisposable {
     const paused = pauseDependents(this.#options, this.#workers, targets, (options) =>
       this.#withDependents(options),
     );
+    const lacksFile = (name: string): boolean =>
+      this.#workers.get(name)?.loaded?.hash !== targets.get(name)?.hash;
+    const replaced = [...targets.keys()].filter((name) => {
+      const { loaded, isLeaving } = this.#workers.get(name) ?? {};
+      return (loaded !== undefined || isLeaving) && lacksFile(name);
+    });
     await this.#settleTemplates(targets);
     await this.#prepare(targets);
     if (!this.#mayAct(lease)) return;
-    const unclaimed = this.#unclaimed();
+    // A start that a socket, a path or a target asks for would be lost with the earlier file.
+    const unclaimed = this.#unclaimed(replaced.filter(lacksFile));
     const knowsHost = this.#refreshHostUnits(targets);
     const loads = this.#loads + (this.#options.hostUnits?.activations ?? 0);
     let isWaiting = false;
