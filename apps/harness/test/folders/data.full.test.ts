@@ -53,6 +53,8 @@ After=db.container
 ${CLIENT}
 Exec=psql -v ON_ERROR_STOP=1 -f /migration.sql
 Volume=./migration.sql:/migration.sql:ro
+[X-Folder]
+Bind=./migration.sql upload
 [Service]
 Type=oneshot
 `,
@@ -185,7 +187,7 @@ describe.runIf(canRun)("a folder with PostgreSQL", { timeout: TIMEOUT_MS }, () =
   it("gets a newer image", async () => {
     const before = await migrations();
     tags.move("postgres", "1", "2");
-    expect(await compose("update", "--yes")).not.toContain("keeps the old image");
+    expect(await compose("update")).not.toContain("keeps the old image");
     await hasOrders("rope");
     expect(await images()).toHaveLength(1);
     expect(await images()).not.toEqual(firstImages);
@@ -207,6 +209,16 @@ describe.runIf(canRun)("a folder with PostgreSQL", { timeout: TIMEOUT_MS }, () =
     await compose("rollback", "--data", "--yes");
     await hasOrders("rope");
     expect(await migrations()).not.toContain("second");
+  });
+
+  it("restores the volume of an activated container whose file stays the same", async () => {
+    edit(join(folder, "migration.sql"), "('second'); DELETE FROM orders;", "('first');");
+    await flotilla("deploy", folder);
+    edit(join(folder, "shop.ini"), "EUR", "CHF");
+    await flotilla("deploy", "--checkpoint", folder);
+    await order("wire");
+    await compose("rollback", "--data", "--yes");
+    await hasOrders("rope");
   });
 
   it("keeps running during a backup", async () => {

@@ -86,13 +86,15 @@ export async function startWatching(services, more = {}) {
   const digests = () =>
     new Set(Object.values(world.files()).flatMap((one) => pinnedImages(one).get(TAG) ?? []));
   /** Fails the first container that starts with this digest, before it is healthy. */
-  const failing = (digest: string) => async () => {
-    const { content, hash } = world.view.units.get("shop-web@1.service").value;
-    const state = world.view.states.get("shop-web@1.service")?.get("m1")?.value;
-    if (!content.includes(digest) || state?.hash !== hash || state.health !== "starting") return;
-    const ended = launchOf(world.view, "shop-web@1.service");
-    await world.put("state", "shop-web@1.service/m1", { ...state, active: "failed", ended });
-  };
+  const failing =
+    (digest: string, unit = "shop-web@1.service") =>
+    async () => {
+      const { content, hash } = world.view.units.get(unit).value;
+      const state = world.view.states.get(unit)?.get("m1")?.value;
+      if (!content.includes(digest) || state?.hash !== hash || state.health !== "starting") return;
+      const ended = launchOf(world.view, unit);
+      await world.put("state", `${unit}/m1`, { ...state, active: "failed", ended });
+    };
   /** Records that a container has exited by itself. */
   async function exit(unit: string, code: number) {
     const lastRun = { launch: launchOf(world.view, unit), exit: { code, failed: code !== 0 } };

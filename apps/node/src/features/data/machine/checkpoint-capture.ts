@@ -30,9 +30,10 @@ export function checkpointCapture(
 ): Capture {
   const { disk } = machine;
   const targets = staged?.targets ?? [];
-  const replaced = targets.filter((target) => target.inPlace).flatMap(replacedBy);
-  const usesReplaced: UnitFilter = (model) => new DataMap(machine).mustRestart(model, replaced);
   const isRollback = staged !== undefined && revision !== undefined;
+  // A rollback has stopped its launched units, but not those that a socket or a path has activated.
+  const replaced = targets.filter((target) => isRollback || target.inPlace).flatMap(replacedBy);
+  const usesReplaced: UnitFilter = (model) => new DataMap(machine).mustRestart(model, replaced);
 
   async function open(part: Part, signal: AbortSignal): Promise<Copy> {
     if (part.method === "snapshot") return copyInSteps({ copyLast: () => disk.snapshot(id, part) });

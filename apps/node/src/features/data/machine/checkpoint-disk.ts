@@ -46,7 +46,7 @@ const GROUP = "checkpoint";
 const SNAPSHOT_BYTES = 16 << 20;
 const ROLLBACK = "for the checkpoint and its rollback";
 const OPT_OUT =
-  "leave it out with --leave-out, or with x-flotilla: { checkpoint: false } on its volume or mount in a Compose file";
+  "leave it out with x-flotilla: { checkpoint: false } on its volume or mount in a Compose file, or with --leave-out of flotilla compose";
 
 /**
  * The data of attempts on this machine's disk. A part is a snapshot in the pool, or files in

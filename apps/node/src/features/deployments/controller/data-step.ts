@@ -62,7 +62,9 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
   }
 
   // The last comparison fails if a unit of the project was started or stopped since this view.
-  const desired = noneUnder(keys.desired(`${run.project}-`));
+  // The names of a folder's units have no common prefix.
+  const isFolder = run.reader.units(run.project).some(({ folder }) => folder !== undefined);
+  const desired = noneUnder(keys.desired(isFolder ? "" : `${run.project}-`));
   return {
     type: "next",
     writes,
