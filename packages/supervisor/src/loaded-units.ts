@@ -178,6 +178,11 @@ export class LoadedUnits {
     );
   }
 
+  /** Returns the socket, path, timer and automount units. Unlike `triggersOf`, it builds no graph. */
+  triggers(): readonly TriggeringUnit[] {
+    return this.all().flatMap(({ managed }) => (managed instanceof TriggeringUnit ? managed : []));
+  }
+
   /** True if the unit supports reloading or propagates reloads. */
   canReload(name: string): boolean {
     const { service, mount, socket, container } = this.#entries.get(name)?.definition.model ?? {};

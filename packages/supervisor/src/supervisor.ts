@@ -138,7 +138,10 @@ export class UnitSupervisor implements LocalSupervisor {
         this.#assertRunning();
         const before = this.#units.get(name)?.definition.content ?? content;
         this.#hasNewDefinitions ||= before !== content || this.#units.isUpheld(name);
-        return statusOf(this.#loader.take(name, definition, this.#clock.now()));
+        const isNew = this.#units.get(name) === undefined;
+        const entry = this.#loader.take(name, definition, this.#clock.now());
+        if (isNew) this.#resumeTriggersOf(name);
+        return statusOf(entry);
       });
     } finally {
       this.#loads -= 1;
@@ -366,6 +369,12 @@ export class UnitSupervisor implements LocalSupervisor {
     if (entry.ofTemplate !== undefined && !isUp(entry) && !change.willRestart) {
       this.#served.ended(entry.name);
     }
+  }
+
+  /** A socket or path unit stays `running` if its service is unloaded, and must notice its return. */
+  #resumeTriggersOf(name: string): void {
+    const running = this.#units.triggers().filter(({ state }) => state.sub === "running");
+    for (const unit of running) if (unit.triggers === name) unit.checkTriggered();
   }
 
   #jobEnded(name: string, result: JobResult): void {

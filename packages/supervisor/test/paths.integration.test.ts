@@ -23,6 +23,20 @@ describe.skipIf(CANNOT_RUN)("paths", () => {
     expect(existsSync(file)).toBe(false);
   });
 
+  it("starts its service again after that was unloaded and loaded", async () => {
+    const { supervisor } = await startReal();
+    const service = "[Service]\nExecStart=/bin/sleep 60\n";
+    const subState = async () => (await supervisor.status("u.service"))?.sub;
+    await supervisor.load("u.service", service);
+    await supervisor.load("u.path", "[Path]\nPathExists=/\n");
+    await supervisor.start("u.path");
+    await expect.poll(subState).toBe("running");
+
+    await supervisor.unload("u.service");
+    await supervisor.load("u.service", service);
+    await expect.poll(subState).toBe("running");
+  });
+
   it("PathChanged= triggers on close after a write, as soon as the unit is waiting", async () => {
     const path = join(await temporaryDirectory(), "file");
     const { supervisor, runtime, reached, states } = await startReal();
