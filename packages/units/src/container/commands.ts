@@ -38,7 +38,11 @@ export function healthTestCommand(test: readonly string[]): readonly string[] {
 /** HealthCmd= as podman reads it: a JSON array, `none`, or a shell command. */
 export function healthCommandOf(text: string): readonly string[] {
   const words = parseJsonWords(text);
-  if (words !== undefined) return healthTestCommand(words);
+  if (words !== undefined) {
+    // Podman gives a single element to a shell. A plain word needs none, which its image may lack.
+    const isShellCommand = words.length === 1 && /[^\w./@+:,-]/.test(words[0]!);
+    return healthTestCommand(isShellCommand ? ["CMD-SHELL", ...words] : words);
+  }
   if (/^(?:none)?$/i.test(text)) return [];
   if (/^CMD\s/.test(text)) return text.split(/\s+/).slice(1);
   return ["/bin/sh", "-c", text.replace(/^CMD-SHELL\s+/, "")];

@@ -86,11 +86,22 @@ Pin=image:localhost/web:1 sha256:00
     ["none", []],
     ['["CMD", "check", "-q"]', ["check", "-q"]],
     ['["check"]', ["check"]],
+    ['["check -q || exit 1"]', ["/bin/sh", "-c", "check -q || exit 1"]],
+    ['["CMD", "/my app/check"]', ["/my app/check"]],
+    ['["check", "a b"]', ["check", "a b"]],
+    ['["NONE"]', []],
     ["CMD-SHELL check || exit 1", ["/bin/sh", "-c", "check || exit 1"]],
     ['[ "$A" = b ]', ["/bin/sh", "-c", '[ "$A" = b ]']],
   ])("reads HealthCmd=%s", (text, command) => {
     expect(container(`HealthCmd=${text}`)?.health.command).toEqual(command);
   });
+
+  it.each(["PodmanArgs=--group-add=44,105 --group-add video", "GroupAdd=44,105\nGroupAdd=video"])(
+    "splits the list of groups in %j",
+    (lines) => {
+      expect(container(lines)?.groups).toEqual(["44", "105", "video"]);
+    },
+  );
 
   it.each([
     "PublishPort=8080:80",

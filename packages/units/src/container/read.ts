@@ -85,9 +85,15 @@ function readProcess(own: ContainerSettings) {
     environmentFiles: own.EnvironmentFile ?? [],
     ...defined("user", user || undefined),
     ...defined("group", group || undefined),
-    groups: (own.GroupAdd ?? []).filter((name) => name !== "keep-groups"),
+    groups: groupsOf(own.GroupAdd ?? []),
     ...defined("workingDirectory", own.WorkingDir),
   };
+}
+
+/** Quadlet passes each line to `--group-add`, which takes a list with commas. */
+function groupsOf(lines: readonly string[]): string[] {
+  const names = lines.flatMap((line) => line.split(",")).map((name) => name.trim());
+  return names.filter((name) => name !== "" && name !== "keep-groups");
 }
 
 /** Reads the host name, /etc/hosts and the resolver. */
