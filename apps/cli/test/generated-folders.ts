@@ -161,7 +161,9 @@ function clusterOf({ chance, pick }, events: string[]) {
     availability: "active",
     capabilities: ["containers", "secrets", "path-treatments"],
   }));
-  const state = { units: [], volumes: [], files: new Set(["compose.shop.key"]) };
+  // The volume db is the folder's own, also where it exists before the first round.
+  const files = new Set(["compose.shop.key", "shop.db.folder-volume"]);
+  const state = { units: [], volumes: [], files };
 
   const modelOf = ({ unit, content }) =>
     loadUnit(unit.replace("@.", "@1."), parseUnitFile(content)).unit;

@@ -40,7 +40,7 @@ export function collectUnits(sources: Sources): Collected {
   const collection: Collection = { sources, drafts: new Map(), enabled: new Set() };
   const files = sources.names().flatMap((name) => include(collection, name) ?? []);
   for (const draft of files) enable(collection, draft);
-  readLinkDirectories(collection);
+  for (const directory of sources.tree.own) readLinkDirectories(collection, directory);
 
   // The iteration also visits the instances that it adds.
   for (const draft of collection.drafts.values()) {
@@ -71,10 +71,13 @@ function include({ sources, drafts }: Collection, name: string): Draft | undefin
   const draft = sources.open(name);
   if (draft === undefined) return undefined;
   if (drafts.size === UNITS_MAX) {
-    throw new CliError(`${sources.directory} has more than ${UNITS_MAX} units, such as ${name}`, {
-      code: "bad-unit",
-      hint: "split the folder, or look for templates that name each other's instances",
-    });
+    throw new CliError(
+      `${sources.tree.directory} has more than ${UNITS_MAX} units, such as ${name}`,
+      {
+        code: "bad-unit",
+        hint: "split the folder, or look for templates that name each other's instances",
+      },
+    );
   }
   resolveNames(draft, sources);
   drafts.set(name, draft);
@@ -96,13 +99,13 @@ function enable(collection: Collection, file: Draft): void {
 }
 
 /** Applies directories such as `shop.target.wants`. */
-function readLinkDirectories(collection: Collection): void {
+function readLinkDirectories(collection: Collection, directory: string): void {
   const { sources } = collection;
-  for (const entry of readdirSync(sources.directory).sort()) {
+  for (const entry of readdirSync(directory).sort()) {
     const dependency = Object.values(INSTALLS).find((key) =>
       entry.endsWith(`.${key.toLowerCase()}`),
     );
-    const path = join(sources.directory, entry);
+    const path = join(directory, entry);
     if (dependency === undefined || !isDirectory(path)) continue;
 
     const owner = sources.unitOf(entry.slice(0, entry.lastIndexOf(".")));

@@ -161,6 +161,17 @@ export function unquoted(value: string): string {
   return value.replace(/^"(.*)"$/, "$1");
 }
 
+/** Returns a diagnostic for a whole file or directory, or for one of its lines. */
+export function fileDiagnostic(
+  severity: Diagnostic["severity"],
+  file: string,
+  problem: Pick<Diagnostic, "code" | "message" | "hint">,
+  line = 1,
+): Diagnostic {
+  const start = { line, column: 1, offset: 0 };
+  return { severity, ...problem, file, span: { start, end: start } };
+}
+
 function labelOf(dropIn: string): string {
   return `${basename(dirname(dropIn))}/${basename(dropIn)}`.replaceAll(/\p{Cc}/gu, "?");
 }

@@ -7,6 +7,9 @@ import {
 import type { Draft, Line } from "./draft.js";
 import type { PathMount } from "./mounts.js";
 
+/** The section with a folder's settings, and with its record in each unit. */
+export const SECTION = "X-Folder";
+
 /** The units of a directory, read together. */
 export interface Folder {
   /** Identifies its units, uploads and volumes in the cluster. */
@@ -17,8 +20,10 @@ export interface Folder {
   readonly enabled: ReadonlySet<string>;
   /** The mounts of local paths and of the machines' paths. */
   readonly mounts: readonly PathMount[];
-  /** The variables of relative env files. */
+  /** The variables of relative env files and of `environment.d`, for each unit and container. */
   readonly variables: readonly LocalVariables[];
+  /** The unit files, drop-ins and files of `environment.d` that went into it. */
+  readonly files: readonly string[];
   readonly diagnostics: readonly Diagnostic[];
 }
 

@@ -1,6 +1,7 @@
 import { readdirSync, statSync } from "node:fs";
 import { basename, extname, join, resolve } from "node:path";
 import { QUADLET_TYPES, UNIT_TYPES } from "@flotilla/units";
+import { readUnitText } from "../unit-files/unit-file-limit.js";
 
 const TYPES: ReadonlySet<string> = new Set([...UNIT_TYPES, ...QUADLET_TYPES]);
 
@@ -9,6 +10,31 @@ export function isDirectory(path: string): boolean {
     return statSync(path).isDirectory();
   } catch {
     return false;
+  }
+}
+
+/** Returns the sorted names in a directory. One that is missing or private has none. */
+export function entriesOf(directory: string): string[] {
+  try {
+    return readdirSync(directory).sort();
+  } catch {
+    return [];
+  }
+}
+
+/** Reads a file with LF and without a byte order mark. Another editor must not make a new version of a unit. */
+export function readPlainText(path: string): string {
+  const text = readUnitText(path).replace(/^\uFEFF/, "");
+  return text.replaceAll(/\r\n?/g, "\n");
+}
+
+/** As {@link readPlainText}, for a file that may have nothing to do with the folder. It never throws. */
+export function textOf(path: string): string | undefined {
+  try {
+    // A pipe would block, and a link to /dev/null masks a file.
+    return statSync(path).isFile() ? readPlainText(path) : "";
+  } catch {
+    return undefined;
   }
 }
 

@@ -1,123 +1,98 @@
-import { basename } from "node:path";
-import { checkContainerIntent, type Diagnostic, parseUnitFile } from "@flotilla/units";
-import { collectUnits } from "./collect.js";
-import type { Draft } from "./draft.js";
-import { ON_MACHINE } from "./env-files.js";
-import type { Folder, FolderUnit } from "./folder.js";
-import { podOf } from "./links.js";
-import { folderNameOf } from "./listing.js";
-import { type PathMount, readMounts } from "./mounts.js";
-import { applyNetworkFiles } from "./networks.js";
-import { refuseResourceArguments } from "./resources.js";
-import { Sources } from "./sources.js";
-import { applyVariables } from "./variables.js";
+/** Decides whether a folder is read with its tree or alone, and compiles it. */
+import { type Diagnostic, parseBoolean } from "@flotilla/units";
+import { CliError } from "../errors.js";
+import { compile } from "./compile.js";
+import { type Draft, fileDiagnostic, unquoted } from "./draft.js";
+import { draftsOf, type Folder, SECTION } from "./folder.js";
+import { findTree, singleDirectory } from "./tree/tree.js";
+import type { WrittenPath } from "./tree/written-paths.js";
+
+const NAMES_SHOWN_MAX = 5;
+
+/** The facts of a cluster that decide how a folder is read. */
+export interface LoadOptions {
+  /** The folder is deployed, and none of its units has `Tree=yes`. Its tree must not change it unasked. */
+  readonly isDeployedAlone?: boolean;
+  /** The paths that the cluster's containers can write to. */
+  readonly written?: readonly WrittenPath[];
+}
 
 /**
- * Reads the units, Quadlet files and drop-ins of a directory together. It needs no cluster, and returns
- * the faults of the files as diagnostics. Relative paths become absolute ones of this computer.
+ * Reads the units, Quadlet files and drop-ins of a directory and of its tree together. It needs no cluster,
+ * and returns the faults of the files as diagnostics. Relative paths become absolute ones of this computer.
  *
  * @throws CliError `bad-unit` if a file is not text, or a limit is exceeded
  */
-export function loadFolder(directory: string): Folder {
-  const sources = new Sources(directory);
-  const collected = collectUnits(sources);
-  const drafts = withoutOpenTemplates([...collected.drafts.values()]);
+export function loadFolder(directory: string, options: LoadOptions = {}): Folder {
+  const { isDeployedAlone = false, written } = options;
+  const alone = compile(singleDirectory(directory, written), { isStrict: !isDeployedAlone });
+  const { choice, errors } = readChoice(alone);
+  if (choice === false || errors.length > 0) return withDiagnostics(alone, errors);
 
-  const variables = drafts.map((draft) => applyVariables(draft, directory));
-  const mounts = drafts.flatMap((draft) => applyQuadletFiles(draft, sources));
-  const units = withPods(drafts);
-
-  const diagnostics = distinct([
-    ...sources.diagnostics,
-    ...[...sources.resources.values(), ...drafts].flatMap((draft) => draft.diagnostics),
-    ...drafts.flatMap(check),
-  ]);
-  const { enabled } = collected;
-  return {
-    name: folderNameOf(directory),
-    directory,
-    units,
-    enabled,
-    mounts,
-    variables,
-    diagnostics,
-  };
-}
-
-/** Leaves out the templates whose local paths depend on the instance. The cluster could make none from them. */
-function withoutOpenTemplates(drafts: readonly Draft[]): Draft[] {
-  const wholeOf = (draft: Draft): string => podOf(draft) ?? draft.name.name;
-  const open = drafts.filter((draft) => draft.name.isTemplate && hasPathPerInstance(draft));
-  return drafts.filter((draft) => !open.some((other) => wholeOf(other) === wholeOf(draft)));
-}
-
-function hasPathPerInstance(draft: Draft): boolean {
-  const lines = ["Container", "Pod", "Service"].flatMap((section) => draft.lines(section));
-  return lines.some(({ key, value }) => {
-    if (!/%[iInNf]/.test(value)) return false;
-    if (key === "EnvironmentFile") return !ON_MACHINE.test(value);
-    return (key === "Volume" || key === "Mount") && /(?:^"?|=)\./.test(value);
-  });
-}
-
-/** Resolves the keys of a container or pod that refer to the folder, and returns its mounts of paths. */
-function applyQuadletFiles(draft: Draft, sources: Sources): PathMount[] {
-  const section = draft.quadletSection;
-  if (section === undefined) return [];
-
-  draft.removeResetLines(section);
-  draft.remove(...draft.lines(section, "ServiceName"));
-  // Podman takes the last command, so that a drop-in can replace it. The cluster would join them.
-  draft.remove(...draft.lines(section, "Exec").slice(0, -1));
-  applyNetworkFiles(draft, section, sources);
-  refuseResourceArguments(draft, section, sources);
-  useSecretModeOfPodman(draft);
-  return readMounts(draft, section, sources);
-}
-
-/** Podman lets every user of a container read its secret files. */
-function useSecretModeOfPodman(draft: Draft): void {
-  const lacksMode = (secret: string): boolean => !/,(?:mode=|type=(?!mount))/.test(secret);
-  for (const line of draft.lines("Container", "Secret")) {
-    line.value = line.value.replaceAll(/(?:"[^"]*"|\S)+/g, (secret) =>
-      lacksMode(secret) ? `${secret},mode=0444` : secret,
-    );
-  }
-}
-
-/** Makes each container of a pod a part of that pod's unit. */
-function withPods(drafts: readonly Draft[]): FolderUnit[] {
-  for (const draft of drafts) {
-    const pod = podOf(draft);
-    if (pod === undefined || drafts.some(({ name }) => name.name === pod)) continue;
-    const line = draft.lines("Container", "Pod").at(-1);
-    const hint = `Put that .pod file beside ${basename(draft.path)}.`;
-    draft.refuse(line, "missing-quadlet", `The folder has no ${line?.value}.`, hint);
+  const readWhole = (): Folder => compile(findTree(directory, written), { isStrict: true });
+  if (isDeployedAlone && choice === undefined && alone.units.length > 0) {
+    return withDiagnostics(alone, unreadTree(alone, readWhole));
   }
 
-  return drafts
-    .filter((draft) => podOf(draft) === undefined)
-    .map((own) => {
-      const containers = drafts.filter(
-        (draft) => podOf(draft) === own.name.name && draft.name.isTemplate === own.name.isTemplate,
-      );
-      if (own.quadletSection === "Pod" && containers.length === 0) {
-        const hint = `Add Pod=${basename(own.path)} to its containers, or remove this file.`;
-        own.refuse(undefined, "bad-pod", "The pod has no containers.", hint);
-      }
-      return { name: own.name, own, containers };
-    });
+  // Only the units that the tree changes record it. The others keep the text that they have without it.
+  const whole = readWhole();
+  for (const draft of changedDrafts(alone, whole)) draft.add(SECTION, "Tree", "yes");
+  return whole;
 }
 
-function check(draft: Draft): readonly Diagnostic[] {
-  const file = parseUnitFile(draft.text(), { file: draft.path });
-  const misplaced = checkContainerIntent(draft.name, file);
-  return misplaced.length > 0 ? misplaced : draft.load().diagnostics;
+/** Reads `Tree=`, which any unit in the folder's own directory may have. */
+function readChoice({ units }: Folder): { choice: boolean | undefined; errors: Diagnostic[] } {
+  let choice: boolean | undefined;
+  const errors: Diagnostic[] = [];
+  for (const draft of units.flatMap(draftsOf)) {
+    const line = draft.lines(SECTION, "Tree").at(-1);
+    if (line === undefined) continue;
+    const value = parseBoolean(unquoted(line.value));
+    choice ??= value;
+    if (value !== undefined && value === choice) continue;
+
+    const cause = value === undefined ? "is neither yes nor no" : "contradicts another unit";
+    const message = `Tree=${line.value} ${cause}.`;
+    const hint = "Write Tree=yes or Tree=no, in one unit of the folder.";
+    errors.push({ severity: "error", code: "bad-value", message, hint, ...draft.placeOf(line) });
+  }
+  return { choice, errors };
 }
 
-/** A template, a drop-in or a network is read once for each unit that uses it. */
-function distinct(diagnostics: readonly Diagnostic[]): Diagnostic[] {
-  const keyOf = ({ file, span, message }: Diagnostic): string =>
-    `${file}:${span.start.line}:${message}`;
-  return [...new Map(diagnostics.map((diagnostic) => [keyOf(diagnostic), diagnostic])).values()];
+/** Returns the units that the tree adds, or gives another text or other variables. */
+function changedDrafts(alone: Folder, whole: Folder): Draft[] {
+  const versionOf = ({ draft, values }: Folder["variables"][number]): string =>
+    JSON.stringify([draft.name.name, draft.text(), [...values]]);
+  const unchanged = new Set(alone.variables.map(versionOf));
+  return whole.variables.filter((one) => !unchanged.has(versionOf(one))).map(({ draft }) => draft);
+}
+
+/** Warns if a folder that is read alone would be another with its tree. */
+function unreadTree(alone: Folder, readWhole: () => Folder): Diagnostic[] {
+  let effect: string;
+  try {
+    const whole = readWhole();
+    const changed = changedDrafts(alone, whole).map(({ name }) => name.name);
+    if (changed.length === 0) return [];
+    const files = whole.files.filter((file) => !alone.files.includes(file));
+    effect = `add or change ${some(changed)}${files.length > 0 ? `, from ${some(files)}` : ""}`;
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    effect = `fail: ${error.message}`;
+  }
+
+  const message = `The folder was deployed without the files above and below it, so they are not read. Reading them would ${effect}.`;
+  const hint = `To read them, add Tree=yes to [X-Folder] in one unit, and check the result with flotilla plan deploy. Tree=no ends this warning.`;
+  return [fileDiagnostic("warning", alone.directory, { code: "unread-file", message, hint })];
+}
+
+function some(names: readonly string[]): string {
+  const shown = names.slice(0, NAMES_SHOWN_MAX).join(", ");
+  return names.length > NAMES_SHOWN_MAX
+    ? `${shown} and ${names.length - NAMES_SHOWN_MAX} more`
+    : shown;
+}
+
+function withDiagnostics(folder: Folder, added: readonly Diagnostic[]): Folder {
+  return { ...folder, diagnostics: [...folder.diagnostics, ...added] };
 }

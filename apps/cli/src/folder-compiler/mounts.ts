@@ -1,6 +1,7 @@
 /** Reads Volume= and Mount=: it applies `.volume` files, and finds the paths that containers mount. */
-import { posix, resolve } from "node:path";
+import { dirname, posix, resolve } from "node:path";
 import { expandSpecifiers, parseBoolean } from "@flotilla/units";
+import { DIRECTORIES } from "./directories.js";
 import { type Draft, type Line, unquoted } from "./draft.js";
 import {
   checkResourceKeys,
@@ -31,16 +32,6 @@ interface MountLine {
   readonly options: readonly string[];
 }
 
-/** The directories of a system's service manager. */
-const DIRECTORIES = {
-  h: "/root",
-  t: "/run",
-  C: "/var/cache",
-  E: "/etc",
-  L: "/var/log",
-  S: "/var/lib",
-};
-
 const MOUNT_SOURCE = /(?<=(?:^|,)(?:source|src)=)[^,]*/;
 const OWNER_KEYS = ["User", "Group", "UID", "GID"];
 
@@ -63,7 +54,7 @@ export function readMounts(draft: Draft, section: string, sources: Sources): Pat
     if (!/^[./]/.test(text) || unresolved.length > 0 || text.includes("$")) return [];
 
     const isRelative = text.startsWith(".");
-    const source = isRelative ? resolve(sources.directory, text) : posix.resolve(text);
+    const source = isRelative ? resolve(dirname(draft.path), text) : posix.resolve(text);
     if (isRelative) setSource(line, checkablePath(source));
     return {
       draft,

@@ -1,6 +1,6 @@
 /** Turns the settings of `.network` files into options of Network=. */
 import { parseBoolean } from "@flotilla/units";
-import { type Draft, unquoted } from "./draft.js";
+import { type Draft, type Line, unquoted } from "./draft.js";
 import {
   checkResourceKeys,
   findResource,
@@ -23,12 +23,20 @@ const HARMLESS = {
 };
 
 /** Rewrites each Network= that refers to a file of the folder. */
-export function applyNetworkFiles(draft: Draft, section: string, sources: Sources): void {
+export function applyNetworkFiles(
+  draft: Draft,
+  section: string,
+  sources: Sources,
+  isStrict: boolean,
+): void {
   const hasOwnServers = draft.lines(section, "DNS").length > 0;
   for (const line of draft.lines(section, "Network")) {
     const [reference = "", own] = unquoted(line.value).split(/:(.*)/s);
     const network = findResource(sources, "Network", reference, { draft, line });
-    if (network === undefined) continue;
+    if (network === undefined) {
+      if (isStrict) refuseMissingFile(draft, line, reference);
+      continue;
+    }
 
     const options = [...optionsOf(network.file), ...(own ? [own] : [])];
     line.value = options.length === 0 ? network.name : `${network.name}:${options.join(",")}`;
@@ -36,6 +44,16 @@ export function applyNetworkFiles(draft: Draft, section: string, sources: Source
     for (const { value } of servers) draft.add(section, "DNS", value);
     inheritDependencies(draft, network, sources);
   }
+}
+
+/** Without its file, a network would lose settings such as Internal=. Podman refuses it too. */
+function refuseMissingFile(draft: Draft, line: Line, reference: string): void {
+  const dependsOnInstance = draft.name.isTemplate && reference.includes("%");
+  if (!reference.endsWith(".network") || dependsOnInstance) return;
+
+  const hint =
+    "Put that file into the folder or its parent. For default settings, it may be empty.";
+  draft.refuse(line, "missing-quadlet", `The folder's tree has no ${reference}.`, hint);
 }
 
 function optionsOf(file: Draft): string[] {

@@ -1,6 +1,7 @@
+import { basename } from "node:path";
 import { parseBoolean } from "@flotilla/units";
 import { type Draft, type Line, unquoted } from "./draft.js";
-import { type Sources, splitInstance } from "./sources.js";
+import { hasSameSettings, type Sources, splitInstance } from "./sources.js";
 
 /** A `.network` or `.volume` file, as one unit uses it. */
 export interface Resource {
@@ -24,31 +25,61 @@ export function findResource(
   reference: string,
   { draft, line }: { readonly draft: Draft; readonly line: Line },
 ): Resource | undefined {
-  const suffix = `.${section.toLowerCase()}`;
   const meant = draft.name.isTemplate ? reference : draft.expand(reference);
-  const [template, given] = splitInstance(meant);
+  const named = (files: Iterable<Draft>): NamedResource[] =>
+    [...files].flatMap((file) => nameResource(file, section, meant) ?? []);
 
-  let namesake: string | undefined;
-  for (const [fileName, file] of sources.resources) {
-    if (!fileName.endsWith(suffix)) continue;
-    const instance = file.name.instance || given || "%i";
-    const stem = fileName.slice(0, -suffix.length).replace(/@.*/, () => `-${instance}`);
-    const chosen = file
-      .value(section, `${section}Name`)
-      ?.replaceAll(/%./g, (specifier) => (specifier === "%i" ? instance : file.expand(specifier)));
-    const inPodman = chosen ?? `systemd-${stem}`;
-    // A unit that is started singly calls it by the file's stem too, and so finds the same data.
-    const name = chosen ?? (RESERVED.test(fileName) ? inPodman : stem);
-    if ([meant, template].includes(fileName) || meant === inPodman) return { file, name };
-    if (meant === name) namesake = fileName;
-  }
+  const own = named(sources.resources.values());
+  const found = own.find(({ isMeant }) => isMeant);
+  if (found !== undefined) return found;
 
+  const namesake = own.findLast(({ name }) => name === meant);
   if (namesake !== undefined) {
-    const message = `${meant} is also the name of ${namesake}, which Podman would keep apart from it.`;
-    const hint = `Write ${namesake} to use that, or give that file a ${section}Name=.`;
+    const fileName = basename(namesake.file.path);
+    const message = `${meant} is also the name of ${fileName}, which Podman would keep apart from it.`;
+    const hint = `Write ${fileName} to use that, or give that file a ${section}Name=.`;
     draft.refuse(line, "conflicting-settings", message, hint);
+    return undefined;
   }
-  return undefined;
+
+  // The nearest directory above the folder decides. The other directories of the tree must agree.
+  const { above, beside } = sources.sharedResources();
+  const [inherited] = named(above).filter(({ isMeant }) => isMeant);
+  const [shared, ...copies] = inherited
+    ? [inherited]
+    : named(beside).filter(({ isMeant }) => isMeant);
+  if (shared === undefined) return undefined;
+
+  const other = copies.find(({ file }) => !hasSameSettings(file, shared.file));
+  if (other !== undefined) {
+    const message = `${shared.file.path} and ${other.file.path} define ${meant} differently.`;
+    draft.refuse(line, "conflicting-settings", message, "Copy the right one into the folder.");
+  }
+  sources.useResource(shared.file);
+  return shared;
+}
+
+interface NamedResource extends Resource {
+  /** The reference names its file, or its result as Podman calls it. */
+  readonly isMeant: boolean;
+}
+
+/** Returns the resource that a file would be for a reference. A template takes its instance from that. */
+function nameResource(file: Draft, section: Section, meant: string): NamedResource | undefined {
+  const fileName = basename(file.path);
+  const suffix = `.${section.toLowerCase()}`;
+  if (!fileName.endsWith(suffix)) return undefined;
+
+  const [template, given] = splitInstance(meant);
+  const instance = file.name.instance || given || "%i";
+  const stem = fileName.slice(0, -suffix.length).replace(/@.*/, () => `-${instance}`);
+  const chosen = file
+    .value(section, `${section}Name`)
+    ?.replaceAll(/%./g, (specifier) => (specifier === "%i" ? instance : file.expand(specifier)));
+  const inPodman = chosen ?? `systemd-${stem}`;
+  // A unit that is started singly calls it by the file's stem too, and so finds the same data.
+  const name = chosen ?? (RESERVED.test(fileName) ? inPodman : stem);
+  return { file, name, isMeant: [meant, template].includes(fileName) || meant === inPodman };
 }
 
 /** The options of `podman run` that name a network or a volume. */
@@ -63,7 +94,7 @@ export function refuseResourceArguments(draft: Draft, section: string, sources: 
     for (const [key, pattern] of REFERENCES) {
       for (const [, reference = ""] of line.value.matchAll(pattern)) {
         if (findResource(sources, key, reference, { draft, line }) === undefined) continue;
-        const message = `PodmanArgs= cannot use ${reference}, which the folder defines.`;
+        const message = `PodmanArgs= cannot use ${reference}, which a file defines.`;
         draft.refuse(line, "unsupported-value", message, `Name it in ${key}= instead.`);
       }
     }

@@ -1,4 +1,4 @@
-import { basename, dirname, extname, join, resolve } from "node:path";
+import { basename, dirname, extname, join, relative } from "node:path";
 import {
   type Diagnostic,
   isQuadletName,
@@ -11,9 +11,11 @@ import {
   type UnitFile,
   unitDropIns,
 } from "@flotilla/units";
-import { limitedFileSystem, readUnitText } from "../unit-files/unit-file-limit.js";
-import { Draft } from "./draft.js";
-import { unitFilesIn } from "./listing.js";
+import { Draft, fileDiagnostic } from "./draft.js";
+import { entriesOf, readPlainText, textOf, unitFilesIn } from "./listing.js";
+import { dropInsAmong } from "./tree/drop-ins.js";
+import { type Definition, ManagerEnvironment } from "./tree/environment-d.js";
+import { contains, lineageOf, type Tree } from "./tree/tree.js";
 
 const UNSUPPORTED: Readonly<Record<string, string>> = {
   ".kube": "Write a .pod file and .container files instead.",
@@ -22,22 +24,79 @@ const UNSUPPORTED: Readonly<Record<string, string>> = {
   ".artifact": "Remove it, and mount the files with Volume=.",
 };
 
-/** The files of a directory, and the names by which units refer to them. */
+const RESOURCE_FILE = /^[^.].*\.(?:network|volume)$/;
+
+/** The `.network` and `.volume` files of a tree that lie outside the folder. */
+export interface SharedResources {
+  /** Those of the directories that contain the folder, the nearest first. */
+  readonly above: readonly Draft[];
+  readonly beside: readonly Draft[];
+}
+
+/** The files of a folder and its tree, and the names by which units refer to them. */
 export class Sources {
-  readonly directory: string;
-  /** The `.network` and `.volume` files, by file name. */
+  readonly tree: Tree;
+  /** The folder's own `.network` and `.volume` files, by file name. */
   readonly resources: Map<string, Draft> = new Map();
-  readonly diagnostics: Diagnostic[] = [];
-  /** The file name of each unit and template. */
+  /** The paths of the files that have gone into the folder so far. */
+  readonly usedFiles: Set<string> = new Set();
+  readonly #diagnostics: Diagnostic[] = [];
+  readonly #environment: ManagerEnvironment;
+  readonly #shared: SharedResources;
+  readonly #usedResources = new Set<Draft>();
+  /** The directories that Podman would search for the drop-ins of every unit, and that have any. */
+  readonly #dropInHolders: readonly string[];
+  /** The path of each unit's and template's file. */
   readonly #files = new Map<string, string>();
   /** The unit that a Quadlet file's name or an alias stands for. */
   readonly #aliases = new Map<string, string>();
   /** The names that stand for a network or a volume in dependencies. */
   readonly #resourceUnits = new Set<string>();
 
-  constructor(directory: string) {
-    this.directory = directory;
-    for (const file of unitFilesIn(directory)) this.#register(file);
+  constructor(tree: Tree) {
+    this.tree = tree;
+    this.#environment = new ManagerEnvironment(tree);
+    this.#dropInHolders = [...tree.own, ...tree.others]
+      .filter((path) => contains(tree.podmanRoot ?? tree.directory, path))
+      .filter((path) => entriesOf(path).some((entry) => entry.endsWith(".d")));
+
+    const paths = tree.own.flatMap((path) => unitFilesIn(path).map((file) => join(path, file)));
+    for (const path of paths) if (!this.#isOverridden(path, paths)) this.#register(path);
+    this.#shared = {
+      above: tree.above.toReversed().flatMap((path) => this.#findResources(path)),
+      beside: tree.others.flatMap((path) => this.#findResources(path)),
+    };
+  }
+
+  /** Returns the faults of the files that have been used so far, except those of the units' drafts. */
+  problems(): Diagnostic[] {
+    const ofResources = [...this.#usedResources].flatMap((draft) => draft.diagnostics);
+    return [...this.#diagnostics, ...ofResources, ...this.#environment.diagnostics];
+  }
+
+  sharedResources(): SharedResources {
+    return this.#shared;
+  }
+
+  /** Makes a `.network` or `.volume` file a part of the folder, so that its faults are reported. */
+  useResource(draft: Draft): void {
+    if (this.#usedResources.has(draft)) return;
+    this.#usedResources.add(draft);
+
+    const file = basename(draft.path);
+    const dropIns = this.#quadletDropIns(file, dirname(draft.path));
+    // A network must not lose a setting such as Internal= to a typing error.
+    for (const diagnostic of loadQuadlet(file, this.#parse(draft.path), { dropIns }).diagnostics) {
+      const isDropped = diagnostic.code === "bad-value";
+      this.#diagnostics.push(isDropped ? { ...diagnostic, severity: "error" } : diagnostic);
+    }
+  }
+
+  /** Returns a variable of `environment.d`, for a unit in `directory`. */
+  variable(name: string, directory: string): Definition | undefined {
+    const definition = this.#environment.find(name, directory);
+    for (const file of definition?.files ?? []) this.usedFiles.add(file);
+    return definition;
   }
 
   /** Lists the units and templates that have a file. */
@@ -61,18 +120,34 @@ export class Sources {
   /** Reads a unit from its own file or from its template's. Returns undefined if it has neither. */
   open(unit: string): Draft | undefined {
     const [template, instance] = splitInstance(unit);
-    const file = this.#files.get(unit) ?? this.#files.get(template);
-    if (file === undefined || !isValidUnitName(unit)) return undefined;
+    const path = this.#files.get(unit) ?? this.#files.get(template);
+    if (path === undefined || !isValidUnitName(unit)) return undefined;
 
+    const directory = dirname(path);
     const dropIns = [
-      ...this.#quadletDropIns(withInstance(file, instance)),
-      ...this.#read(unitDropIns(unit, resolve(this.directory), limitedFileSystem())),
+      ...this.#quadletDropIns(withInstance(basename(path), instance), directory),
+      ...this.#read(dropInsAmong(lineageOf(this.tree, directory), unit, unitDropIns)),
     ];
-    return new Draft(parseUnitName(unit), [parse(join(this.directory, file)), ...dropIns]);
+    return new Draft(parseUnitName(unit), [this.#parse(path), ...dropIns]);
   }
 
-  #register(file: string): void {
-    const main = parse(join(this.directory, file));
+  /** As in Podman, a file overrides those of its name further down, such as a copy in `old/`. */
+  #isOverridden(path: string, all: readonly string[]): boolean {
+    const first = all.find(
+      (other) => basename(other) === basename(path) && contains(dirname(other), path),
+    );
+    if (first === undefined || first === path) return false;
+
+    const message = `The file is not read, because ${first} has the same name.`;
+    const problem = { code: "unread-file", message, hint: "Rename or remove one of them." };
+    if (textOf(first) !== textOf(path))
+      this.#diagnostics.push(fileDiagnostic("warning", path, problem));
+    return true;
+  }
+
+  #register(path: string): void {
+    const file = basename(path);
+    const main = this.#parse(path);
     // An empty file masks a unit. For a network or a volume, it only lacks settings.
     const isResource = this.isResource(file) && isQuadletName(file);
     if (main.text === "" && !isResource) return;
@@ -84,40 +159,64 @@ export class Sources {
     } else if (!isValidUnitName(unit)) {
       this.#refuse(main, "This is not a unit's name.", "Use letters, digits and :_.-@.");
     } else {
-      const dropIns = this.#quadletDropIns(file);
+      const dropIns = this.#quadletDropIns(file, dirname(path));
       const draft = new Draft(parseUnitName(unit), [main, ...dropIns]);
-      if (isResource) {
-        const { diagnostics } = loadQuadlet(file, main, { dropIns });
-        this.#registerResource(file, draft, diagnostics);
-      } else this.#registerUnit(file, draft);
+      if (isResource) this.#registerResource(file, draft);
+      else this.#registerUnit(file, draft);
     }
   }
 
-  #registerResource(file: string, draft: Draft, diagnostics: readonly Diagnostic[]): void {
-    // A network must not lose a setting such as Internal= to a typing error.
-    for (const diagnostic of diagnostics) {
-      const isDropped = diagnostic.code === "bad-value";
-      this.diagnostics.push(isDropped ? { ...diagnostic, severity: "error" } : diagnostic);
+  #registerResource(file: string, draft: Draft): void {
+    this.useResource(draft);
+    this.#resourceUnits.add(unitOfResource(draft));
+    const other = this.resources.get(file);
+    if (other === undefined) {
+      this.resources.set(file, draft);
+    } else if (file.endsWith(".volume")) {
+      const message = `${other.path} has the same name, so their containers would use the same data.`;
+      draft.refuse(
+        undefined,
+        "duplicate-unit",
+        message,
+        "Rename one, or remove it to share the data.",
+      );
+    } else if (!hasSameSettings(draft, other)) {
+      const message = `${other.path} defines this network differently.`;
+      draft.refuse(undefined, "duplicate-unit", message, "Rename or remove one.");
     }
-    const renamed = draft.value(file.endsWith(".volume") ? "Volume" : "Network", "ServiceName");
-    this.#resourceUnits.add(renamed ? asService(renamed) : draft.name.name);
-    this.resources.set(file, draft);
+  }
+
+  /** Reads the resources of a directory outside the folder. Their faults matter only once they are used. */
+  #findResources(directory: string): Draft[] {
+    const files = entriesOf(directory).filter((file) => RESOURCE_FILE.test(file));
+    return files.flatMap((file) => {
+      const unit = resourceUnitOf(file);
+      const path = join(directory, file);
+      if (!isValidUnitName(unit) || textOf(path) === undefined) return [];
+
+      const peek = (one: string): UnitFile => parseUnitFile(textOf(one) ?? "", { file: one });
+      const dropIns = dropInsAmong(lineageOf(this.tree, directory), file, quadletDropIns);
+      const draft = new Draft(parseUnitName(unit), [peek(path), ...dropIns.map(peek)]);
+      if (!this.#files.has(unitOfResource(draft))) this.#resourceUnits.add(unitOfResource(draft));
+      return draft;
+    });
   }
 
   #registerUnit(file: string, draft: Draft): void {
     const unit = this.#serviceName(draft);
     const other = this.#files.get(unit);
     if (other !== undefined) {
-      draft.refuse(undefined, "duplicate-unit", `${other} also defines ${unit}.`, "Rename one.");
+      const shown = relative(this.tree.directory, other);
+      draft.refuse(undefined, "duplicate-unit", `${shown} also defines ${unit}.`, "Rename one.");
     } else if (isQuadletName(file) && draft.quadletSection === undefined) {
       const section = file.endsWith(".pod") ? "[Pod]" : "[Container]";
       draft.refuse(undefined, "missing-setting", `The file has no ${section}.`, "Add the section.");
     } else {
-      this.#files.set(unit, file);
+      this.#files.set(unit, draft.path);
       const aliases = draft.lines("Install", "Alias").flatMap(({ value }) => value.split(/\s+/));
       for (const alias of [file, ...aliases]) this.#aliases.set(alias, unit);
     }
-    this.diagnostics.push(...draft.diagnostics);
+    this.#diagnostics.push(...draft.diagnostics);
   }
 
   /** Applies ServiceName=. The cluster knows a pod by the end of its name, so a pod only gets an alias. */
@@ -142,14 +241,25 @@ export class Sources {
     return name;
   }
 
-  #quadletDropIns(file: string): UnitFile[] {
+  #quadletDropIns(file: string, directory: string): UnitFile[] {
     if (!isQuadletName(file)) return [];
-    return this.#read(quadletDropIns(file, resolve(this.directory), limitedFileSystem()));
+    const lineage = lineageOf(this.tree, directory);
+
+    // Podman would also apply one application's container.d to all the others.
+    const elsewhere = this.#dropInHolders.filter((path) => !contains(path, directory));
+    for (const path of dropInsAmong(elsewhere, file, quadletDropIns)) {
+      const message = "Unlike under Podman, this drop-in applies only in and below its directory.";
+      const hint = `If it is also meant for ${directory}, move it to a directory above both.`;
+      this.#diagnostics.push(
+        fileDiagnostic("warning", path, { code: "unread-file", message, hint }),
+      );
+    }
+    return this.#read(dropInsAmong(lineage, file, quadletDropIns));
   }
 
   #read(dropIns: readonly string[]): UnitFile[] {
     return dropIns.map((path) => {
-      const file = parse(join(this.directory, basename(dirname(path)), basename(path)));
+      const file = this.#parse(path);
       // Once appended, such a setting would belong to the previous file's last section.
       const first = file.nodes.find(({ kind }) => kind !== "blank" && kind !== "comment");
       if (first !== undefined && first.kind !== "section") {
@@ -159,17 +269,31 @@ export class Sources {
     });
   }
 
-  #refuse(source: UnitFile, message: string, hint: string): void {
-    const start = source.position(0);
-    const place = { file: source.file, span: { start, end: start } };
-    this.diagnostics.push({ severity: "error", code: "bad-file", message, hint, ...place });
+  #parse(path: string): UnitFile {
+    this.usedFiles.add(path);
+    return parseUnitFile(readPlainText(path), { file: path });
+  }
+
+  #refuse({ file }: UnitFile, message: string, hint: string): void {
+    this.#diagnostics.push(fileDiagnostic("error", file, { code: "bad-file", message, hint }));
   }
 }
 
-/** Another editor or checkout must not make a new version of a unit. */
-function parse(path: string): UnitFile {
-  const text = readUnitText(path).replace(/^\uFEFF/, "");
-  return parseUnitFile(text.replaceAll(/\r\n?/g, "\n"), { file: path });
+/** Tells whether two `.network` or `.volume` files define the same, whatever their comments and labels. */
+export function hasSameSettings(one: Draft, other: Draft): boolean {
+  const settingsOf = (draft: Draft): string =>
+    [...draft.lines("Network"), ...draft.lines("Volume")]
+      .filter(({ key }) => key !== "Label")
+      .map(({ key, value }) => `${key}=${value}`)
+      .sort()
+      .join("\n");
+  return settingsOf(one) === settingsOf(other);
+}
+
+/** Returns the name that stands for a network or a volume in dependencies. */
+function unitOfResource(draft: Draft): string {
+  const renamed = draft.value(draft.path.endsWith(".volume") ? "Volume" : "Network", "ServiceName");
+  return renamed ? asService(renamed) : draft.name.name;
 }
 
 function asService(name: string): string {

@@ -1,16 +1,20 @@
 /** Applies a unit's local env files. Those of a container's [Service] only give values to its `${NAME}`. */
+import { dirname } from "node:path";
 import { expandKeyVariables, parseUnitFile, quoteWord, splitWords } from "@flotilla/units";
 import type { Draft } from "./draft.js";
 import { readEnvFiles } from "./env-files.js";
 import type { LocalVariables } from "./folder.js";
+import type { Sources } from "./sources.js";
+import { inheritedVariables } from "./tree/inherited-variables.js";
 
 type Values = ReadonlyMap<string, string>;
 
 const REFERENCE = /\$\$|\$\{(\w+)\}/g;
 
 /** Replaces the variables in a unit's keys, and returns those that its program gets from the folder. */
-export function applyVariables(draft: Draft, directory: string): LocalVariables {
-  const ofService = readEnvFiles(draft, "Service", directory);
+export function applyVariables(draft: Draft, sources: Sources): LocalVariables {
+  const directory = dirname(draft.path);
+  const ofService = withInherited(readEnvFiles(draft, "Service", directory), sources);
   const section = draft.quadletSection;
   if (section === undefined) return ofService;
 
@@ -20,6 +24,22 @@ export function applyVariables(draft: Draft, directory: string): LocalVariables 
   const derived = derivedVariables(draft, ofService.values);
   keepForCommands(draft, ofService.values);
   return { ...own, values: new Map([...own.values, ...derived]) };
+}
+
+/** Adds the variables of `environment.d`, which every other source overrides. */
+function withInherited(own: LocalVariables, sources: Sources): LocalVariables {
+  const { draft, values, lines } = own;
+  const inherited = inheritedVariables(draft, values, sources);
+  const ofMachine = draft.lines("Service", "EnvironmentFile").find((line) => !lines.includes(line));
+  if (ofMachine === undefined) return { ...own, values: new Map([...inherited, ...values]) };
+
+  // A secret would override the machine's file.
+  for (const [name, value] of inherited) {
+    draft.add("Service", "Environment", quoteWord(`${name}=${value.replaceAll("%", "%%")}`));
+    const message = `The value of ${name} is stored in the unit's text, because this file may override it.`;
+    draft.warn(ofMachine, "exposed-variable", message, "Set a password in an env file instead.");
+  }
+  return own;
 }
 
 /** A variable may hold a relative path or the name of a file, so this cannot be left to the cluster. */

@@ -1,15 +1,13 @@
 /** The errors and warnings that a folder gets before anything changes. */
-import { readdirSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { Client } from "@flotilla/client";
 import { projectOfBindVolume } from "@flotilla/internal/compose";
-import { formatDiagnostic, isQuadletName } from "@flotilla/units";
+import { formatDiagnostic } from "@flotilla/units";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { draftsOf, type Folder } from "../folder-compiler/folder.js";
 import type { Graph } from "../folder-compiler/graph.js";
 import { volumesOf } from "../folder-compiler/groups.js";
-import { printable } from "../output/printable.js";
 import { isSameFile } from "../unit-files/same-file.js";
 import { unitArgument } from "../unit-files/unit-argument.js";
 import { readTemplateFile, readUnitFile } from "../unit-files/unit-source.js";
@@ -26,14 +24,6 @@ export function reportProblems({ warn }: Context, { directory, units, diagnostic
     });
   }
   for (const warning of diagnostics) warn(formatDiagnostic(warning));
-
-  // Podman reads these too. But containers may write there, and must not be able to add a unit.
-  const entries = readdirSync(directory).filter(
-    (entry) => !/^\.|\.(?:wants|requires)$/.test(entry),
-  );
-  for (const path of entries.map((entry) => join(directory, entry)).filter(hasQuadletFiles)) {
-    warn(printable(`warning: the files in ${path} are not read; move them up, or start it too`));
-  }
   if (units.length > 0) return;
   throw new CliError(`${directory} has no unit files`, {
     code: "unknown-unit",
@@ -41,19 +31,10 @@ export function reportProblems({ warn }: Context, { directory, units, diagnostic
   });
 }
 
-function hasQuadletFiles(path: string): boolean {
-  try {
-    return readdirSync(path).some(isQuadletName);
-  } catch {
-    // It is a file, or a container's private data.
-    return false;
-  }
-}
-
 /** Throws if the folder would take the units, uploads or volumes of another application. */
 export async function refuseTakenNames(
   api: Client,
-  { name, directory }: Folder,
+  { name, directory, units }: Folder,
   namesakes: Deployed,
 ): Promise<void> {
   const projects = await api.projects.list();
@@ -66,7 +47,8 @@ export async function refuseTakenNames(
   for (const unit of namesakes.values()) {
     const owner = unit.compose?.project ?? folderOf(unit);
     if (owner === undefined) {
-      refuseUnrelatedUnit(directory, unit);
+      const own = units.flatMap(draftsOf).find((draft) => draft.name.name === unit.name);
+      refuseUnrelatedUnit(own ? dirname(own.path) : directory, unit);
       continue;
     }
     const kind = unit.compose ? "project" : "folder";
@@ -101,30 +83,6 @@ export function warnOfLeftVolumes({ warn }: Context, folder: Folder, deployed: D
     // The treatment of paths reports their volumes.
     if (kept.has(volume) || projectOfBindVolume(volume) === folder.name) continue;
     warn(`warning: the folder no longer mounts volume ${volume}; its data is kept`);
-  }
-}
-
-/**
- * Names the volumes that the folder begins to share with other units, as a copy of a folder does whose
- * containers were renamed. Sharing may be intended, so later deployments are silent.
- */
-export async function warnOfSharedVolumes(
-  { api, warn }: Context,
-  folder: Folder,
-  deployed: Deployed,
-): Promise<void> {
-  const before = new Set([...deployed.values()].flatMap(({ draft }) => volumesOf(draft)));
-  const mounted = folder.units.flatMap(draftsOf).flatMap(volumesOf);
-  const added = new Set(mounted.filter((volume) => !before.has(volume)));
-  if (added.size === 0) return;
-
-  for (const { name, state, units } of await api.volumes.list()) {
-    const others = units.filter((unit) => !deployed.has(unit));
-    if (!added.has(name) || state === "orphaned" || others.length === 0) continue;
-    warn(
-      `warning: the folder shares the data of volume ${name} with ${others.join(", ")}\n` +
-        "  hint: to keep their data apart, give the volume another name",
-    );
   }
 }
 

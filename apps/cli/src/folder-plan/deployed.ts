@@ -5,9 +5,11 @@ import { concurrently } from "@flotilla/internal";
 import { parseUnitFile, parseUnitName } from "@flotilla/units";
 import { CliError } from "../errors.js";
 import { Draft } from "../folder-compiler/draft.js";
+import { SECTION } from "../folder-compiler/folder.js";
 import { folderNameOf, unitFilesIn } from "../folder-compiler/listing.js";
+import { findTree } from "../folder-compiler/tree/tree.js";
 
-export const SECTION = "X-Folder";
+export { SECTION };
 
 /** A unit in the cluster. */
 export interface DeployedUnit extends UnitDetail {
@@ -77,7 +79,9 @@ function pathOf(directory: string): string {
 export async function readDeployed(api: Client, directory: string): Promise<Deployed> {
   const name = folderNameOf(directory);
   const deployed = await readMembers(api, name);
-  const files = unitFilesIn(directory);
+  if (deployed.size === 0) return deployed;
+
+  const files = findTree(directory).own.flatMap(unitFilesIn);
   const withoutFile = [...deployed.values()].filter(
     ({ draft }) => !files.includes(draft.value(SECTION, "File") ?? ""),
   );

@@ -7,10 +7,6 @@ import { membersOf } from "../unit-actions/folder/stop.js";
 import { prepareFolder } from "./prepare.js";
 
 const BLOG = { "blog.container": container(), "db.container": container() };
-const VOLUMES = [
-  { name: "data", state: "ready", units: ["wiki.service"] },
-  { name: "restored", state: "ready", units: [] },
-];
 
 function clusterWith(units: readonly { readonly name: string; readonly content: string }[]) {
   return contextOf({
@@ -18,7 +14,7 @@ function clusterWith(units: readonly { readonly name: string; readonly content: 
     findUnit: async (name: string) => units.find((unit) => unit.name === name),
     projects: { list: async () => [] },
     secrets: { list: async () => [] },
-    volumes: { list: async () => VOLUMES },
+    volumes: { list: async () => [] },
   });
 }
 
@@ -58,20 +54,4 @@ it("removes a unit whose file has left the original directory", async () => {
   rmSync(join(directory, "db.container"));
   const { removed } = await prepareFolder(context, directory);
   expect(removed).toMatchObject([{ name: "db.service" }]);
-});
-
-it("warns when it begins to share a volume with a unit of another folder", async () => {
-  const directory = folderWith({
-    "db.container": container("Volume=data.volume:/data\nVolume=restored:/restored"),
-    "data.volume": "[Volume]\n",
-  });
-  const first = clusterWith([]);
-  await prepareFolder(first.context, directory);
-  expect(first.printed).toEqual([
-    expect.stringContaining("shares the data of volume data with wiki.service"),
-  ]);
-
-  const later = await clusterRunning(directory);
-  await prepareFolder(later.context, directory);
-  expect(later.printed).toEqual([]);
 });

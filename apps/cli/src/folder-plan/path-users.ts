@@ -1,5 +1,5 @@
 /** Finds the containers of a folder that mount paths, and describes them to the planner of mounts. */
-import { resolve } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import {
   type Application,
   type DeployedMounts,
@@ -131,10 +131,17 @@ function readSettings(folder: Folder): BindSetting[] {
   const settings = new Map<string, BindSetting>();
   for (const draft of folder.units.flatMap(draftsOf)) {
     for (const line of draft.lines(SECTION, "Bind")) {
-      const [path = "", treatment = ""] = draft.expand(line.value).split(/\s+(?=\S+$)/);
+      const [written = "", treatment = ""] = draft.expand(line.value).split(/\s+(?=\S+$)/);
+      const path = fromFolder(folder, draft, written);
       const first = settings.get(path) ?? { draft, line, path };
       settings.set(path, { ...first, treatment });
     }
   }
   return [...settings.values()];
+}
+
+/** A unit in a subdirectory names its paths from there. */
+function fromFolder({ directory }: Folder, draft: Draft, path: string): string {
+  const subdirectory = relative(directory, dirname(draft.path));
+  return subdirectory === "" || path.startsWith("/") ? path : `./${join(subdirectory, path)}`;
 }

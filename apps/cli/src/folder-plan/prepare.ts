@@ -18,14 +18,12 @@ import {
 } from "../folder-compiler/folder.js";
 import { Graph } from "../folder-compiler/graph.js";
 import { findGroups, type Group, modelOf, tieGroup } from "../folder-compiler/groups.js";
-import { loadFolder } from "../folder-compiler/load-folder.js";
 import { printable } from "../output/printable.js";
 import {
   refuseTakenNames,
   reportProblems,
   warnOfLeftVolumes,
   warnOfOutsideLinks,
-  warnOfSharedVolumes,
 } from "./checks.js";
 import {
   type Deployed,
@@ -36,7 +34,11 @@ import {
   readUnits,
   SECTION,
 } from "./deployed.js";
+import { applyMachineEnvFiles } from "./machine-env-files.js";
 import { type PlannedPaths, planPaths } from "./paths.js";
+import { readFolder } from "./read-folder.js";
+import { refuseBrokenDependencies } from "./removed-units.js";
+import { claimVolumes } from "./volume-owners.js";
 
 /** A unit as the folder wants it. */
 export interface WantedUnit {
@@ -69,11 +71,11 @@ export interface PreparedFolder {
 /** Reads a directory and the cluster, and prints the warnings. It changes nothing. */
 export async function prepareFolder(context: Context, directory: string): Promise<PreparedFolder> {
   const { api } = context;
-  const folder = loadFolder(directory);
+  const deployed = await readDeployed(api, directory);
+  const folder = await readFolder(context, directory, deployed);
   reportProblems(context, folder);
 
   const drafts = folder.units.flatMap(draftsOf);
-  const deployed = await readDeployed(api, directory);
   const origin = originOf(directory, deployed);
   if (isElsewhere(directory, deployed)) {
     context.warn(
@@ -85,6 +87,7 @@ export async function prepareFolder(context: Context, directory: string): Promis
   const namesakes = await readUnits(api, newNames);
   await refuseTakenNames(api, folder, namesakes);
   const known: Deployed = new Map([...deployed, ...namesakes]);
+  await refuseBrokenDependencies(context, folder, deployed);
 
   const graph = new Graph(drafts);
   const { groups, warnings } = findGroups(folder, graph);
@@ -101,7 +104,8 @@ export async function prepareFolder(context: Context, directory: string): Promis
   for (const group of groups) tieGroup(group, { graph, started: launched, deployed: earlier });
 
   warnOfLeftVolumes(context, folder, known);
-  await warnOfSharedVolumes(context, folder, known);
+  const recordVolumes = await claimVolumes(context, folder, known);
+  await applyMachineEnvFiles(context, folder, known);
   await warnOfOutsideLinks(context, graph);
 
   const own = wantedUnits(folder, graph, launched, known);
@@ -116,7 +120,10 @@ export async function prepareFolder(context: Context, directory: string): Promis
       ({ name, pod }) => pod === undefined && !units.some((unit) => unit.name === name),
     ),
     pathRows: paths.rows,
-    provide: () => provide(context, stored, [...secrets, ...paths.files], paths),
+    provide: async () => {
+      await recordVolumes();
+      return provide(context, stored, [...secrets, ...paths.files], paths);
+    },
   };
 }
 

@@ -1,0 +1,9 @@
+/** The directories of a system's service manager, by specifier. */
+export const DIRECTORIES = {
+  h: "/root",
+  t: "/run",
+  C: "/var/cache",
+  E: "/etc",
+  L: "/var/log",
+  S: "/var/lib",
+} as const;

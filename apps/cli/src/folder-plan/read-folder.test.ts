@@ -1,0 +1,77 @@
+import { appendFileSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { container, folderWith } from "../../test/folder.js";
+import { folderCluster } from "../../test/folder-cluster.js";
+
+const NOTES = container("Network=private.network");
+const TREE = {
+  "notes.container": NOTES,
+  "../private.network": "[Network]\nInternal=true\n",
+  "../container.d/harden.conf": "[Container]\nReadOnly=true\n",
+  "extra/extra.container": container(),
+};
+
+/** Returns a cluster with the unit that 0.6.0 makes of `notes.container`. */
+function upgradedCluster(directory: string) {
+  const cluster = folderCluster();
+  const record = `[X-Folder]\nName=notes\nOrigin=${encodeURI(directory)}\nFile=notes.container\n`;
+  cluster.put("notes.service", `${NOTES}\n${record}`, { folder: "notes" });
+  return cluster;
+}
+
+it("names the files of the tree that a new folder uses, and keeps reading them", async () => {
+  const directory = folderWith(TREE, "systemd/notes");
+  const cluster = folderCluster();
+  expect(await cluster.deploy(directory)).toEqual(["notes.service", "extra.service"]);
+  expect(cluster.output()).toMatch(/also uses .*harden.conf, .*private.network/);
+  expect(await cluster.deploy(directory)).toEqual([]);
+
+  rmSync(join(directory, "../private.network"));
+  await expect(cluster.deploy(directory)).rejects.toThrow("tree has no private.network");
+});
+
+it("deploys a tree whose units are all in subdirectories again", async () => {
+  const top = folderWith({ "a/a.container": container(), "b/b.container": container() }, "systemd");
+  const cluster = folderCluster();
+  await cluster.deploy(top);
+  renameSync(join(top, "b"), join(top, "c"));
+  expect(await cluster.deploy(top)).toEqual([]);
+});
+
+it("leaves a deployed folder as it is until it asks for its tree", async () => {
+  const directory = folderWith(TREE, "systemd/notes");
+  const cluster = upgradedCluster(directory);
+  expect(await cluster.deploy(directory)).toEqual([]);
+  expect(cluster.output()).toContain("private.network is not read");
+  expect(cluster.output()).toMatch(/change notes.service, extra.service, from .*\n.*add Tree=yes/);
+
+  appendFileSync(join(directory, "notes.container"), "[X-Folder]\nTree=yes\n");
+  expect(await cluster.deploy(directory)).toEqual(["notes.service", "extra.service"]);
+  expect(cluster.textOf("notes.service")).toContain("Network=systemd-private:internal=true");
+});
+
+it("leaves a deployed folder as it is if its tree cannot be read", async () => {
+  const directory = folderWith({ "notes.container": NOTES, "a/a.container": "" }, "notes");
+  appendFileSync(join(directory, "a/a.container"), Buffer.from([0xff]));
+  expect(await upgradedCluster(directory).deploy(directory)).toEqual([]);
+});
+
+it("refuses to open a deployed internal network whose file is gone", async () => {
+  const network = TREE["../private.network"];
+  const directory = folderWith({ "notes.container": NOTES, "private.network": network });
+  const cluster = folderCluster();
+  await cluster.deploy(directory);
+  rmSync(join(directory, "private.network"));
+  await expect(cluster.deploy(directory)).rejects.toThrow(/notes.container:3.* internal network/);
+});
+
+it.each(["unit", "volume"])("reads no unit where a %s of the cluster writes", async (kind) => {
+  const directory = folderWith({ "a.container": container(), "data/b.container": container() });
+  const path = join(directory, "data");
+  const cluster = folderCluster({ isLocal: true });
+  if (kind === "unit") cluster.put("files.service", container(`Volume=${path}:/data`));
+  else cluster.state.volumes.push({ name: "shop.bind.data", path });
+  expect(await cluster.deploy(directory)).toEqual(["a.service"]);
+  expect(cluster.output()).toContain("are not read, because a container");
+});
