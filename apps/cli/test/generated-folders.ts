@@ -267,7 +267,9 @@ export async function prepareGenerated(seed: number, root: string, { prepareFold
   const application = applicationOf(random);
   const events = [];
   const { api, state } = clusterOf(random, events);
-  const print = (text) => void events.push(text.trimEnd());
+  // 0.6.0 has no such warning.
+  const isComparable = (text) => !text.includes("The folder lies in a writable mount");
+  const print = (text) => void (isComparable(text) && events.push(text.trimEnd()));
   const isOnMachine = random.chance(0.6);
   resetRoot(root);
 

@@ -46,6 +46,7 @@ export function compile(tree: Tree, { isStrict }: CompileOptions): Folder {
     enabled: collected.enabled,
     mounts,
     variables,
+    unread: tree.unread,
     files: [...sources.usedFiles],
     diagnostics,
   };

@@ -24,6 +24,8 @@ export interface Folder {
   readonly variables: readonly LocalVariables[];
   /** The unit files, drop-ins and files of `environment.d` that went into it. */
   readonly files: readonly string[];
+  /** The subdirectories that are not read, because others can write to them. */
+  readonly unread: readonly string[];
   readonly diagnostics: readonly Diagnostic[];
 }
 

@@ -14,6 +14,12 @@ it("ignores the ports of a container on the host's network, with a warning", () 
   expect(problems).toEqual([expect.stringMatching(/^warning a.container:4 .*machine's own/)]);
 });
 
+it("ignores a network's mtu, and keeps its other options", () => {
+  const { own, problems } = load("Network=back:mtu=1400,internal=true");
+  expect(own.networks).toMatchObject([{ name: "back", internal: true }]);
+  expect(problems).toEqual([expect.stringMatching(/^warning a.container:3 .*mtu/)]);
+});
+
 it("gives a container's ShmSize= to its pod, and keeps the user of its keep-id", () => {
   const { own, texts, problems } = load("Pod=p.pod\nShmSize=1g\nUserNS=keep-id:uid=7,gid=8", POD);
   expect(problems.map((text) => text.split(" ")[0])).toEqual(["warning", "warning"]);

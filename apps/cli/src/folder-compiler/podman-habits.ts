@@ -12,6 +12,7 @@ export function adaptPodmanHabits(drafts: readonly Draft[], mounts: readonly Pat
     if (section === undefined) continue;
     const containers = drafts.filter((other) => podOf(other) === draft.name.name);
     dropIdlePorts(draft, section);
+    dropPacketSize(draft, section);
     if (section === "Pod") {
       shareMemorySize(draft, containers);
       for (const container of containers) dropRepeatedNamespace(container, draft);
@@ -31,6 +32,24 @@ function dropIdlePorts(draft: Draft, section: string): void {
       ? "with Network=host, the container listens on the machine's own addresses and ports"
       : "with Network=none, the container cannot be reached";
   for (const line of draft.lines(section, "PublishPort")) drop(draft, line, effect);
+}
+
+/** The option is also ignored in a `.network` file. */
+function dropPacketSize(draft: Draft, section: string): void {
+  for (const line of draft.lines(section, "Network")) {
+    const [name, written = ""] = unquoted(line.value).split(/:(.*)/s);
+    const options = written.split(",");
+    const kept = options.filter((option) => !option.startsWith("mtu="));
+    if (kept.length === options.length) continue;
+
+    line.value = kept.length === 0 ? `${name}` : `${name}:${kept.join(",")}`;
+    draft.warn(
+      line,
+      "ignored-key",
+      "The option mtu is ignored: the cluster sets it.",
+      "Remove it.",
+    );
+  }
 }
 
 /** A pod's containers share /dev/shm, so the size that they agree on is the pod's. */

@@ -1,5 +1,5 @@
 /** Finds a folder's units in the cluster. Each has an [X-Folder] section, and there is no other record. */
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import { type Client, splitPins, type UnitDetail } from "@flotilla/client";
 import { concurrently } from "@flotilla/internal";
 import { parseUnitFile, parseUnitName } from "@flotilla/units";
@@ -7,7 +7,7 @@ import { CliError } from "../errors.js";
 import { Draft } from "../folder-compiler/draft.js";
 import { SECTION } from "../folder-compiler/folder.js";
 import { folderNameOf, unitFilesIn } from "../folder-compiler/listing.js";
-import { findTree } from "../folder-compiler/tree/tree.js";
+import { findTree, unitFilesBelow } from "../folder-compiler/tree/tree.js";
 
 export { SECTION };
 
@@ -81,10 +81,15 @@ export async function readDeployed(api: Client, directory: string): Promise<Depl
   const deployed = await readMembers(api, name);
   if (deployed.size === 0) return deployed;
 
-  const files = findTree(directory).own.flatMap(unitFilesIn);
-  const withoutFile = [...deployed.values()].filter(
-    ({ draft }) => !files.includes(draft.value(SECTION, "File") ?? ""),
-  );
+  const { own, unread } = findTree(directory);
+  const files = own.flatMap(unitFilesIn);
+  const lacksFile = ({ draft }: DeployedUnit): boolean =>
+    !files.includes(draft.value(SECTION, "File") ?? "");
+  // A directory that is no longer read still shows that this is the same folder.
+  if ([...deployed.values()].every(lacksFile)) {
+    files.push(...unitFilesBelow(unread).map((path) => basename(path)));
+  }
+  const withoutFile = [...deployed.values()].filter(lacksFile);
   if (withoutFile.length === 0) return deployed;
 
   const units = [...new Set(withoutFile.map((unit) => unit.pod ?? unit.name))].join(" ");

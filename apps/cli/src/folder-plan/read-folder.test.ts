@@ -1,4 +1,4 @@
-import { appendFileSync, renameSync, rmSync } from "node:fs";
+import { appendFileSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { container, folderWith } from "../../test/folder.js";
@@ -55,6 +55,25 @@ it("leaves a deployed folder as it is if its tree cannot be read", async () => {
   const directory = folderWith({ "notes.container": NOTES, "a/a.container": "" }, "notes");
   appendFileSync(join(directory, "a/a.container"), Buffer.from([0xff]));
   expect(await upgradedCluster(directory).deploy(directory)).toEqual([]);
+});
+
+it("leaves a deployed folder without the variables of its own environment.d", async () => {
+  const file = container("Environment=PASSED");
+  const directory = folderWith({ "a.container": file });
+  const cluster = folderCluster();
+  await cluster.deploy(directory);
+  mkdirSync(join(directory, "environment.d"));
+  appendFileSync(join(directory, "environment.d/a.conf"), "PASSED=1\n");
+  expect(await cluster.deploy(directory)).toEqual([]);
+  expect(cluster.output()).toContain("add or change a.service");
+});
+
+it("does not remove a unit whose directory a container has come to write to", async () => {
+  const top = folderWith({ "apps/web/a.container": container() }, "systemd");
+  const cluster = folderCluster();
+  await cluster.deploy(top);
+  appendFileSync(join(top, "files.container"), container("Volume=./apps:/apps"));
+  await expect(cluster.deploy(top)).rejects.toThrow(/a.container:1:.*can now write/);
 });
 
 it("refuses to open a deployed internal network whose file is gone", async () => {

@@ -1,14 +1,14 @@
 /** Loads a folder with the facts of the cluster that decide which of its tree's files are read. */
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import type { Client } from "@flotilla/client";
 import { localMachine } from "@flotilla/deploy/internal/light";
 import { type Diagnostic, expandSpecifiers, parseBoolean } from "@flotilla/units";
 import type { Context } from "../command-context.js";
 import { DIRECTORIES } from "../folder-compiler/directories.js";
-import type { Draft } from "../folder-compiler/draft.js";
+import { type Draft, fileDiagnostic } from "../folder-compiler/draft.js";
 import { draftsOf, type Folder } from "../folder-compiler/folder.js";
 import { loadFolder } from "../folder-compiler/load-folder.js";
-import { contains } from "../folder-compiler/tree/tree.js";
+import { contains, unitFilesBelow } from "../folder-compiler/tree/tree.js";
 import type { WrittenPath } from "../folder-compiler/tree/written-paths.js";
 import { printable } from "../output/printable.js";
 import { type Deployed, readUnits, SECTION } from "./deployed.js";
@@ -19,9 +19,7 @@ export async function readFolder(
   directory: string,
   deployed: Deployed,
 ): Promise<Folder> {
-  const hasTree = [...deployed.values()].some(({ draft }) =>
-    parseBoolean(draft.value(SECTION, "Tree") ?? "no"),
-  );
+  const hasTree = [...deployed.values()].some(({ draft }) => isFromTree(draft));
   const folder = loadFolder(directory, {
     isDeployedAlone: deployed.size > 0 && !hasTree,
     written: await writtenByCluster(api, directory),
@@ -31,7 +29,10 @@ export async function readFolder(
   if (outside.length > 0) warn(printable(`note: ${directory} also uses ${outside.join(", ")}`));
 
   const opened = folder.units.flatMap(draftsOf).flatMap((draft) => lostIsolation(draft, deployed));
-  return { ...folder, diagnostics: [...folder.diagnostics, ...opened] };
+  return {
+    ...folder,
+    diagnostics: [...folder.diagnostics, ...opened, ...unreadUnits(folder, deployed)],
+  };
 }
 
 /**
@@ -84,4 +85,26 @@ function lostIsolation(draft: Draft, deployed: Deployed): Diagnostic[] {
       hint: `Put the file into the folder. If it is elsewhere in the tree, add Tree=yes to [${SECTION}].`,
       ...draft.placeOf(line),
     }));
+}
+
+/** A deployed unit whose directory has become writable to others must not count as removed. */
+function unreadUnits(folder: Folder, deployed: Deployed): Diagnostic[] {
+  const read = new Set(folder.files.map((file) => basename(file)));
+  const lacking = [...deployed.values()]
+    .filter(({ draft }) => isFromTree(draft))
+    .flatMap(({ draft }) => draft.value(SECTION, "File") ?? [])
+    .filter((file) => !read.has(file));
+  if (lacking.length === 0) return [];
+
+  const message =
+    "The file's unit is deployed, but a container or another user can now write to its directory.";
+  const hint =
+    "Check the file, and end that access or move the file. To remove the unit, delete it.";
+  return unitFilesBelow(folder.unread)
+    .filter((path) => lacking.includes(basename(path)))
+    .map((path) => fileDiagnostic("error", path, { code: "unread-file", message, hint }));
+}
+
+function isFromTree(draft: Draft): boolean {
+  return parseBoolean(draft.value(SECTION, "Tree") ?? "no") === true;
 }

@@ -42,7 +42,9 @@ export class ManagerEnvironment {
    * Those elsewhere in the tree count if they agree, since they may be meant for different machines.
    */
   find(name: string, directory: string): Definition | undefined {
-    const { own, others, podmanRoot } = this.#tree;
+    const { own, others, podmanRoot, hasEnvironment } = this.#tree;
+    if (!hasEnvironment) return undefined;
+
     const lineage = lineageOf(this.#tree, directory);
     const near = this.#read([...configurationOf(podmanRoot), ...lineage]).get(name);
     if (near !== undefined) return near;

@@ -112,6 +112,9 @@ describe("the search upwards", () => {
 
   it.skipIf(process.platform === "win32")("ends at a directory that anyone can write to", () => {
     expect(isHardened("systemd/web", {}, 0o1777)).toBe(false);
+    const top = treeWith({ ...TREE, "notes/notes.container": container() });
+    chmodSync(top, 0o777);
+    expect(loaded(join(top, "notes")).problems.join()).toContain("another user can write to it");
   });
 
   it("is turned off by Tree=no", () => {
@@ -149,6 +152,11 @@ describe("a directory that a container can write to", () => {
       expect.stringMatching(/not read, because .*a.container:3/),
     ]);
     expect(withMount(":ro").names).toContain("b.service");
+  });
+
+  it("is read with a warning if it is the folder itself", () => {
+    const { problems } = loaded(treeWith({ "a.container": container("Volume=.:/app") }));
+    expect(problems).toEqual([expect.stringMatching(/^warning .*lies in a writable mount/)]);
   });
 
   it("is recognised behind a variable", () => {

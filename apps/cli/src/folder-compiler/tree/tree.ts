@@ -18,6 +18,7 @@ const LEVELS_DOWN_MAX = 6;
 const DIRECTORIES_MAX = 2000;
 
 const NOT_SEARCHED = /^\.(?!config$)|\.(?:d|wants|requires|upholds)$|^node_modules$/;
+const SHARED_ENTRY = /\.(?:network|volume)$|(?:^|\.)(?:container|pod|environment)\.d$/;
 
 /** The directories of a folder's tree. Each path begins as `directory` does. */
 export interface Tree {
@@ -30,6 +31,10 @@ export interface Tree {
   readonly others: readonly string[];
   /** The directory from which Podman reads the tree, if the folder is in one. */
   readonly podmanRoot?: string | undefined;
+  /** The subdirectories that are not read, because a container or another user can write to them. */
+  readonly unread: readonly string[];
+  /** Whether `environment.d` applies. */
+  readonly hasEnvironment: boolean;
   readonly written: WrittenPaths;
   readonly diagnostics: readonly Diagnostic[];
 }
@@ -47,7 +52,16 @@ interface Search {
 export function singleDirectory(directory: string, known: readonly WrittenPath[] = []): Tree {
   const written = new WrittenPaths();
   written.add([...known, ...declaredWrites(directory)]);
-  return { directory, own: [directory], above: [], others: [], written, diagnostics: [] };
+  return {
+    directory,
+    own: [directory],
+    above: [],
+    others: [],
+    unread: [],
+    hasEnvironment: false,
+    written,
+    diagnostics: [],
+  };
 }
 
 /** Searches a folder's tree. `known` has the paths that containers write to, besides those that it mounts. */
@@ -76,9 +90,12 @@ export function findTree(directory: string, known: readonly WrittenPath[] = []):
     above: ancestors.toReversed(),
     others: [...below, ...beside].filter((path) => !own.includes(path) && isSafe(path)),
     podmanRoot: [directory, ...ancestors].findLast(isPodmanRoot),
+    unread: unsafe,
+    hasEnvironment: true,
     written,
     diagnostics: [
       ...unsafe.filter(hasQuadletFiles).map((path) => unreadWarning(path, written)),
+      ...unreadParent(directory, ancestors).map((path) => unreadWarning(path, written)),
       ...(below.length === DIRECTORIES_MAX ? [limitWarning(directory)] : []),
     ],
   };
@@ -101,6 +118,17 @@ export function contains(directory: string, path: string): boolean {
   return relative(directory, path).split(sep)[0] !== "..";
 }
 
+/** Lists the paths of the unit files in and below some directories, without reading any. */
+export function unitFilesBelow(directories: readonly string[]): string[] {
+  const found = [...directories];
+  // The iteration also visits the entries that it adds.
+  for (const path of found) {
+    if (found.length < DIRECTORIES_MAX)
+      found.push(...subdirectoriesOf(path).slice(0, DIRECTORIES_MAX));
+  }
+  return found.flatMap((path) => readableUnitFiles(path).map((file) => join(path, file)));
+}
+
 /** Returns the parent, and the further directories up to the tree's top. The nearest comes first. */
 function ancestorsOf(directory: string): string[] {
   const found: string[] = [];
@@ -111,6 +139,13 @@ function ancestorsOf(directory: string): string[] {
     found.push(path);
   }
   return found.slice(0, Math.max(1, found.findLastIndex(isTop) + 1));
+}
+
+/** Returns the parent if it has shared files, and only its owner or mode keeps it out of the tree. */
+function unreadParent(directory: string, ancestors: readonly string[]): string[] {
+  const parent = join(directory, "..");
+  if (ancestors.length > 0 || !isOfOthers(parent, directory)) return [];
+  return entriesOf(parent).some((entry) => SHARED_ENTRY.test(entry)) ? [parent] : [];
 }
 
 function isTop(path: string): boolean {
@@ -164,7 +199,11 @@ function enter({ directory, written, visited, avoided }: Search, path: string): 
 }
 
 function hasQuadletFiles(directory: string): boolean {
-  return entriesOf(directory).length > 0 && unitFilesIn(directory).some(isQuadletName);
+  return readableUnitFiles(directory).some(isQuadletName);
+}
+
+function readableUnitFiles(directory: string): string[] {
+  return entriesOf(directory).length > 0 ? unitFilesIn(directory) : [];
 }
 
 function unreadWarning(path: string, written: WrittenPaths): Diagnostic {

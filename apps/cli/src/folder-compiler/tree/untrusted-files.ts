@@ -3,6 +3,7 @@ import type { Diagnostic } from "@flotilla/units";
 import { fileDiagnostic } from "../draft.js";
 import type { PathMount } from "../mounts.js";
 import type { Tree } from "./tree.js";
+import type { WrittenPath } from "./written-paths.js";
 
 /**
  * Reports the files that went into a folder although a container can write to them. The search avoids most.
@@ -19,9 +20,9 @@ export function untrustedFiles(
     written.add([{ path: source, writer: `${file}:${span.start.line}` }]);
   }
 
-  // The caller has chosen the folder itself, as one that mounts `.` must be.
+  // The user has named the folder itself, so its own files are read even if it mounts `.`.
   const ofFolder = written.covering(directory);
-  return [...files].flatMap((file) => {
+  const problems = [...files].flatMap((file) => {
     const accepted = isDirectlyIn(directory, file) ? ofFolder : [];
     const entry = written.covering(file).find((one) => !accepted.includes(one));
     if (entry === undefined) return [];
@@ -29,6 +30,13 @@ export function untrustedFiles(
     const hint = `Check the file and move it out of ${entry.path}, or mount that read-only.`;
     return fileDiagnostic(severity, file, { code: "bad-file", message, hint });
   });
+  return [...ofFolder.slice(0, 1).map((entry) => writableFolder(directory, entry)), ...problems];
+}
+
+function writableFolder(directory: string, { writer }: WrittenPath): Diagnostic {
+  const message = `The folder lies in a writable mount (${writer}). If that is used in place, its container can add a unit.`;
+  const hint = "Mount it read-only, or mount only the directories with data.";
+  return fileDiagnostic("warning", directory, { code: "writable-folder", message, hint });
 }
 
 /** Tells whether a file is in a directory, or in one of its drop-in directories. */

@@ -1,11 +1,21 @@
 import { basename } from "node:path";
+import { compile } from "../../../../cli/src/folder-compiler/compile.js";
 import { draftsOf } from "../../../../cli/src/folder-compiler/folder.js";
-import { loadFolder } from "../../../../cli/src/folder-compiler/load-folder.js";
+import { singleDirectory } from "../../../../cli/src/folder-compiler/tree/tree.js";
 import { type Facts, mountFact, networkFact, sorted } from "./facts.js";
 
-/** Returns the facts of a folder's containers and pods, by the names of their files. */
-export function flotillaFacts(directory: string): Map<string, Facts> {
-  const folder = loadFolder(directory);
+const ADAPTED = /^(?:PublishPort|UserNS)=.* is ignored/;
+
+/**
+ * Returns the facts of a directory's containers and pods, by the names of their files. The generator sees only
+ * that directory, so there are none if its files need the rest of their tree.
+ */
+export function flotillaFacts(directory: string): Map<string, Facts> | undefined {
+  const folder = compile(singleDirectory(directory), { isStrict: false });
+  if (folder.diagnostics.some(({ severity }) => severity === "error")) return undefined;
+  // The generator keeps the lines that a folder adapts.
+  if (folder.diagnostics.some(({ message }) => ADAPTED.test(message))) return undefined;
+
   const facts = new Map<string, Facts>();
   for (const draft of folder.units.flatMap(draftsOf)) {
     const local = folder.variables.find((variables) => variables.draft === draft);

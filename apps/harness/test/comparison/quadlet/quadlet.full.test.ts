@@ -93,6 +93,7 @@ describe.skipIf(!canRun)("public Quadlet applications", { timeout: 600_000 }, ()
     let compared = 0;
     for (const name of planned) {
       const ours = flotillaFacts(join(ROOT, name));
+      if (ours === undefined) continue;
       const theirs = podmanFacts(join(ROOT, name));
       for (const unit of new Set([...ours.keys(), ...theirs.keys()])) {
         const [own, podman] = [ours.get(unit), theirs.get(unit)];
