@@ -8,7 +8,7 @@ import { podOf } from "./links.js";
 import { folderNameOf } from "./listing.js";
 import { type PathMount, readMounts } from "./mounts.js";
 import { applyNetworkFiles } from "./networks.js";
-import { adaptPodmanHabits } from "./podman-habits.js";
+import { adaptPodmanHabits, replaceDataDirectory } from "./podman-habits.js";
 import { refuseResourceArguments } from "./resources.js";
 import { Sources } from "./sources.js";
 import type { Tree } from "./tree/tree.js";
@@ -27,6 +27,7 @@ export function compile(tree: Tree, { isStrict }: CompileOptions): Folder {
   const collected = collectUnits(sources);
   const drafts = withoutOpenTemplates([...collected.drafts.values()]);
 
+  for (const draft of drafts) replaceDataDirectory(draft);
   const variables = drafts.map((draft) => applyVariables(draft, sources));
   const mounts = drafts.flatMap((draft) => applyQuadletFiles(draft, sources, isStrict));
   adaptPodmanHabits(drafts, mounts);

@@ -7,3 +7,6 @@ export const DIRECTORIES = {
   L: "/var/log",
   S: "/var/lib",
 } as const;
+
+/** The value of `%D` for a user's service manager. */
+export const DATA_DIRECTORY = "%h/.local/share";

@@ -1,9 +1,13 @@
 /** Rewrites the lines that Podman files often have and a cluster refuses, where that widens no access. */
+import { DATA_DIRECTORY } from "./directories.js";
 import { type Draft, type Line, unquoted } from "./draft.js";
 import { podOf } from "./links.js";
 import type { PathMount } from "./mounts.js";
 
 const ID_MAPS = ["UIDMap", "GIDMap", "SubUIDMap", "SubGIDMap"];
+
+/** The modes of rootless Podman, without the options that open a way to the machine. */
+const USER_NETWORK = /^(?:pasta|slirp4netns(?::(?:,?(?:port_handler|mtu|enable_ipv6)=\w+)+)?)$/;
 
 /** Adapts a folder's containers and pods. Each change gets a warning. */
 export function adaptPodmanHabits(drafts: readonly Draft[], mounts: readonly PathMount[]): void {
@@ -12,6 +16,7 @@ export function adaptPodmanHabits(drafts: readonly Draft[], mounts: readonly Pat
     if (section === undefined) continue;
     const containers = drafts.filter((other) => podOf(other) === draft.name.name);
     dropIdlePorts(draft, section);
+    replaceUserNetwork(draft, section);
     dropPacketSize(draft, section);
     if (section === "Pod") {
       shareMemorySize(draft, containers);
@@ -20,6 +25,40 @@ export function adaptPodmanHabits(drafts: readonly Draft[], mounts: readonly Pat
       replaceIdMaps(draft);
     }
   }
+}
+
+/**
+ * Replaces `%D` in a container or pod that has a path below it. Such a file is written for a user's systemd.
+ * For the system's, it would be /usr/share. Call it before the paths are read.
+ */
+export function replaceDataDirectory(draft: Draft): void {
+  const section = draft.quadletSection;
+  if (section === undefined) return;
+  const replaced = ({ value }: Line): string =>
+    value.replaceAll(/%./g, (specifier) => (specifier === "%D" ? DATA_DIRECTORY : specifier));
+
+  const paths = ["Volume", "Mount", "EnvironmentFile"].flatMap((key) => draft.lines(section, key));
+  const first = paths.find((line) => replaced(line) !== line.value);
+  if (first === undefined) return;
+
+  for (const line of [section, "Service", "Unit"].flatMap((name) => draft.lines(name))) {
+    line.value = replaced(line);
+  }
+  const message = `%D is taken for ${DATA_DIRECTORY}, as by a user's systemd.`;
+  draft.warn(first, "unknown-specifier", message, "Write the path itself.");
+}
+
+/** With pasta or slirp4netns, a container reaches the outside and no other container. So does it alone on a network. */
+function replaceUserNetwork(draft: Draft, section: string): void {
+  const [line, second] = draft.lines(section, "Network");
+  // The instances of a template would share the network.
+  const isSingle = !draft.name.name.includes("@");
+  if (!line || second || !isSingle || !USER_NETWORK.test(unquoted(line.value))) return;
+
+  const name = `isolated-${draft.name.prefix}`;
+  const message = `Network=${line.value} is replaced by ${name}, a network of its own.`;
+  draft.warn(line, "ignored-key", message, `Write Network=${name}.`);
+  line.value = name;
 }
 
 /** Podman discards the ports of a container that has no network of its own. */

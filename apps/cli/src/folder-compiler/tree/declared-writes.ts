@@ -4,7 +4,7 @@
  */
 import { join, resolve } from "node:path";
 import { type AssignmentNode, parseBoolean, parseUnitFile, splitWords } from "@flotilla/units";
-import { DIRECTORIES } from "../directories.js";
+import { DATA_DIRECTORY, DIRECTORIES } from "../directories.js";
 import { unquoted } from "../draft.js";
 import { entriesOf, textOf } from "../listing.js";
 import type { WrittenPath } from "./written-paths.js";
@@ -65,6 +65,7 @@ function asPath(source: string, directory: string, writer: string): WrittenPath[
   const directories: Readonly<Record<string, string>> = DIRECTORIES;
   const expanded = source
     .replace(/^\$\{HOME\}/, "%h")
+    .replace(/^%D/, DATA_DIRECTORY)
     .replace(/^%(\w)/, (written, letter: string) => directories[letter] ?? written);
   if (!/^[./]/.test(expanded)) return [];
 

@@ -4,7 +4,7 @@ import { draftsOf } from "../../../../cli/src/folder-compiler/folder.js";
 import { singleDirectory } from "../../../../cli/src/folder-compiler/tree/tree.js";
 import { type Facts, mountFact, networkFact, sorted } from "./facts.js";
 
-const ADAPTED = /^(?:PublishPort|UserNS)=.* is ignored/;
+const ADAPTED = /^(?:PublishPort|UserNS)=.* is ignored|^%D is taken|^Network=.* is replaced/;
 
 /**
  * Returns the facts of a directory's containers and pods, by the names of their files. The generator sees only
