@@ -82,7 +82,7 @@ function unreadTree(alone: Folder, readWhole: () => Folder): Diagnostic[] {
   }
 
   const message = `The folder was deployed without the files above and below it, so they are not read. Reading them would ${effect}.`;
-  const hint = `To read them, add Tree=yes to [X-Folder] in one unit, and check the result with flotilla plan deploy. Tree=no ends this warning.`;
+  const hint = `To read them, add Tree=yes to [X-Folder] in one unit, or Tree=no to end this warning. Then check the result with flotilla plan deploy ${alone.directory}`;
   return [fileDiagnostic("warning", alone.directory, { code: "unread-file", message, hint })];
 }
 

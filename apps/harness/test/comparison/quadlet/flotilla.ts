@@ -4,7 +4,9 @@ import { draftsOf } from "../../../../cli/src/folder-compiler/folder.js";
 import { singleDirectory } from "../../../../cli/src/folder-compiler/tree/tree.js";
 import { type Facts, mountFact, networkFact, sorted } from "./facts.js";
 
-const ADAPTED = /^(?:PublishPort|UserNS)=.* is ignored|^%D is taken|^Network=.* is replaced/;
+/** The warnings of `podman-habits.ts`. */
+const ADAPTED =
+  /^(?:PublishPort=|UserNS=|ShmSize=|\w*IDMap=|%D |Network=.* replaced|The option mtu)/;
 
 /**
  * Returns the facts of a directory's containers and pods, by the names of their files. The generator sees only

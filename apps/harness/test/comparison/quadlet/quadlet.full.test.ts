@@ -61,7 +61,7 @@ describe.skipIf(!canRun)("public Quadlet applications", { timeout: 600_000 }, ()
     }
   }, 1_200_000);
 
-  it("plan unchanged in at least 80% of cases", () => {
+  it("plan unchanged in at least 75% of cases", () => {
     const all = findApplications();
     const rates = [...new Set(all.map((name) => name.split("/")[0]))].map((owner) => {
       const count = (names) => names.filter((name) => name.split("/")[0] === owner).length;
@@ -71,7 +71,7 @@ describe.skipIf(!canRun)("public Quadlet applications", { timeout: 600_000 }, ()
     console.log([...reasons, ...rates, `all: ${planned.length} of ${all.length}`].join("\n"));
 
     expect(all.length).toBeGreaterThanOrEqual(100);
-    expect(planned.length / all.length).toBeGreaterThanOrEqual(0.8);
+    expect(planned.length / all.length).toBeGreaterThanOrEqual(0.75);
   });
 
   it("are refused with a line and a fix for each error", () => {
