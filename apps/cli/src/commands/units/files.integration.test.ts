@@ -82,17 +82,19 @@ describe("units lint", () => {
     expect(refused.out).toContain("Rootfs=/a\n  ^^^^^^");
   });
 
-  it.each(["UIDMap=0:1:1", "PodmanArgs=--privileged", "Memory=lots", "Secret=key,mode=9"])(
-    "refuses %s once, as a cluster does",
-    async (line) => {
-      const file = await put("web.container", `[Container]\nImage=quay.io/a/b\n${line}\n`);
-      for (const path of [file, folder]) {
-        const { out, code } = await run("lint", "-o", "json", path);
-        const error = { severity: "error", file, span: { start: { line: 3 } } };
-        expect([code, JSON.parse(out)]).toMatchObject([1, [error]]);
-      }
-    },
-  );
+  it.each([
+    "UIDMap=0:1:1\nVolume=/srv:/srv",
+    "PodmanArgs=--privileged",
+    "Memory=lots",
+    "Secret=key,mode=9",
+  ])("refuses %s once, as a cluster does", async (line) => {
+    const file = await put("web.container", `[Container]\nImage=quay.io/a/b\n${line}\n`);
+    for (const path of [file, folder]) {
+      const { out, code } = await run("lint", "-o", "json", path);
+      const error = { severity: "error", file, span: { start: { line: 3 } } };
+      expect([code, JSON.parse(out)]).toMatchObject([1, [error]]);
+    }
+  });
 
   it("accepts a relative path only as part of its folder", async () => {
     const text = "[Container]\nImage=quay.io/a/b\nVolume=./site:/site\n[X-Health]\nTCP=80\n";
