@@ -161,7 +161,9 @@ function clusterOf({ chance, pick }, events: string[]) {
     availability: "active",
     capabilities: ["containers", "secrets", "path-treatments"],
   }));
-  const state = { units: [], volumes: [], files: new Set(["compose.shop.key"]) };
+  // The volume db is the folder's own, also where it exists before the first round.
+  const files = new Set(["compose.shop.key", "shop.db.folder-volume"]);
+  const state = { units: [], volumes: [], files };
 
   const modelOf = ({ unit, content }) =>
     loadUnit(unit.replace("@.", "@1."), parseUnitFile(content)).unit;
@@ -265,7 +267,9 @@ export async function prepareGenerated(seed: number, root: string, { prepareFold
   const application = applicationOf(random);
   const events = [];
   const { api, state } = clusterOf(random, events);
-  const print = (text) => void events.push(text.trimEnd());
+  // 0.6.0 has no such warning.
+  const isComparable = (text) => !text.includes("The folder lies in a writable mount");
+  const print = (text) => void (isComparable(text) && events.push(text.trimEnd()));
   const isOnMachine = random.chance(0.6);
   resetRoot(root);
 
