@@ -1,13 +1,15 @@
 /** Finds a folder's units in the cluster. Each has an [X-Folder] section. */
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import { type Client, splitPins, type UnitDetail } from "@flotilla/client";
 import { concurrently } from "@flotilla/internal";
 import { parseUnitFile, parseUnitName } from "@flotilla/units";
 import { CliError } from "../errors.js";
 import { Draft } from "../folder-compiler/draft.js";
+import { SECTION } from "../folder-compiler/folder.js";
 import { folderNameOf, unitFilesIn } from "../folder-compiler/listing.js";
+import { findTree, unitFilesBelow } from "../folder-compiler/tree/tree.js";
 
-export const SECTION = "X-Folder";
+export { SECTION };
 
 /** A unit in the cluster. */
 export interface DeployedUnit extends UnitDetail {
@@ -77,10 +79,17 @@ function pathOf(directory: string): string {
 export async function readDeployed(api: Client, directory: string): Promise<Deployed> {
   const name = folderNameOf(directory);
   const deployed = await readMembers(api, name);
-  const files = unitFilesIn(directory);
-  const withoutFile = [...deployed.values()].filter(
-    ({ draft }) => !files.includes(draft.value(SECTION, "File") ?? ""),
-  );
+  if (deployed.size === 0) return deployed;
+
+  const { own, unread } = findTree(directory);
+  const files = own.flatMap(unitFilesIn);
+  const lacksFile = ({ draft }: DeployedUnit): boolean =>
+    !files.includes(draft.value(SECTION, "File") ?? "");
+  // A directory that is no longer read still shows that this is the same folder.
+  if ([...deployed.values()].every(lacksFile)) {
+    files.push(...unitFilesBelow(unread).map((path) => basename(path)));
+  }
+  const withoutFile = [...deployed.values()].filter(lacksFile);
   if (withoutFile.length === 0) return deployed;
 
   const units = [...new Set(withoutFile.map((unit) => unit.pod ?? unit.name))].join(" ");
