@@ -38,9 +38,7 @@ export async function refuseTakenNames(
   namesakes: Deployed,
 ): Promise<void> {
   const projects = await api.projects.list();
-  // A first deployment that fails early leaves an empty project.
-  const inUse = projects.filter(({ revision, services }) => revision || services.length > 0);
-  if (inUse.some((project) => project.name === name)) {
+  if (projects.some((project) => project.name === name)) {
     throw new CliError(`cannot use ${directory}: a Compose project is also named ${name}`, {
       code: "unit-differs",
       hint: "rename the directory",

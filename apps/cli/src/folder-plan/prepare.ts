@@ -45,6 +45,8 @@ export interface WantedUnit {
   readonly content: string;
   /** The state in which a first start leaves it. */
   readonly desired: DesiredState;
+  /** The containers of its pod, each with whether the folder starts it. */
+  readonly containers: readonly { readonly name: string; readonly isStarted: boolean }[];
   /** The cluster's version. */
   readonly known: DeployedUnit | undefined;
   /** The cluster has another file for it. */
@@ -57,8 +59,6 @@ export interface PreparedFolder {
   readonly name: string;
   /** The templates, and then the units in the order of their start. */
   readonly units: readonly WantedUnit[];
-  /** The containers of its pods, each with whether the folder starts it. */
-  readonly containers: readonly { readonly name: string; readonly isStarted: boolean }[];
   /** The units that it had before, and no longer defines. */
   readonly removed: readonly DeployedUnit[];
   /** Explains each local path: verb, path, explanation. */
@@ -109,14 +109,9 @@ export async function prepareFolder(context: Context, directory: string): Promis
 
   const own = wantedUnits(folder, graph, launched, known);
   const units = [...own, ...scaledInstances(own, deployed)];
-  const containers = folder.units.flatMap((unit) => unit.containers);
   return {
     name: folder.name,
     units,
-    containers: containers.map((draft) => ({
-      name: draft.name.name,
-      isStarted: launched.has(draft),
-    })),
     removed: [...deployed.values()].filter(
       ({ name, pod }) => pod === undefined && !units.some((unit) => unit.name === name),
     ),
@@ -201,6 +196,10 @@ function wantedUnits(
         name,
         content,
         desired: launched.has(unit.own) ? "launched" : idle,
+        containers: unit.containers.map((draft) => ({
+          name: draft.name.name,
+          isStarted: launched.has(draft),
+        })),
         known,
         isEdited: known !== undefined && known.source !== content,
       };
@@ -214,6 +213,7 @@ function scaledInstances(units: readonly WantedUnit[], deployed: Deployed): Want
     const { name, draft, source } = known;
     const template = byName.get(draft.name.template ?? "");
     if (template === undefined || byName.has(name) || !draft.value(SECTION, "Template")) return [];
-    return { ...template, name, desired: "launched", known, isEdited: source !== template.content };
+    const isEdited = source !== template.content;
+    return { ...template, name, desired: "launched", containers: [], known, isEdited };
   });
 }

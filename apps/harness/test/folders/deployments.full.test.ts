@@ -122,3 +122,24 @@ it("keeps a Compose project from taking a folder's name", async () => {
     one.member.api.deployments.plan("taken", { action: "up", services }),
   ).rejects.toThrow("a folder of units has that name");
 });
+
+it("takes over a unit that was started singly from the same file", async () => {
+  const files = { "joiner.service": server("true") };
+  const folder = writeFolder(join(one.directory, "joining"), files);
+  await ok("start", `${folder}joiner.service`);
+  await ok("deploy", "--healthy=0", folder);
+  expect(await one.member.api.unit("joiner.service")).toMatchObject({ folder: "joining" });
+  await ok("destroy", folder);
+});
+
+it("keeps the instances that were scaled since through a rollback", async () => {
+  const folder = await started("pool", { "pool@.service": server("echo 1") });
+  await ok("scale", "pool@", "1");
+  edit(`${folder}pool@.service`, "echo 1", "echo 2");
+  await ok("deploy", "--healthy=0", folder);
+  await ok("scale", "pool@", "2");
+  await ok("compose", "-p", "pool", "rollback", "1");
+  for (const name of ["pool@1.service", "pool@2.service"]) {
+    expect((await one.member.api.unit(name)).content).toContain("echo 1");
+  }
+});

@@ -1,5 +1,6 @@
 import type { DesiredState, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { UnplacedReasons } from "../engine/placement/unplaced-reasons.js";
+import { upMachinesWithout } from "../state/capabilities/queries.js";
 import { arrivalOf } from "../state/placement/arrivals.js";
 import { mayRunOn } from "../state/placement/may-run-on.js";
 import { isBeingReplaced } from "../state/rollouts/replacements.js";
@@ -25,6 +26,11 @@ export class UnitReader {
 
   names(): string[] {
     return [...this.#view.units.keys()].sort();
+  }
+
+  /** While a machine runs 0.5.0, the CLI of 0.6.0 looks for a folder's units among those without `compose`. */
+  #listsFolders(): boolean {
+    return upMachinesWithout(this.#view, "path-treatments").length === 0;
   }
 
   info(name: string): UnitInfo | undefined {
@@ -64,7 +70,7 @@ export class UnitReader {
       run,
       ...(isCompletedJob(run) && { finished: true, finishedAt: run.at }),
       ...(run.type === "succeeded" && run.as === "container" && { exited: true }),
-      ...(compose && { compose }),
+      ...(compose && (!folder || this.#listsFolders()) && { compose }),
       ...(folder && { folder }),
       ...(containerName && { containerName }),
       ...(oneOff && { oneOff }),

@@ -46,7 +46,7 @@ export async function reserve(
   { api, signal }: Pick<DeployContext, "api" | "signal">,
   project: string,
   id: string,
-  body: Pick<PostPreparation, "after" | "copy" | "services">,
+  body: Pick<PostPreparation, "after" | "folder" | "copy" | "services">,
 ): Promise<Reservation> {
   // If a renewal or the cancellation fails, the reservation expires, which the submission reports.
   const quietly = (call: Promise<unknown>): Promise<unknown> => call.catch(() => undefined);

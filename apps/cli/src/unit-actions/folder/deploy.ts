@@ -96,8 +96,8 @@ async function attempt(
   await output.say(pathsText(prepared));
 
   // Reserve the project, so that no other deployment deletes what is sent.
-  const after = deployments.at(-1)?.id ?? "";
-  await using reservation = await reserve({ api, signal }, prepared.name, ticket.id, { after });
+  const preparation = { after: deployments.at(-1)?.id ?? "", folder: true };
+  await using reservation = await reserve({ api, signal }, prepared.name, ticket.id, preparation);
   ticket.markUsed();
   try {
     await prepared.provide(reservation.signal);

@@ -12,8 +12,8 @@ export interface DeploySettings extends Pick<ServiceUpdate, "healthyMs" | "deadl
 /** The defaults of `flotilla deploy`. */
 export const DEPLOY: DeploySettings = { healthyMs: 5_000, deadlineMs: 300_000, revert: true };
 
-/** The settings of `flotilla start`, which monitors no edit and undoes none. */
-const START: DeploySettings = { ...DEPLOY, healthyMs: 0, revert: false };
+/** The settings of `flotilla start --replace`, which monitors no edit and undoes none. */
+const REPLACE: DeploySettings = { ...DEPLOY, healthyMs: 0, revert: false };
 
 /** Returns the request of `deploy`, after which the cluster is as a first start would leave it. */
 export function deployRequest(prepared: PreparedFolder, settings: DeploySettings): UpRequest {
@@ -27,23 +27,21 @@ export function deployRequest(prepared: PreparedFolder, settings: DeploySettings
  * image, and running if a command has started it.
  */
 export function startRequest(prepared: PreparedFolder): UpRequest {
-  const services = prepared.units.flatMap((unit): WantedService[] => {
-    const { known, isEdited, desired } = unit;
-    const service = serviceOf(unit, START);
-    if (known === undefined || isEdited) return [service];
-    if (known.desired === "launched" && desired !== "launched") return [];
-    return [{ ...service, recreate: "never" }];
+  const services = prepared.units.map((unit): WantedService => {
+    if (unit.isEdited) return serviceOf(unit, REPLACE);
+    // The cluster keeps these settings for a rollback.
+    return { ...serviceOf(unit, DEPLOY), ...(unit.known && { recreate: "never" }) };
   });
   return { ...requestOf(prepared, services), until: "launched" };
 }
 
 function requestOf(prepared: PreparedFolder, services: readonly WantedService[]): UpRequest {
-  const { units, containers, removed } = prepared;
+  const { units, removed } = prepared;
+  const containers = units.flatMap((unit) => unit.containers);
   return {
     action: "up",
     services,
     retire: removed.map(nameInProject),
-    inactive: containers.filter(({ isStarted }) => !isStarted).map(nameInProject),
     declared: [...units, ...containers].map((unit) => ({
       service: nameInProject(unit),
       profiles: [],
@@ -53,14 +51,16 @@ function requestOf(prepared: PreparedFolder, services: readonly WantedService[])
 }
 
 function serviceOf(unit: WantedUnit, settings: DeploySettings): WantedService {
-  const { name, content, desired } = unit;
+  const { name, content, desired, containers } = unit;
   const { healthyMs, deadlineMs, revert } = settings;
   const { isTemplate } = parseUnitName(name);
+  const idle = containers.filter(({ isStarted }) => desired === "launched" && !isStarted);
   return {
     unit: name,
     content,
     instances: isTemplate ? [] : [name],
     ...(!isTemplate && desired !== "launched" && { onDemand: true }),
+    ...(idle.length > 0 && { onDemandMembers: idle.map(nameInProject) }),
     update: {
       atOnce: 1,
       surge: false,

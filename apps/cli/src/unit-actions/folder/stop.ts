@@ -1,7 +1,6 @@
 /** `stop` and `destroy` of a folder. They go by the cluster's units, so they work whatever the files say now. */
 import type { Client } from "@flotilla/client";
-import { allUpDeployersHave } from "@flotilla/internal";
-import { serviceOfFolderUnit } from "@flotilla/internal/compose";
+import { ifAbsent } from "@flotilla/deploy/internal/light";
 import type { UnitContext } from "../../cluster-units/outcome.js";
 import { CliError } from "../../errors.js";
 import { Graph } from "../../folder-compiler/graph.js";
@@ -43,16 +42,16 @@ export async function destroyFolder(
 
   const { api } = context;
   const names = members.filter(({ pod }) => pod === undefined).map(({ name }) => name);
-  if (!allUpDeployersHave(await api.machines(), "folder-projects")) {
-    return destroy(context, names, options);
-  }
+  const project = folderNameOf(directory);
+  // While a manager runs 0.6.0, a folder has no project.
+  const projects = (await api.projects.list({ folders: true }).catch(ifAbsent)) ?? [];
+  const hasProject = projects.some(({ name, isFolder }) => name === project && isFolder);
+  if (!hasProject) return destroy(context, names, options);
 
   // Imported lazily, because it loads the Compose converter.
   const { deploy, submitInTurn } = await import("../../projects/deployment/submit.js");
-  const project = folderNameOf(directory);
-  const services = members.map(({ name }) => serviceOfFolderUnit(name));
   const submit = options.block ? deploy : submitInTurn;
-  await submit(muted(context), project, { action: "down", services });
+  await submit(muted(context), project, { action: "down" });
   await reportRemovals(context, names, options);
 }
 

@@ -39,11 +39,12 @@ export function usageByResource({ view, models, ownership }: AdoptionSource): Ma
     const file = `${name.split("@", 1)[0]} ${value.hash}`;
     if (seen.has(file)) continue;
     if (!value.content.includes("%")) seen.add(file);
-    const { model, compose } = models.get(name, value);
+    const { model, compose, folder } = models.get(name, value);
     const owner = ownership.ownerOf("unit", name) ?? "";
     // A limited caller's text cannot speak for a project.
     const isTrusted = !isConfined(value.content);
-    const user = isTrusted ? (compose?.project ?? owner) : owner;
+    const named = folder && !ownership.takesFolder(folder) ? undefined : compose?.project;
+    const user = isTrusted ? (named ?? owner) : owner;
     const parts = new Set((model ? withContainers(model) : []).map((one) => one.name.name));
     for (const resource of model ? resourcesOf(model) : [{ kind: "unit", name } as const]) {
       // Naming a service for forward-auth must not keep it from the project that deploys it.
@@ -69,6 +70,8 @@ export function planAdoption(
   adoptsFolders = true,
 ): {
   readonly projects: readonly string[];
+  /** The names that only a folder has. */
+  readonly folders: readonly string[];
   readonly assignments: readonly Assignment[];
 } {
   const { view, ownership } = source;
@@ -106,13 +109,15 @@ export function planAdoption(
     if (!projects.has(project) || isPlanned || ownership.ownerOf(kind, name)) continue;
     adopt(project, kind, name);
   }
-  return { projects: known.filter((name) => !view.records.project.has(name)), assignments };
+  const missing = known.filter((name) => !view.records.project.has(name));
+  return { projects: missing, folders: [...folders], assignments };
 }
 
+/** Returns the names of the deployed folders, except those that a Compose project has too. */
 function foldersOf({ view, models }: AdoptionSource): Set<string> {
-  return new Set(
-    [...view.units].flatMap(([name, { value }]) => models.get(name, value).folder ?? []),
-  );
+  const files = [...view.units].map(([name, { value }]) => models.get(name, value));
+  const taken = new Set(files.map(({ compose, folder }) => (folder ? "" : compose?.project)));
+  return new Set(files.flatMap(({ folder }) => (folder && !taken.has(folder) ? folder : [])));
 }
 
 /** Returns the secrets, config files and volumes that Compose has generated for a project of this name. */

@@ -35,6 +35,12 @@ export class Ownership {
     return this.#options.view.records.project.get(name)?.value;
   }
 
+  /** Tells whether the units of the folder with this name are the project's. They are until it has a record. */
+  takesFolder(name: string): boolean {
+    const record = this.project(name);
+    return record === undefined || record.isFolder === true;
+  }
+
   /** Returns a project's settings if it is a copy of another. It stays one until it is removed. */
   copy(name: string): CopyRecord | undefined {
     return this.project(name)?.copy;

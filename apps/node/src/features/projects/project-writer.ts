@@ -47,14 +47,22 @@ export class ProjectWriter {
     this.#options = options;
   }
 
-  /** Creates those projects that do not exist. */
-  create(names: readonly string[], leadership?: number): Promise<void> {
+  /** Creates those projects that do not exist. Those among `folders` are for the folders of their names. */
+  create(
+    names: readonly string[],
+    leadership?: number,
+    folders: readonly string[] = [],
+  ): Promise<void> {
     const { keys, view } = this.#options;
     const missing = names.filter((name) => !view.records.project.has(name));
     const writes = missing.map((name) => {
       // Only a project that the controller finds running may adopt what already has its name.
       const earlier = leadership === undefined ? generatedFor(view, name).map(resourceId) : [];
-      const record = encodeRecord("project", withExternal(newProject(Date.now()), earlier, []));
+      const fresh = {
+        ...newProject(Date.now()),
+        ...(folders.includes(name) && { isFolder: true }),
+      };
+      const record = encodeRecord("project", withExternal(fresh, earlier, []));
       const key = keys.of("project", name);
       return { compare: [unchanged(key, 0)], success: [putOp(key, record)] };
     });

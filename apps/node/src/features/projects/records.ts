@@ -45,6 +45,8 @@ const project = fields({
   /** By volume: the subpaths that a limited caller may write to if it is linked. See confinement/linked-paths.ts. */
   writablePaths: v.exactOptional(v.record(v.string(), names)),
   copy: v.exactOptional(copy),
+  /** It was created for the folder of its name. No other project gets that folder's units or volumes. */
+  isFolder: v.exactOptional(v.boolean()),
   /** These two are for earlier releases. See declaration/older-records.ts. */
   checkpointPolicy: v.exactOptional(PolicySchema),
   services: v.exactOptional(v.record(v.string(), ServiceSettingsSchema)),

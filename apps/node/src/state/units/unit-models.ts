@@ -46,6 +46,8 @@ export interface ParsedUnit {
   readonly compose?: { readonly project: string; readonly service: string };
   /** The name of the folder that the unit was started from, which is then its project. */
   readonly folder?: string;
+  /** It is an instance that a command or an autoscaler has made from a folder's template. */
+  readonly isScaled?: boolean;
   /** It is a service of a Compose file, so its runs end as under Docker. Other units follow systemd. */
   readonly isComposeService?: boolean;
   /** It is a container of `flotilla run`, `compose run` or `docker run`. */
@@ -125,6 +127,7 @@ function parseUncached(name: string, content: string): ParsedUnit {
   const isOneOff = labels !== undefined && (isOfDockerRun || ONE_OFF_LABEL in labels);
   const oneOff = importOneOff(description, content);
   const folder = file.values("X-Folder", "Name").at(-1);
+  const isScaled = file.values("X-Folder", "Template").length > 0 && !name.includes("@.");
   const ofComposeFile = project && service ? { project, service } : undefined;
   const compose = folder ? { project: folder, service: serviceOfFolderUnit(name) } : ofComposeFile;
   const sites = sitesOf(model);
@@ -139,6 +142,7 @@ function parseUncached(name: string, content: string): ParsedUnit {
     ...(ofComposeFile && { isComposeService: true }),
     ...(containerName && { containerName }),
     ...(folder && { folder }),
+    ...(isScaled && { isScaled }),
     ...(isOneOff && { isOneOff }),
     ...(oneOff && { oneOff }),
     ...(sites.length > 0 && { sites }),

@@ -44,9 +44,11 @@ export interface WantedService {
   readonly instances: readonly string[];
   /**
    * It is only loaded, and waits for a timer, a socket, another unit or a command. If it is launched, it
-   * is stopped, unless a timer launches it.
+   * is stopped, unless a timer launches it or `recreate` is `never`.
    */
   readonly onDemand?: boolean;
+  /** The services in its pod that are on demand in the same way, although the pod runs. */
+  readonly onDemandMembers?: readonly string[];
   /** The timer that starts a scheduled job. */
   readonly timer?: { readonly unit: string; readonly content: string };
   /** Default: one replica at a time, with 2 s of monitoring, 5 minutes and a rollback. */

@@ -72,6 +72,8 @@ export interface PostPreparation {
    * keeps the last one that worked. The project must exist.
    */
   readonly failed?: boolean;
+  /** Make a new project that of a folder of units. The managers need the capability `folder-projects`. */
+  readonly folder?: boolean;
   /**
    * The services that count as failed if the `up` is never submitted. A later `up` of them ends that
    * failure. By default only an `up` of the whole project does.

@@ -19,6 +19,7 @@ import { withDefaultSelection } from "./default-selection.js";
 import { handlerOf } from "./handlers/index.js";
 import { withTagsLookedUp } from "./look-up-tags.js";
 import type { DeployerOptions, Parts } from "./parts.js";
+import { isOfFolder } from "./project-kind.js";
 import { stagedDigests } from "./staged-images.js";
 import { handOver, refuseEnded } from "./steps.js";
 
@@ -88,7 +89,7 @@ export class Deployer {
   async prepare(
     project: string,
     id: string,
-    { failed, copy, services = [], ...reservation }: PostPreparation,
+    { failed, folder, copy, services = [], ...reservation }: PostPreparation,
     caller: Caller,
   ): Promise<StoredDeployment> {
     const { deployments, ownership, view } = this.#parts;
@@ -102,6 +103,8 @@ export class Deployer {
         known.phase === "preparing" ? known : undefined,
       );
     }
+
+    if (folder && caller.project === undefined) await this.#createFolder(project);
 
     // Record a new copy as one at once. If its build fails, a plain `up` would otherwise deploy
     // the project on its source's directories.
@@ -157,6 +160,9 @@ export class Deployer {
       await pullImages(project, request, caller, this.#parts);
     }
 
+    if (request.action === "up" && isOfFolder(request) && caller.project === undefined) {
+      await this.#createFolder(project);
+    }
     const recorded = request.action === "update" ? { ...request, action: "up" as const } : request;
     const stored = await this.#reserve(project, id, recorded, caller, { after, cancels });
     refuseEnded(stored);
@@ -200,6 +206,10 @@ export class Deployer {
     if (isActiveDeployment(record) && record.revision)
       await revisions.catchUp(project, "cancelled");
     return this.#end(project, id, { phase: "cancelled" });
+  }
+
+  #createFolder(project: string): Promise<void> {
+    return this.#parts.writer.create([project], undefined, [project]);
   }
 
   /** Ends a deployment, unless it has ended already. */

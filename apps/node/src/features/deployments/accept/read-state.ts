@@ -7,6 +7,7 @@ import type { Request } from "../plan/request.js";
 import type { Command } from "./handlers/handler.js";
 import { chosenDigest, tagScope } from "./image-tags.js";
 import type { Parts } from "./parts.js";
+import { isOfFolder } from "./project-kind.js";
 
 /** Reads what the planner needs to know about a project, except its volumes. */
 export async function readState(
@@ -18,10 +19,19 @@ export async function readState(
   const scope = await tagScope(project, copy, parts);
   // A rollback with data stops every container anyway.
   const restoresData = given.action === "rollback" && given.data === true;
+  const isLimited = caller.project !== undefined;
+  const named = given.action === "up" && isOfFolder(given) && !isLimited ? given.services : [];
+  const joining =
+    named.length > 0
+      ? reader.joining(
+          project,
+          named.map(({ unit }) => unit),
+        )
+      : [];
   return {
     project,
-    ...(!restoresData && { inPlace: readInPlaceFacts(view, caller.project !== undefined) }),
-    units: reader.units(project, { isLimited: caller.project !== undefined }),
+    ...(!restoresData && { inPlace: readInPlaceFacts(view, isLimited) }),
+    units: [...reader.units(project, { isLimited }), ...joining],
     volumes: new Map(),
     digestOf: (reference) => chosenDigest(staged, reference) ?? digestOf(reference, caller, scope),
     dataIdOf: (volume) => dataIdOf(view, volume),

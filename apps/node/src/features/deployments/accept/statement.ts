@@ -65,12 +65,14 @@ function nothingStated({ applied: { checkpoints } }: Declaration): Statement {
 }
 
 function settingsIn(service: WantedService): ServiceSettings {
-  const { update, restartsAfter = [], onePerMachine, onDemand, backups = [] } = service;
+  const { update, restartsAfter = [], onePerMachine, backups = [] } = service;
+  const { onDemand, onDemandMembers = [] } = service;
   return {
     ...(update && { update }),
     ...(restartsAfter.length > 0 && { restartsAfter }),
     ...(onePerMachine && { onePerMachine }),
     ...(onDemand && { onDemand }),
+    ...(onDemandMembers.length > 0 && { onDemandMembers }),
     ...(backups.length > 0 && { backups }),
   };
 }

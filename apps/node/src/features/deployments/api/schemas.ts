@@ -108,6 +108,7 @@ const Service = v.strictObject({
     }),
   ),
   onDemand: flag,
+  onDemandMembers: optional(names),
   onePerMachine: flag,
   scaled: flag,
   restartsAfter: optional(names),
@@ -249,6 +250,7 @@ export const TurnSchema: v.GenericSchema<unknown, PutTurn> = v.strictObject({ ag
 export const PreparationSchema: v.GenericSchema<unknown, PostPreparation> = v.strictObject({
   after: optional(v.string()),
   failed: flag,
+  folder: flag,
   services: optional(v.pipe(names, v.maxLength(SERVICES_MAX))),
   copy,
 });

@@ -79,8 +79,9 @@ export class IdlePodController implements Controller {
     const { view, models, deployments } = this.#options;
     const file = view.units.get(pod)?.value;
     if (file === undefined) return false;
-    const { model, compose } = models.get(pod, file);
-    if (!model?.pod || !compose || portClaimsOf(model).length === 0) return false;
+    const { model, compose, isComposeService } = models.get(pod, file);
+    if (!model?.pod || !compose || !isComposeService) return false;
+    if (portClaimsOf(model).length === 0) return false;
 
     // An update must see its containers fail. It would take a stopped pod for the user's wish.
     if (isMoving(view.rollouts.get(templateOf(pod))?.value)) return false;

@@ -86,7 +86,9 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
 function staysIdle(unit: ProjectUnit, request: LifecycleRequest, state: ProjectState): boolean {
   const isNamed = request.units !== undefined || request.services?.includes(unit.service);
   if (request.action === "stop" || isNamed) return false;
-  return state.settings()[groupWithPod(unit, state.units)]?.onDemand === true;
+  const { onDemand, onDemandMembers = [] } =
+    state.settings()[groupWithPod(unit, state.units)] ?? {};
+  return onDemand === true || onDemandMembers.includes(unit.service);
 }
 
 /** Tells whether a `restart` leaves out a dependency of the service that has these units. */

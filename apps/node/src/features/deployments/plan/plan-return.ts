@@ -14,43 +14,56 @@ import type { Wanted } from "./wanted.js";
  * can stay. A unit that still runs its earlier file is not restarted.
  */
 export function planReturn(changes: readonly ServiceChange[], state: ProjectState): Revert {
-  const deployed = new Map(state.units.map((unit) => [unit.name, unit]));
   const rewrites = changes.filter(({ plan }) => deploysNewVersion(plan) || plan.inPlace);
   const rewritten = rewrites.map(({ wanted }) => wanted);
-  const created = rewritten.filter(({ unit }) => !deployed.has(unit));
-  const updated = rewritten.filter(({ unit }) => deployed.has(unit));
-  const added = created
-    .flatMap((wanted) => [wanted, ...wanted.members])
-    .flatMap(({ instances }) => instances)
-    .filter((name) => !deployed.has(name));
+  const files = new Map(state.units.map(({ name, content }) => [name, content]));
+  const created = rewritten.filter(({ unit }) => !files.has(unit));
+  const updated = rewritten.filter(({ unit }) => files.has(unit));
 
   // A job that was in progress is not repeated.
   const running = state.units.filter(isLive).filter(({ model }) => !(model && isJob({ model })));
   const halted = namesOf(unitsToHalt(changes, running, state));
+  return {
+    hasData: rewrites.some(({ hasData }) => hasData),
+    files: Object.fromEntries(updated.map(({ unit }) => [unit, files.get(unit) ?? ""])),
+    steps: [...clearingSteps(created, halted), ...restoringSteps(updated, running, halted, state)],
+  };
+}
+
+/** Returns the steps that destroy the new services and stop the `halted` units. */
+function clearingSteps(created: readonly Wanted[], halted: readonly string[]): Step[] {
+  const parts = created.flatMap((wanted) => [wanted, ...wanted.members]);
+  const added = new Set(parts.flatMap(({ instances }) => instances));
+  return [
+    { type: "destroy", units: created.map(({ unit }) => unit) },
+    { type: "put", units: halted, desired: "loaded" },
+    { type: "await", until: "gone", units: [...added] },
+    { type: "await", until: "stopped", units: halted },
+  ];
+}
+
+/** Returns the steps that write the earlier files, and then start the units that were `running`. */
+function restoringSteps(
+  updated: readonly Wanted[],
+  running: readonly ProjectUnit[],
+  halted: readonly string[],
+  state: ProjectState,
+): Step[] {
   const keeps = namesOf(state.units.filter((unit) => unit.pod && !running.includes(unit)));
   const restore = (wanted: Wanted): Step[] => {
     const { unit } = wanted;
-    const keepsRunning = namesOf(running).includes(unit) && !halted.includes(unit);
-    if (keepsRunning)
-      return [{ type: "put", units: [unit], desired: "launched", file: unit, keeps }];
-    return restoreIdle(wanted);
+    if (halted.includes(unit) || !namesOf(running).includes(unit)) return restoreIdle(wanted);
+    return [{ type: "put", units: [unit], desired: "launched", file: unit, keeps }];
   };
-  const onDemandFirst = updated.toSorted((a, b) => Number(!a.onDemand) - Number(!b.onDemand));
-  const containers = running.filter(({ role }) => role === "container");
 
-  return {
-    hasData: rewrites.some(({ hasData }) => hasData),
-    files: Object.fromEntries(updated.map(({ unit }) => [unit, deployed.get(unit)?.content ?? ""])),
-    steps: [
-      { type: "destroy", units: created.map(({ unit }) => unit) },
-      { type: "put", units: halted, desired: "loaded" },
-      { type: "await", until: "gone", units: [...new Set(added)] },
-      { type: "await", until: "stopped", units: halted },
-      ...onDemandFirst.flatMap(restore),
-      { type: "put", units: namesOf(running), desired: "launched", keeps },
-      { type: "await", until: "started", units: namesOf(containers), mayVanish: true },
-    ],
-  };
+  const containers = running.filter(({ role }) => role === "container");
+  return [
+    // A unit that starts may pull in those on demand.
+    ...updated.filter(({ onDemand }) => onDemand).flatMap(restore),
+    ...updated.filter(({ onDemand }) => !onDemand).flatMap(restore),
+    { type: "put", units: namesOf(running), desired: "launched", keeps },
+    { type: "await", until: "started", units: namesOf(containers), mayVanish: true },
+  ];
 }
 
 /** Returns the units that did not run and that the changes launch, with all that stop with them. */

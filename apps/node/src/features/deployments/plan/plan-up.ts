@@ -14,7 +14,7 @@ import type { Container, ProjectUnit } from "./project-reader.js";
 import { inDependencyOrder, type ProjectState } from "./project-state.js";
 import { isBlockedByNoRecreate, Regrouping } from "./regrouping.js";
 import type { UnattendedUp } from "./request.js";
-import { Retirement } from "./retirement.js";
+import { findDisabled, Retirement } from "./retirement.js";
 import { withTakersFirst } from "./route-moves.js";
 import {
   mustBecomeReady,
@@ -59,15 +59,24 @@ export interface Target extends Omit<UpRequest, "action"> {
  * services, and finally deletes unused secrets and config files.
  */
 export function planUp(target: Target, present: ProjectState): Program {
-  const { unselected = [], inactive = unselected, remove = [], retire = [], restores } = target;
+  const {
+    unselected = [],
+    inactive: leftAlone = unselected,
+    remove = [],
+    retire = [],
+    restores,
+  } = target;
 
   // Choose the services to deploy, in dependency order.
   const selected = selectWithPodMembers(readAll(target, present), unselected, present);
-  const withStates = selected.map((wanted) => keepingStopped(wanted, inactive, present));
+  const withStates = selected.map((wanted) => keepingStopped(wanted, leftAlone, present));
   const services = withJobData(withStates, target, present);
   const names = serviceNames(services);
+  const inactive = [
+    ...leftAlone,
+    ...services.flatMap(({ onDemandMembers = [] }) => onDemandMembers),
+  ];
   const order = new StartOrder(services, present, [...remove, ...retire]);
-  if (restores === undefined) refuseOtherKind(services, present);
 
   // Find the units to destroy: those of services that join or leave a pod, and those of orphans.
   const regrouping = new Regrouping(services, present);
@@ -76,7 +85,10 @@ export function planUp(target: Target, present: ProjectState): Program {
   const unitsOf = (leaving: readonly string[]): ProjectUnit[] =>
     findOrphans(leaving, names, present).filter((unit) => !regrouped.includes(unit));
   const orphans = unitsOf(remove);
-  const retirement = new Retirement(unitsOf(retire), services, order, present);
+  // An update deploys the stored files, so it disables nothing.
+  const disabled = target.update ? [] : findDisabled(services, order, present);
+  const retired = unitsOf(retire);
+  const retirement = new Retirement({ retired, disabled, regrouped }, present);
 
   // Decide what happens to each service.
   const state = retirement.stateAfterStop();
@@ -90,20 +102,22 @@ export function planUp(target: Target, present: ProjectState): Program {
   const builder = new ProgramBuilder(target);
   addRemovals(builder, orphans, state, names);
   describeRegrouped(builder, regrouped, names);
-  retirement.addStop(builder);
+  const stopTask = retirement.addStop(builder);
 
   // Add the services, the ways back from a failure, and the cleanup.
   const tasks = new ServiceTasks(builder, regrouping, order, withoutUnits(state, destroyed));
   const ordered = withTakersFirst(changes, regrouping, order, state);
   for (const { change, takers } of ordered) {
-    describeChange(builder, change, state, destroyed, retirement.disables(change.wanted));
+    const isDisabled = namesOf(disabled).includes(change.wanted.unit);
+    describeChange(builder, change, state, destroyed, isDisabled);
     tasks.add(change, strandedUnits, takers);
   }
   if (target.until !== "created") regrouping.addReverts(builder);
-  retirement.addEnd(
-    builder,
-    ordered.map(({ change }) => change),
-  );
+  const undoable = ordered
+    .map(({ change }) => change)
+    .filter(({ wanted }) => !regrouping.replaces(wanted));
+  if (stopTask !== undefined) retirement.addReturn(builder, stopTask, undoable);
+  addRemovals(builder, retired, present);
   const changesServices = builder.services.some(({ action }) => action !== "none");
   if (changesServices) builder.cleanUp();
 
@@ -136,19 +150,6 @@ export function readAll(target: Target, state: ProjectState): Wanted[] {
     ...dependenciesOf(wanted.model, services),
     ...regrouping.prerequisitesOf(wanted),
   ]);
-}
-
-/** Throws NodeError if a folder and a Compose file would share a project. Each would remove the other's units. */
-function refuseOtherKind(services: readonly Wanted[], { project, units }: ProjectState): void {
-  const isFolder = services.some(({ folder }) => folder);
-  const deployed = units.filter(({ role }) => role !== "one-off");
-  const hasOwn = deployed.some(({ folder }) => (folder !== undefined) === isFolder);
-  if (services.length === 0 || deployed.length === 0 || hasOwn) return;
-
-  const other = isFolder ? "a Compose project" : "a folder of units";
-  throw new NodeError("project-conflict", `cannot deploy ${project}: ${other} has that name`, {
-    hint: isFolder ? "rename the directory" : "choose another project name with -p",
-  });
 }
 
 /** Returns the units of those of the services to `remove` that are not wanted. */

@@ -47,7 +47,7 @@ export function keepingStopped(
   { units }: ProjectState,
 ): Wanted {
   const isInactive = wanted.members.every(({ service }) => inactive.includes(service));
-  if (!isInactive || wanted.desired !== undefined) return wanted;
+  if (!isInactive || wanted.onDemand || wanted.desired !== undefined) return wanted;
 
   const desired: Record<string, Desired> = {};
   for (const instance of wanted.instances) {

@@ -4,7 +4,7 @@ import {
   type UnitInfo,
   type UnitRun,
 } from "@flotilla/client";
-import { withoutUnitPrefix } from "@flotilla/internal/compose";
+import { serviceOfFolderUnit, withoutUnitPrefix } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { UnitReader } from "../../../api/unit-info.js";
 import { UnplacedReasons } from "../../../engine/placement/unplaced-reasons.js";
@@ -72,10 +72,11 @@ export class ProjectReader {
   /** Lists a project's units. A limited caller does not get those that have no owner yet. */
   units(project: string, { isLimited = false } = {}): ProjectUnit[] {
     const { view, models, ownership } = this.#options;
+    const seesFolder = !isLimited && ownership.takesFolder(project);
     const names = [...view.units].flatMap(([name, { value }]) => {
       const parsed = models.get(name, value);
       // A folder's units have no owner, and only an unlimited caller can write one.
-      if (parsed.folder) return parsed.folder === project && !isLimited ? name : [];
+      if (parsed.folder) return parsed.folder === project && seesFolder ? name : [];
       if (!mayBeUnitOf(project, name, parsed) && !parsed.oneOff) return [];
       const owner = ownership.ownerOf("unit", name);
       return owner === project || (owner === undefined && !isLimited) ? name : [];
@@ -104,13 +105,34 @@ export class ProjectReader {
     return unit;
   }
 
-  #read(project: string, name: string): ProjectUnit | undefined {
+  /** Lists those of the named units, and their containers, that were started singly. A folder may take them over. */
+  joining(folder: string, names: readonly string[]): ProjectUnit[] {
+    const { view, models, ownership } = this.#options;
+    return [...view.units].flatMap(([name, { value }]) => {
+      const { model, compose, isOneOff } = models.get(name, value);
+      const isNamed = names.includes(model?.container?.pod?.unit ?? name) || names.includes(name);
+      if (!isNamed || compose || isOneOff || ownership.ownerOf("unit", name)) return [];
+
+      const membership = {
+        folder,
+        compose: { project: folder, service: serviceOfFolderUnit(name) },
+      };
+      return this.#read(folder, name, membership) ?? [];
+    });
+  }
+
+  #read(
+    project: string,
+    name: string,
+    membership?: Pick<UnitInfo, "folder" | "compose">,
+  ): ProjectUnit | undefined {
     const { view, models } = this.#options;
     const file = view.units.get(name)?.value;
-    const info = this.#reader.info(name);
-    if (file === undefined || info === undefined) return undefined;
+    const listed = this.#reader.info(name);
+    if (file === undefined || listed === undefined) return undefined;
 
-    const { model } = models.get(name, file);
+    const { model, compose } = models.get(name, file);
+    const info = { ...listed, ...(compose && { compose }), ...membership };
     const unit = { ...info, group: groupOf(name, info), content: file.content, model };
     if (info.compose?.project === project) {
       const { service } = info.compose;

@@ -56,6 +56,11 @@ export class Regrouping {
     }
   }
 
+  /** Tells whether a service takes the place of old units. It has a way back of its own. */
+  replaces(wanted: Wanted): boolean {
+    return this.#replacementOf(wanted) !== undefined;
+  }
+
   /** Returns the services to deploy before this one: the dependencies of all that its teardown stops. */
   prerequisitesOf(wanted: Wanted): Wanted[] {
     const stopped = this.#replacementOf(wanted)?.successors ?? [];

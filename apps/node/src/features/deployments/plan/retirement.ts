@@ -1,6 +1,6 @@
+import { isClusterTimer } from "../../../state/runs/launch.js";
 import { withDependants } from "./dependants.js";
 import { isTimer, namesOf } from "./names.js";
-import { addRemovals } from "./plan-removal.js";
 import { planReturn } from "./plan-return.js";
 import type { Step } from "./program.js";
 import type { ProgramBuilder } from "./program-builder.js";
@@ -8,41 +8,49 @@ import type { ProjectUnit } from "./project-reader.js";
 import { isLive, type ProjectState, withStopped } from "./project-state.js";
 import type { ServiceChange } from "./service-change.js";
 import type { StartOrder } from "./start-order.js";
-import { idleStateOf, type Wanted } from "./wanted.js";
+import type { Wanted } from "./wanted.js";
+
+/** The units that must no longer run. */
+export interface Ending {
+  /** They are destroyed once the rest of the deployment has succeeded. */
+  readonly retired: readonly ProjectUnit[];
+  /** See {@link findDisabled}. */
+  readonly disabled: readonly ProjectUnit[];
+  /** They stop later, when they join or leave a pod. */
+  readonly regrouped: readonly ProjectUnit[];
+}
+
+/** Returns the launched units that are wanted only on demand. A service that is kept as it is has none. */
+export function findDisabled(
+  services: readonly Wanted[],
+  order: StartOrder,
+  { units }: ProjectState,
+): ProjectUnit[] {
+  const onDemand = services
+    .filter(({ desired, recreate }) => desired === undefined && recreate !== "never")
+    .flatMap(({ service, onDemand, onDemandMembers = [] }) =>
+      onDemand ? service : onDemandMembers,
+    );
+  return units
+    .filter(({ service, desired }) => desired === "launched" && onDemand.includes(service))
+    .filter(({ name }) => !order.isTimed(name));
+}
 
 /**
- * Plans for the units that must no longer run: those that an `up` retires, and those that it wants only on
- * demand. They stop first, because a successor may need their ports or their data. The retired ones are
- * destroyed last, so that they can return if the deployment fails.
+ * Stops units before any service changes, because a successor may need their ports or their data. The units
+ * that systemd would stop with them stop too, and the services start those again.
  */
 export class Retirement {
-  readonly #retired: readonly ProjectUnit[];
-  /** The services that are launched, but wanted only on demand. */
-  readonly #disabled: readonly Wanted[];
-  /** Their units, the retired ones, and all that stop with them. */
+  readonly #disabled: readonly ProjectUnit[];
   readonly #stopped: readonly ProjectUnit[];
   readonly #state: ProjectState;
-  /** The index of the task that stops them, once that is planned. */
-  #stopTask: number | undefined;
 
-  constructor(
-    retired: readonly ProjectUnit[],
-    services: readonly Wanted[],
-    order: StartOrder,
-    state: ProjectState,
-  ) {
-    const launched = state.units.filter(({ desired }) => desired === "launched");
-    const launchedNames = namesOf(launched);
-    this.#retired = retired;
+  constructor({ retired, disabled, regrouped }: Ending, state: ProjectState) {
+    this.#disabled = disabled;
     this.#state = state;
-    this.#disabled = services
-      .filter(({ onDemand, desired }) => onDemand && desired === undefined)
-      .filter((wanted) => launchedNames.includes(wanted.unit) && !order.isTimed(wanted));
-
-    const disabledNames = this.#disabled.map(({ unit }) => unit);
-    const disabled = launched.filter(({ name }) => disabledNames.includes(name));
-    const reached = withDependants([...retired, ...disabled], state);
-    this.#stopped = launched.filter((unit) => reached.includes(unit));
+    this.#stopped = withDependants([...retired, ...disabled, ...regrouped], state).filter(
+      (unit) => unit.desired === "launched" && !regrouped.includes(unit),
+    );
   }
 
   /** Returns the project as the services find it. */
@@ -50,50 +58,39 @@ export class Retirement {
     return withStopped(this.#state, this.#stopped);
   }
 
-  /** Tells whether a service is stopped because it is wanted only on demand. */
-  disables(wanted: Wanted): boolean {
-    return this.#disabled.includes(wanted);
-  }
-
-  /** Adds the task that stops the units. All services must wait for it. */
-  addStop(builder: ProgramBuilder): void {
-    if (this.#stopped.length === 0) return;
+  /** Adds the task that stops the units, if there are any, and returns its index. All services must wait for it. */
+  addStop(builder: ProgramBuilder): number | undefined {
+    if (this.#stopped.length === 0) return undefined;
     for (const unit of this.#stopped) if (unit.role === "container") builder.note(unit, "stop");
 
-    // Timers stop first, or they could launch a job again.
-    const whole = namesOf(this.#stopped.filter(({ pod }) => pod === undefined));
-    const timersFirst = new Set([...whole.filter(isTimer), ...whole]);
-    const inactive = this.#disabled.filter((wanted) => idleStateOf(wanted) === "inactive");
+    // A pod takes its containers along. Timers stop first, or they could launch a job again.
+    const names = namesOf(this.#stopped);
+    const roots = namesOf(this.#stopped.filter(({ pod = "" }) => !names.includes(pod)));
+    const timersFirst = new Set([...roots.filter(isTimer), ...roots]);
+    const unloaded = this.#disabled.filter(({ model }) => model && isClusterTimer(model));
     const steps: Step[] = [
       ...builder.stopTimeout(this.#stopped),
       { type: "put", units: [...timersFirst], desired: "loaded" },
-      { type: "put", units: inactive.map(({ unit }) => unit), desired: "inactive" },
-      { type: "await", until: "stopped", units: namesOf(this.#stopped) },
+      { type: "put", units: namesOf(unloaded), desired: "inactive" },
+      { type: "await", until: "stopped", units: names },
     ];
     const after = builder.afterAll();
-    this.#stopTask = builder.add({
-      service: "",
-      action: "stop",
-      deadlineMs: builder.stopMs,
-      after,
-      steps,
-    });
+    return builder.add({ service: "", action: "stop", deadlineMs: builder.stopMs, after, steps });
   }
 
-  /** Adds the way back, and the tasks that destroy the retired units. Call it after adding the services. */
-  addEnd(builder: ProgramBuilder, changes: readonly ServiceChange[]): void {
-    const mayRevert = changes.every(({ wanted }) => wanted.update.revert);
-    if (this.#stopTask !== undefined && mayRevert && this.#retired.some(isLive)) {
-      const watched = builder.afterAll().slice(this.#stopTask);
-      builder.add({
-        service: "",
-        action: "none",
-        deadlineMs: builder.stopMs,
-        after: watched.map(({ task }) => ({ task, required: false })),
-        steps: [],
-        revert: planReturn(changes, this.#state),
-      });
-    }
-    addRemovals(builder, this.#retired, this.#state);
+  /** Adds the task that undoes these changes if any task since `stopTask` fails, and a running unit has stopped. */
+  addReturn(builder: ProgramBuilder, stopTask: number, changes: readonly ServiceChange[]): void {
+    const hasStoppedWork = this.#stopped.some((unit) => unit.role !== "timer" && isLive(unit));
+    if (!hasStoppedWork || changes.some(({ wanted }) => !wanted.update.revert)) return;
+
+    const watched = builder.afterAll().slice(stopTask);
+    builder.add({
+      service: "",
+      action: "none",
+      deadlineMs: builder.stopMs,
+      after: watched.map(({ task }) => ({ task, required: false })),
+      steps: [],
+      revert: planReturn(changes, this.#state),
+    });
   }
 }

@@ -149,7 +149,7 @@ function commonFields(change: ServiceChange): Pick<Task, "action" | "deadlineMs"
  * has no units, because the job may be launched at any time.
  */
 function loadingStep({ wanted, plan, onlyLaunches }: ServiceChange, order: StartOrder): AwaitStep {
-  const isAwaited = plan.action !== "none" && !onlyLaunches && !order.isTimed(wanted);
+  const isAwaited = plan.action !== "none" && !onlyLaunches && !order.isTimed(wanted.unit);
   const loaded = wanted.instances.filter((instance) => desiredOf(wanted, instance) === "loaded");
   return { type: "await", until: "created", units: isAwaited ? loaded : [] };
 }

@@ -53,18 +53,21 @@ export class StartOrder {
   }
 
   /** Tells whether a timer launches a unit. */
-  isTimed({ unit }: Wanted): boolean {
+  isTimed(unit: string): boolean {
     return this.#timed.has(unit);
   }
 
   #findPredecessors(wanted: Wanted): Wanted[] {
     const leader = this.#leaderOf(wanted);
+
+    // A unit that has a machine, or whose leader has one, follows the order of starts.
     if (!this.isBeingPlaced(wanted)) {
       const earlier = this.#startsAfter(wanted);
       return this.#lacksMachine(leader) ? [leader, ...earlier] : earlier;
     }
-    if (leader !== wanted) return [];
 
+    // In a group without a machine, only the leader waits.
+    if (leader !== wanted) return [];
     const follows = (other: Wanted): boolean => this.#leaderOf(other) === wanted;
     return [
       ...this.#services.filter((other) => follows(other) && this.isBeingPlaced(other)),

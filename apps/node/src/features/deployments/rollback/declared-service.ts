@@ -1,5 +1,5 @@
 import type { ServiceUpdate, WantedService } from "@flotilla/client";
-import { isSchedule } from "@flotilla/internal/compose";
+import { isSchedule, serviceOfFolderUnit } from "@flotilla/internal/compose";
 import { withContainers } from "../../../state/units/pods.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
@@ -43,7 +43,12 @@ function guessedSettings(group: UnitGroup, groups: readonly UnitGroup[]): Servic
 
   const timers = groups.filter((other) => isTimer(other.name));
   const timed = timers.map((timer) => parseUnit(timer.name, timer.content).model?.timer?.unit);
-  return { onDemand: timed.includes(name) || units[name] !== "launched" };
+  const members = (model?.pod?.containers ?? []).map((container) => container.model);
+  const optional = members.filter(({ container }) => container?.pod?.startsWithPod === false);
+  return {
+    onDemand: timed.includes(name) || units[name] !== "launched",
+    onDemandMembers: optional.map((member) => serviceOfFolderUnit(member.name.name)),
+  };
 }
 
 /**

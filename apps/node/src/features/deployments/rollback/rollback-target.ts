@@ -25,6 +25,7 @@ import type { RestoredService } from "../plan/wanted.js";
 import type { ChosenRevision } from "./choose-revision.js";
 import { declaredService } from "./declared-service.js";
 import { refuseMissing } from "./missing-parts.js";
+import { withPresentInstances } from "./scaled-instances.js";
 import {
   finishedServices,
   inactiveServices,
@@ -55,8 +56,9 @@ export function rollbackTarget(
   options: RollbackOptions,
 ): Target & { readonly images: TagDigests } {
   const { project, units } = state;
-  const { groups, revision: restores } = revision;
+  const { revision: restores } = revision;
   const deployed = deployedGroups(project, options);
+  const groups = withPresentInstances(revision.groups, deployed);
   const spec = specOf(project, revision, options);
   const images = tagsIn(groups.map(({ content }) => content));
 
@@ -183,7 +185,7 @@ function isStopped(
   { service, kind, unit, settings }: ServiceSpec,
   units: Project["units"],
 ): boolean {
-  if (settings?.onDemand) return false;
+  if (settings?.onDemand || settings?.onDemandMembers?.includes(service)) return false;
   const own = units.filter((unit) => unit.service === service);
   return kind === "scheduled" || isTimer(unit)
     ? own.some(({ role, desired }) => role === "timer" && desired !== "launched")

@@ -42,9 +42,11 @@ export function declarationOf(project: string, source: StateSource): Declaration
 }
 
 /** Tells whether a project was deployed from a folder of units. It stays one while it is down. */
-export function isFolderProject(project: string, source: StateSource): boolean {
-  const { services } = declarationOf(project, source).applied;
-  return services.length > 0 && services.every(({ isOfFolder }) => isOfFolder);
+export function isFolderProject(
+  project: string,
+  { ownership }: Pick<StateSource, "ownership">,
+): boolean {
+  return ownership.project(project)?.isFolder === true;
 }
 
 /** Returns the part of a declaration that a revision keeps: the services that have units. */

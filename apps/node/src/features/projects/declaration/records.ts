@@ -82,6 +82,8 @@ export interface ServiceSettings {
   readonly onePerMachine?: boolean;
   /** A deployment loads it without starting it. */
   readonly onDemand?: boolean;
+  /** The services in its pod that a deployment does not start. */
+  readonly onDemandMembers?: readonly string[];
   readonly backups?: readonly MountBackup[];
   /** A client that writes `auto-update: false` into units has deployed it. Those up to 0.5.0 left that out. */
   readonly isOptOutKnown?: boolean;
@@ -195,6 +197,7 @@ export const ServiceSettingsSchema: v.GenericSchema<ServiceSettings> = fields({
   restartsAfter: optional(names),
   onePerMachine: optional(v.boolean()),
   onDemand: optional(v.boolean()),
+  onDemandMembers: optional(names),
   isOptOutKnown: optional(v.boolean()),
   backups: optional(
     v.array(

@@ -48,7 +48,10 @@ export function deployedGroups(project: string, source: StateSource): UnitGroup[
     const { compose, folder } = parsed;
     if (compose?.project !== project || podOf(value.content) !== undefined) continue;
     if (!mayBeUnitOf(project, name, parsed)) continue;
-    if (!folder && (ownership.ownerOf("unit", name) ?? project) !== project) continue;
+    const isOwn = folder
+      ? ownership.takesFolder(project)
+      : (ownership.ownerOf("unit", name) ?? project) === project;
+    if (!isOwn) continue;
     const group = groupOf(name, parsed);
     const found = members.get(group) ?? { service: compose.service, names: [] };
     members.set(group, found);

@@ -14,6 +14,7 @@ import { servicesOfTasks } from "../../queue/open-failures.js";
 import { defaultRevision, findRevision } from "../../rollback/choose-revision.js";
 import { leftAlone, rollbackTarget } from "../../rollback/rollback-target.js";
 import type { Parts } from "../parts.js";
+import { refuseOtherKind } from "../project-kind.js";
 import { readState } from "../read-state.js";
 import { statementOfRevision } from "../statement.js";
 import {
@@ -34,6 +35,7 @@ export const rollbackHandler: Handler<UnattendedRollback> = {
     const { project, given, caller } = command;
     const { declaration } = await loadDeclaration(project, parts);
     const { revision, target } = await readTarget(command, declaration, parts);
+    refuseOtherKind(project, target, parts);
     const copy = await planCopy(project, { ...target, action: "rollback" }, caller, parts);
     const { request } = copy;
     const state = await readState(command, parts, copy.record);

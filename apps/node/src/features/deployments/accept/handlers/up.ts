@@ -16,6 +16,7 @@ import { newVolumeHomes } from "../../plan/volume-homes.js";
 import { unawaitedFailures } from "../../queue/unawaited-failures.js";
 import { markRevisionSuccessful } from "../../rollback/late-success.js";
 import type { Parts } from "../parts.js";
+import { recordKind, refuseOtherKind } from "../project-kind.js";
 import { readState } from "../read-state.js";
 import { planSource, storeSource } from "../source.js";
 import { statementOfUp } from "../statement.js";
@@ -35,6 +36,7 @@ import type { Admitted, Command, Handler } from "./handler.js";
 export const upHandler: Handler<UnattendedUp> = {
   async plan(command, parts) {
     const { project, caller } = command;
+    refuseOtherKind(project, command.given, parts);
     const reading = await loadDeclaration(project, parts);
     const copy = await planCopy(project, command.given, caller, parts);
     const { request } = copy;
@@ -161,6 +163,7 @@ async function takeResources(
   parts: Parts,
 ): Promise<void> {
   if (copy) await saveCopy(project, copy, parts);
+  if (request.action === "up") await recordKind(project, request, parts);
   if (request.action === "up" && caller.project === undefined && makesRevision(program)) {
     await parts.writer.declare(project, request);
   }

@@ -1,0 +1,40 @@
+/** A project is either a folder's or a Compose file's. If it had both, each would remove the other's units. */
+import type { UpRequest } from "@flotilla/client";
+import { NodeError } from "../../../errors.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
+import type { Parts } from "./parts.js";
+
+type Files = Pick<UpRequest, "services">;
+
+/** Tells whether a request deploys the units of a folder. */
+export function isOfFolder({ services: [first] }: Files): boolean {
+  return first !== undefined && parseUnit(first.unit, first.content).folder !== undefined;
+}
+
+/** Throws NodeError if the project is of another kind. A Compose file may take the name of a destroyed folder. */
+export function refuseOtherKind(
+  project: string,
+  request: Files,
+  { ownership, reader }: Pick<Parts, "ownership" | "reader">,
+): void {
+  if (request.services.length === 0) return;
+  const refusal = (other: string, hint: string): NodeError =>
+    new NodeError("project-conflict", `cannot deploy ${project}: ${other} has that name`, { hint });
+
+  if (isOfFolder(request)) {
+    if (!ownership.takesFolder(project)) throw refusal("a Compose project", "rename the directory");
+  } else if (reader.units(project).some(({ folder }) => folder !== undefined)) {
+    throw refusal("a folder of units", "choose another project name with -p");
+  }
+}
+
+/** Makes the project of a destroyed folder an ordinary one, if a Compose file is deployed to it. */
+export async function recordKind(
+  project: string,
+  request: Files,
+  { ownership, writer }: Pick<Parts, "ownership" | "writer">,
+): Promise<void> {
+  const isComposeFile = request.services.length > 0 && !isOfFolder(request);
+  if (!isComposeFile || !ownership.project(project)?.isFolder) return;
+  await writer.update(project, ({ isFolder: _isFolder, ...record }) => ({ record }));
+}
