@@ -14,15 +14,17 @@ function ownAddress({ networks }: Member, network: string): string | undefined {
 export class Names {
   readonly #clients: ReadonlyMap<string, Client>;
   readonly #services: ReadonlyMap<string, string>;
+  readonly #expected: ReadonlyMap<string, string>;
   /** The keys of these three are `NETWORK/NAME` or `NETWORK/ADDRESS`. */
   readonly #byAlias = new Map<string, Instance[]>();
   readonly #byName = new Map<string, Instance[]>();
   readonly #nameByAddress = new Map<string, string>();
   readonly #range = new BlockList();
 
-  constructor({ clients, instances, services, range }: NameTable) {
+  constructor({ clients, instances, services, expected, range }: NameTable) {
     this.#clients = new Map(clients.map((client) => [client.address, client]));
     this.#services = new Map(services);
+    this.#expected = new Map(expected);
     for (const [key, address] of services) {
       const [network, alias = ""] = key.split("/");
       this.#nameByAddress.set(`${network}/${address}`, alias);
@@ -85,8 +87,17 @@ export class Names {
     const hasSubnet = this.#instancesOf(key)?.every((one) => ownAddress(one, network));
     if (service !== undefined && !hasSubnet) return [service];
     // A new alias has no service address until the leader has assigned one.
-    const instances = this.#instancesOf(key) ?? this.#byName.get(key);
+    const instances = this.#instancesOf(key);
     if (instances !== undefined) return instances.map(addressOf);
+
+    const named = this.#byName.get(key)?.map((one) => {
+      const lasting = one.address === client.address ? undefined : one.lasting?.[network];
+      return lasting ?? addressOf(one);
+    });
+    if (named !== undefined) return [...new Set(named)];
+    const expected = this.#expected.get(key);
+    if (expected !== undefined) return [expected];
+
     if (!name.startsWith(INSTANCES_PREFIX)) return undefined;
     const serviceKey = `${network}/${name.slice(INSTANCES_PREFIX.length)}`;
     const listed = this.#instancesOf(serviceKey)?.map(addressOf);
@@ -109,6 +120,8 @@ export class Names {
       for (const name of instance.names) add(this.#byName, `${network}/${name}`);
       if (hostName) this.#nameByAddress.set(`${network}/${instance.address}`, hostName);
       if (hostName && own) this.#nameByAddress.set(`${network}/${own.address}`, hostName);
+      const lasting = instance.lasting?.[network];
+      if (hostName && lasting) this.#nameByAddress.set(`${network}/${lasting}`, hostName);
     }
   }
 }

@@ -1,11 +1,13 @@
 import type { CachedRecord } from "@flotilla/discovery/dns";
-import { containerHostName, isValidUnitName, parseUnitName } from "@flotilla/units";
 import {
   type Attachment,
+  derivedNames,
+  isUnitAddressKey,
   liveAttachments,
   type NetworkView,
   networkSettings,
   soleContainers,
+  unitAddresses,
 } from "../network/index.js";
 
 /** A container of this machine. Its address identifies it as the source of a query. */
@@ -15,7 +17,10 @@ export interface Client extends Pick<Attachment, "address" | "networks" | "links
 }
 
 /** A container on any machine. */
-export type Instance = Pick<Attachment, "address" | "networks" | "names" | "healthy">;
+export interface Instance extends Pick<Attachment, "address" | "networks" | "names" | "healthy"> {
+  /** The addresses of its unit by network, which outlast it. */
+  readonly lasting?: Readonly<Record<string, string>>;
+}
 
 /** The names that the containers of one machine can look up. */
 export interface NameTable {
@@ -24,6 +29,8 @@ export interface NameTable {
   readonly instances: readonly Instance[];
   /** Virtual addresses by `NETWORK/ALIAS`. */
   readonly services: readonly (readonly [key: string, address: string])[];
+  /** The addresses of the units that should run, by `NETWORK/NAME`. They apply while no container has the name. */
+  readonly expected?: readonly (readonly [key: string, address: string])[];
   /** The cluster's address range. Reverse lookups in it are never forwarded. */
   readonly range: string | undefined;
 }
@@ -43,22 +50,14 @@ export interface TableSource {
   readonly resolversOf: (unit: string, address: string) => readonly string[];
 }
 
-/** Returns `web-1` for `web@1.service` and its pod. As in Docker, a host name does not replace it. */
-function defaultName(unit: string): string[] {
-  if (!isValidUnitName(unit)) return [];
-  return [containerHostName(parseUnitName(unit.replace("-pod@", "@")), {}).toLowerCase()];
-}
-
-/** Returns `systemd-web`, which is Quadlet's name for the container or pod of `web`. */
-function quadletName(unit: string): string[] {
-  const [, stem] = /^([\w.-]+?)(?:-pod)?\.service$/.exec(unit) ?? [];
-  return stem === undefined ? [] : [`systemd-${stem.toLowerCase()}`];
-}
-
 /** Returns the name that a container had before its move from Docker, such as `shop_web_1`. */
 function keptName({ records }: NetworkView, unit: string): string[] {
   const name = records.keptIdentity.get(unit)?.value.name;
   return name === undefined ? [] : [name.toLowerCase()];
+}
+
+function networkOf(key: string): string {
+  return key.slice(0, key.indexOf("/"));
 }
 
 /** Selects the part of the cluster's state that this machine's name server needs. */
@@ -75,6 +74,7 @@ export function nameTable({ view, machineId, local, resolversOf }: TableSource):
   const standsFor = new Map(
     soleContainers(near).flatMap(({ service, synonyms }) => synonyms.map((one) => [one, service])),
   );
+  const records = [...serviceAddress].filter(([key]) => used.has(networkOf(key)));
   return {
     clients: own.map(({ unit, address, networks, links, outsideOnly }) => ({
       address,
@@ -87,16 +87,18 @@ export function nameTable({ view, machineId, local, resolversOf }: TableSource):
       address,
       networks,
       healthy,
-      names: [
-        ...new Set([...names, ...defaultName(unit), ...quadletName(unit), ...keptName(view, unit)]),
-      ],
+      names: [...new Set([...names, ...derivedNames(unit), ...keptName(view, unit)])],
+      lasting: unitAddresses(view, { unit, networks }),
     })),
-    services: [...serviceAddress]
-      .filter(([key]) => used.has(key.slice(0, key.indexOf("/"))))
+    services: records
+      .filter(([key]) => !isUnitAddressKey(key))
       .map(([key, own]) => [
         key,
         (serviceAddress.get(standsFor.get(key) ?? key) ?? own).value.address,
       ]),
+    expected: records.flatMap(([key, { value }]) =>
+      (value.names ?? []).map((name) => [`${networkOf(key)}/${name}`, value.address] as const),
+    ),
     range: networkSettings(view)?.range,
   };
 }

@@ -15,6 +15,7 @@ import { networkSettings } from "./settings.js";
 import { soleContainers } from "./sole-containers.js";
 import { outwardPlaceOf } from "./subnets/endpoints.js";
 import { hostSubnets, isFree } from "./subnets/host-subnets.js";
+import { unitAddresses, unitAddressKey } from "./unit-addresses.js";
 
 type Endpoint = HostState["protectedEndpoints"][number];
 
@@ -59,6 +60,11 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
     peers.push({ subnet: leased, endpoint, wireguardKey, mtu: local.pathMtus?.get(leased) });
   }
   const knownAs = new Map<string, Record<string, string>>();
+  for (const attachment of attachments) {
+    const lasting = Object.entries(unitAddresses(view, attachment));
+    const usable = lasting.filter(([, address]) => contains(pool, address));
+    if (usable.length > 0) knownAs.set(attachment.address, Object.fromEntries(usable));
+  }
   for (const { address, network, service } of soleContainers(attachments)) {
     const known = view.records.serviceAddress.get(service)?.value.address;
     if (known === undefined || !contains(pool, known)) continue;
@@ -142,6 +148,17 @@ export function isInternal({ networks }: Pick<Attachment, "networks">): boolean 
   return networks.length > 0 && networks.every(({ internal }) => internal);
 }
 
+/** Returns the keys of the service addresses that lead to a container, if they exist. */
+export function serviceKeysOf(member: {
+  readonly unit: string;
+  readonly networks: readonly { readonly name: string; readonly aliases: readonly string[] }[];
+}): string[] {
+  return member.networks.flatMap(({ name, aliases }) => [
+    ...aliases.map((alias) => `${name}/${alias}`),
+    unitAddressKey(name, member.unit),
+  ]);
+}
+
 /** Returns each service's address and the instances that get its new connections, by `NETWORK/ALIAS`. */
 export function servicesOf(
   view: NetworkView,
@@ -150,10 +167,8 @@ export function servicesOf(
 ): Map<string, { readonly address: string; readonly backends: readonly Attachment[] }> {
   const instances = new Map<string, Attachment[]>();
   for (const attachment of attachments) {
-    for (const { name, aliases } of attachment.networks) {
-      for (const key of aliases.map((alias) => `${name}/${alias}`)) {
-        if (!instances.get(key)?.push(attachment)) instances.set(key, [attachment]);
-      }
+    for (const key of serviceKeysOf(attachment)) {
+      if (!instances.get(key)?.push(attachment)) instances.set(key, [attachment]);
     }
   }
   return new Map(

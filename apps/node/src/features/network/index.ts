@@ -38,6 +38,7 @@ export { reachableResolvers } from "./resolvers.js";
 export { networkSettings } from "./settings.js";
 export { soleContainers } from "./sole-containers.js";
 export { namedNetworks } from "./subnets/routes.js";
+export { derivedNames, isUnitAddressKey, unitAddresses } from "./unit-addresses.js";
 export { WaitDeadlines } from "./wait-deadlines.js";
 
 /** The services that the network offers to other features. */

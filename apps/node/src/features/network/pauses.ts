@@ -3,7 +3,7 @@ import { START_TIMEOUT_MS } from "../../state/placement/arrivals.js";
 import type { Replacement } from "../../state/rollouts/replacements.js";
 import type { Attachment, NetworkView } from "./attachments.js";
 import { collide, type HostPorts } from "./host-ports.js";
-import { servicesOf } from "./host-state.js";
+import { serviceKeysOf, servicesOf } from "./host-state.js";
 import { WaitDeadlines } from "./wait-deadlines.js";
 
 /** The attachment of a container or pod that is being replaced. */
@@ -98,9 +98,7 @@ export class Pauses {
     const isLocal = ({ machine }: Attachment): boolean => machine === this.#machineId;
 
     // Only the attachment has names with specifiers such as `%H` in their final form.
-    const services = (former ?? replaced).networks.flatMap(({ name, aliases }) =>
-      aliases.flatMap((alias) => unserved.get(`${name}/${alias}`) ?? []),
-    );
+    const services = serviceKeysOf(former ?? replaced).flatMap((key) => unserved.get(key) ?? []);
 
     // Another unit may have taken over an address or a port of the old container.
     const open = attachments.filter(isOpen);

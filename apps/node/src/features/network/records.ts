@@ -141,10 +141,14 @@ export const NETWORK_KINDS = {
     followers: attachmentFollowers,
     mayWrite: mayWriteAttachment,
   },
-  /** By `NETWORK/ALIAS`. */
+  /** By `NETWORK/ALIAS`, or by `unitAddressKey`. */
   serviceAddress: {
     folder: "service-addresses",
-    schema: fields({ address: ipv4 }),
+    schema: fields({
+      address: ipv4,
+      /** The names of a unit that should run. They resolve to its address between two containers too. */
+      names: v.exactOptional(v.array(v.string())),
+    }),
     writer: "manager",
     followers: serviceAddressFollowers,
   },

@@ -24,6 +24,7 @@ import { addressDemand, type PooledUnit } from "../subnets/demand.js";
 import { poolsOf } from "../subnets/known-pools.js";
 import { pooledNetworks } from "../subnets/pins.js";
 import { planAddresses } from "../subnets/plan-addresses.js";
+import { declaredNames, unitAddressKey, wantedUnitAddresses } from "../unit-addresses.js";
 import { type Leases, planLeases } from "./plan-leases.js";
 
 /** The parts of the daemon that {@link NetworkController} uses. */
@@ -36,6 +37,13 @@ export interface NetworkControllerOptions {
   readonly log: Logger;
 }
 
+/** A unit that has addresses of its own. */
+interface AddressedUnit {
+  readonly keys: readonly string[];
+  /** Empty unless it should run: the name of an idle job must not hide a host outside the cluster. */
+  readonly names: readonly string[];
+}
+
 /** Operations in one transaction. The rest follow in the next pass, which the write starts. */
 const WRITES_MAX = 100;
 
@@ -45,6 +53,7 @@ export class NetworkController implements Controller {
   readonly #changes: ViewChanges;
   /** The services of each unit that joins a network. */
   readonly #servicesOf = new Map<string, readonly string[]>();
+  readonly #addressed = new Map<string, AddressedUnit>();
   readonly #pooled = new Map<string, PooledUnit>();
   /** The network revision and the slow machines with which nothing was left to do. */
   #settled: string | undefined;
@@ -80,11 +89,13 @@ export class NetworkController implements Controller {
   #readUnits(): void {
     const { view, models } = this.#options;
     const { everything, units } = this.#changes.take();
-    if (everything) for (const map of [this.#servicesOf, this.#pooled]) map.clear();
+    if (everything)
+      for (const map of [this.#servicesOf, this.#addressed, this.#pooled]) map.clear();
     if (everything || units.size > 0) this.#settled = undefined;
     for (const name of everything ? view.units.keys() : units) {
       const file = view.units.get(name)?.value;
-      const model = file && models.get(name, file).model;
+      const parsed = file && models.get(name, file);
+      const model = parsed?.model;
       const networks = attachmentOf(model)?.networks ?? [];
       if (networks.length === 0) this.#servicesOf.delete(name);
       else this.#servicesOf.set(name, servicesIn(networks));
@@ -93,6 +104,11 @@ export class NetworkController implements Controller {
       const isFinished = staysFinished(runOf(view, name));
       if (model === undefined || pooled.length === 0) this.#pooled.delete(name);
       else this.#pooled.set(name, { model, networks: pooled, isLaunched, isFinished });
+
+      const keys = parsed ? wantedUnitAddresses(parsed, file.content) : [];
+      const names = parsed && isLaunched && !isFinished ? declaredNames(parsed) : [];
+      if (keys.length === 0) this.#addressed.delete(name);
+      else this.#addressed.set(name, { keys, names });
     }
   }
 
@@ -120,21 +136,25 @@ export class NetworkController implements Controller {
     const peers = [...records.networkPeer]
       .filter(([id]) => !this.#isRemoved(id))
       .sort(([, a], [, b]) => a.createRevision - b.createRevision);
+    // A container keeps its unit's address until it has stopped.
+    const inUse = attachments
+      .flatMap(({ unit, networks }) => networks.map(({ name }) => unitAddressKey(name, unit)))
+      .filter((key) => current.services.has(key));
     const next = planLeases(current, {
       peers: valuesOf(peers, (peer) => peer),
       services: new Set([
         ...[...this.#servicesOf.values()].flat(),
         ...(view.canReadAll("unit", "attachment") ? [] : current.services.keys()),
         ...attachments.flatMap(({ networks }) => servicesIn(networks)),
+        ...[...this.#addressed.values()].flatMap((unit) => unit.keys),
+        ...inUse,
       ]),
       subnets: this.#subnets(),
       isInUse: attachments.length > 0,
     });
     const writes = [
       ...this.#differences("subnet", current.subnets, next.subnets, (subnet) => ({ subnet })),
-      ...this.#differences("serviceAddress", current.services, next.services, (address) => ({
-        address,
-      })),
+      ...this.#serviceWrites(next.services),
     ];
     const { settings } = next;
     if (settings !== undefined && !isDeepStrictEqual(settings, current.settings)) {
@@ -143,6 +163,21 @@ export class NetworkController implements Controller {
       writes.unshift(putOp(key, encodeRecord("networkSettings", settingsRecord(settings))));
     }
     return writes;
+  }
+
+  #serviceWrites(addresses: Leases["services"]): RequestOp[] {
+    const { serviceAddress } = this.#options.view.records;
+    const namesByKey = new Map(
+      [...this.#addressed.values()].flatMap(({ keys, names }) => keys.map((key) => [key, names])),
+    );
+    const before = valuesOf(serviceAddress, ({ address, names = [] }) => ({ address, names }));
+    const after = new Map(
+      [...addresses].map(([key, address]) => [key, { address, names: namesByKey.get(key) ?? [] }]),
+    );
+    return this.#differences("serviceAddress", before, after, ({ address, names }) => ({
+      address,
+      ...(names.length > 0 && { names: [...names] }),
+    }));
   }
 
   /** Returns the subnets of networks, also of those that were created and have no container yet. */
@@ -178,14 +213,16 @@ export class NetworkController implements Controller {
     return isRemoved && view.isAbsent("machine", machine);
   }
 
-  #differences<Kind extends "subnet" | "serviceAddress" | "networkAddress">(
+  #differences<Kind extends "subnet" | "serviceAddress" | "networkAddress", Value>(
     kind: Kind,
-    before: ReadonlyMap<string, string>,
-    after: ReadonlyMap<string, string>,
-    record: (value: string) => Records[Kind],
+    before: ReadonlyMap<string, Value>,
+    after: ReadonlyMap<string, Value>,
+    record: (value: Value) => Records[Kind],
   ): RequestOp[] {
     const { keys } = this.#options;
-    const changed = [...after].filter(([name, value]) => before.get(name) !== value);
+    const changed = [...after].filter(
+      ([name, value]) => !isDeepStrictEqual(before.get(name), value),
+    );
     const removed = [...before.keys()].filter((name) => !after.has(name));
     return [
       ...changed.map(([name, value]) =>
