@@ -119,6 +119,7 @@ export * from "./scaling.js";
 export * from "./secrets.js";
 export {
   composeNameOf,
+  composeServiceOf,
   containerName,
   isServiceContainer,
   type PlacedUnit,

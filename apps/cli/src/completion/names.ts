@@ -24,7 +24,8 @@ export function namesOf(api: () => Client, environment: Environment): Names {
   const machines = async () => (await api().machines(call())).flatMap(({ id, name }) => [name, id]);
   const contexts = async () => Object.keys(readContexts(environment).contexts);
   const members = async () => (await api().cluster(call())).store.members.map(({ name }) => name);
-  const projects = async () => (await api().projects.list(call())).map(({ name }) => name);
+  const projects = async () =>
+    (await api().projects.list({ ...call(), folders: true })).map(({ name }) => name);
   const services = (place: CompletedCommand) =>
     serviceNames(place, environment, () => api().units(call()));
   const names: Readonly<Record<string, (place: CompletedCommand) => Promise<string[]>>> = {

@@ -11,7 +11,7 @@ import { printable } from "../output/printable.js";
 
 export { type DockerContainer, isExpired };
 
-/** Returns the containers of Compose projects and of the `run` commands. */
+/** Returns the containers of projects and of the `run` commands. */
 export function containersIn({ units, states }: Snapshot): DockerContainer[] {
   return units.flatMap((unit) => dockerContainers(unit, states));
 }
@@ -19,6 +19,11 @@ export function containersIn({ units, states }: Snapshot): DockerContainer[] {
 /** Lists the containers that Docker would have. */
 export async function listContainers(api: Client): Promise<DockerContainer[]> {
   return containersIn(await readSnapshot(api)).filter((one) => !isExpired(one));
+}
+
+/** Like {@link listContainers}, without those of folders of units, which Docker cannot take over. */
+export async function listMovableContainers(api: Client): Promise<DockerContainer[]> {
+  return (await listContainers(api)).filter(({ unit }) => unit.folder === undefined);
 }
 
 /** Throws unless a name is one that Docker accepts. */

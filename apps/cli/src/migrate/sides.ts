@@ -82,7 +82,8 @@ export async function pairDeployed({ api, docker }: Sides, project: string): Pro
 /** Returns the deployed services of a project that have instances. Their files include the pins. */
 export async function deployedUnits(api: Client, project: string): Promise<ServiceUnits[]> {
   const services: ServiceUnits[] = [];
-  for (const [service, deployed] of deployedServices(await api.units(), project)) {
+  const units = (await api.units()).filter(({ folder }) => folder === undefined);
+  for (const [service, deployed] of deployedServices(units, project)) {
     const instances = deployed.instances.map(({ name }) => name);
     const first = instances[0] && (await api.findUnit(instances[0]));
     if (first) services.push({ service, instances, content: first.content });

@@ -3,6 +3,7 @@ import {
   type Client,
   containerName,
   oneOffOf,
+  runStatus,
   type UnitInfo,
   type UnitStateInfo,
 } from "@flotilla/client";
@@ -77,11 +78,17 @@ export function containersOf(
           name: containerName({ unit, state: undefined }),
           unit,
           state,
-          status: statusOf(unit, state),
+          status: runsOnDemand(unit, state) ? runStatus(state) : statusOf(unit, state),
           isOneOff: false,
         })),
       ),
   );
+}
+
+/** Tells whether a folder's socket, path or failure has started a unit that the cluster has only loaded. */
+function runsOnDemand(unit: UnitInfo, state: UnitStateInfo | undefined): state is UnitStateInfo {
+  const isOnlyLoaded = unit.folder !== undefined && unit.desired === "loaded";
+  return isOnlyLoaded && state !== undefined && !state.launched && state.mainPid > 0;
 }
 
 /** Returns the containers left by `run` for the named services, or for all services. */

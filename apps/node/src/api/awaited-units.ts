@@ -1,3 +1,4 @@
+import { composeServiceOf } from "@flotilla/client";
 import { awaitedDependencies } from "../state/ordering/dependencies.js";
 import { namesOf, unmetConditions } from "../state/ordering/start-conditions.js";
 import { stoppedDependency } from "../state/ordering/stopped-dependency.js";
@@ -36,7 +37,7 @@ export function blockerOf(name: string, view: ClusterView, models: UnitModels): 
 
   const composeOf = (unit: string): ParsedUnit["compose"] => {
     const file = view.units.get(unit)?.value;
-    return file && models.get(unit, file).compose;
+    return file && composeServiceOf(models.get(unit, file));
   };
   const other = composeOf(blocker);
   return other !== undefined && other.project === composeOf(name)?.project

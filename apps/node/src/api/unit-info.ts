@@ -7,7 +7,8 @@ import { hashOfLaunch, launchOf, timedRunOf } from "../state/runs/launch.js";
 import { recentCrashesOf } from "../state/runs/recent-crashes.js";
 import { holdsNothing, isCompletedJob, runOf, type UnitRun } from "../state/runs/run.js";
 import { delaysDrain } from "../state/runs/running-jobs.js";
-import type { UnitModels } from "../state/units/unit-models.js";
+import { podmanName } from "../state/units/podman-name.js";
+import type { ParsedUnit, UnitModels } from "../state/units/unit-models.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
 import { blockerOf } from "./awaited-units.js";
 
@@ -33,7 +34,9 @@ export class UnitReader {
     const parsed = this.#models.get(name, unit);
     const { model, compose, folder, oneOff, sites } = parsed;
     const containerName =
-      parsed.containerName ?? this.#view.records.keptIdentity.get(name)?.value.name;
+      parsed.containerName ??
+      this.#view.records.keptIdentity.get(name)?.value.name ??
+      quadletNameOf(parsed);
     const desired = this.#view.desired.get(name)?.value.state ?? "inactive";
     const target = this.#targetOf(name);
     const unplaced = desired === "inactive" ? undefined : this.#unplaced.reason(name);
@@ -175,6 +178,12 @@ export class UnitReader {
     const isNext = state.ended !== undefined && state.ended !== launchOf(this.#view, name);
     return state.launched && !isNext ? "launched" : "loaded";
   }
+}
+
+/** Returns the name that a folder's container would have under Podman. */
+function quadletNameOf({ folder, model }: ParsedUnit): string | undefined {
+  if (!folder || model?.container === undefined) return undefined;
+  return model.container.name ?? podmanName(model.name.name);
 }
 
 function compare(a: string, b: string): number {

@@ -62,7 +62,10 @@ export interface UnitInfo {
   readonly compose?: { readonly project: string; readonly service: string };
   /** The name of the folder that it was started from. Absent on older nodes. */
   readonly folder?: string;
-  /** The `container_name` of its Compose service, or the name that it has kept from Docker. Absent on older nodes. */
+  /**
+   * The `container_name` of its Compose service, the name that it has kept from Docker, or Podman's name for
+   * a folder's container. Absent on older nodes.
+   */
   readonly containerName?: string;
   /** The image of a container unit, as its file names it. Absent on older nodes. */
   readonly image?: string;

@@ -152,7 +152,7 @@ export function describeContainer<Section extends ContainerDefinition>(
     digest: Object.entries(pins).find(([key]) => key.startsWith("image:"))?.[1] ?? "",
     imageName: oneOffOf(unit)?.command === "run" ? familiarImage(section.image) : section.image,
     command: [...(entrypoint ?? []), ...(command ?? [])],
-    labels: { ...config.Labels, ...section.labels, ...composeLabels(container) },
+    labels: { ...config.Labels, ...section.labels, ...originLabels(container) },
     mounts: mountsOf(container, section, volumes),
     networks: (networks.length > 0 ? networks : [section.network]).map((name) =>
       name.replace(/^default$/, "bridge"),
@@ -199,7 +199,9 @@ export function programOf({ section, config }: Pick<ContainerFacts, "section" | 
   };
 }
 
-function composeLabels({ project, service, isOneOff, unit }: DockerContainer): object {
+/** Returns the labels that Docker Compose or Quadlet would add. Traefik names its services after Compose's. */
+function originLabels({ project, service, isOneOff, unit }: DockerContainer): object {
+  if (unit.folder !== undefined) return { PODMAN_SYSTEMD_UNIT: unit.name };
   if (project === undefined) return {};
   return {
     "com.docker.compose.container-number": /@(\d+)\./.exec(unit.name)?.[1] ?? "1",

@@ -48,6 +48,15 @@ export function refusalOf(
     };
   }
 
+  // It is not launched, so the cluster has no state to change.
+  const runsOnDemand = unit.folder && unit.desired !== "launched" && !container.state?.launched;
+  if (action === "stop" && runsOnDemand && hasProcess(container)) {
+    return {
+      message: `cannot stop ${name}: another unit of the folder ${unit.folder} has started it`,
+      hint: `stop that unit, or run flotilla docker kill ${name}`,
+    };
+  }
+
   // Nothing would copy the writes of a second run back to the local paths.
   const runsAgain = action === "restart" || (action === "start" && !hasProcess(container));
   if (runsAgain && oneOffOf(unit)?.hasCopies) {

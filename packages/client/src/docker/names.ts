@@ -19,9 +19,9 @@ export type { PlacedUnit };
 export interface DockerContainer extends PlacedUnit {
   readonly id: string;
   readonly name: string;
-  /** Absent if it does not come from a Compose file. */
+  /** Absent if it comes neither from a Compose file nor from a folder of units. */
   readonly project: string | undefined;
-  /** Empty if it does not come from a Compose file. */
+  /** Empty if it has no project. */
   readonly service: string;
   readonly status: ContainerStatus;
   readonly isOneOff: boolean;
@@ -68,8 +68,8 @@ function releasedId({ unit, state }: PlacedUnit): string {
 }
 
 /**
- * Returns a unit's containers, if it is of a Compose project or a `run` command. Other units, such as
- * Flotilla's own and those from unit files, have none, so that no Docker command can touch them.
+ * Returns a unit's containers, if it is of a project or a `run` command. Other units, such as
+ * Flotilla's own and those from single unit files, have none, so that no Docker command can touch them.
  *
  * @example
  * ```ts
@@ -120,12 +120,16 @@ export function isExpired({ isTemporary, unit, status }: DockerContainer): boole
  */
 export function matchContainers<T extends DockerContainer>(all: readonly T[], given: string): T[] {
   const wanted = given.replace(/^\//, "");
+  const hasStem = (unit: UnitInfo): boolean =>
+    [stemOf(unit), unit.global && `${stemOf(unit)}-1`].includes(wanted);
   // Any project can choose any container_name, so that must not hide a name or ID of another.
   const tests: ((one: DockerContainer) => unknown)[] = [
     ({ id }) => wanted.length >= 12 && id.startsWith(wanted),
     (one) => /^[0-9a-f]{12,}$/.test(wanted) && releasedId(one).startsWith(wanted),
-    ({ unit }) => [unit.name, stemOf(unit), unit.global && `${stemOf(unit)}-1`].includes(wanted),
+    ({ unit }) => unit.name === wanted || (!unit.folder && hasStem(unit)),
     ({ name, unit }) => name === wanted || givenName(unit) === wanted,
+    // A folder's unit, such as `db.service`, must not hide a container that is named `db`.
+    ({ unit }) => hasStem(unit),
     ({ id }) => wanted.length >= 3 && id.startsWith(wanted),
   ];
   for (const test of tests) {

@@ -1,6 +1,6 @@
 import type { Finding } from "../api/doctor.js";
 import type { UnitInfo } from "../api/units.js";
-import { composeNameOf, withComposeNames } from "../status/container-name.js";
+import { composeNameOf, composeServiceOf, withComposeNames } from "../status/container-name.js";
 
 /**
  * Gives the findings about Compose's containers the names that their users know. `where` and the
@@ -14,10 +14,11 @@ export function inComposeTerms(
 
   return findings.map((finding) => {
     const unit = unitsByName.get(finding.where);
-    if (unit?.compose === undefined) return finding;
+    const compose = unit && composeServiceOf(unit);
+    if (unit === undefined || compose === undefined) return finding;
 
     // A caller that is limited to this project must not learn other names, and its filter knows only units.
-    const { project } = unit.compose;
+    const { project } = compose;
     const what = withComposeNames(finding.what, (name) => {
       const other = unitsByName.get(name);
       return other?.compose?.project === project ? other : undefined;

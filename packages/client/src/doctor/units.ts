@@ -1,6 +1,7 @@
 import type { KnownFinding } from "../api/doctor.js";
 import type { MachineReport } from "../api/reports.js";
 import type { UnitInfo, UnitStateInfo } from "../api/units.js";
+import { composeServiceOf } from "../status/container-name.js";
 import { judgeContainer } from "../status/container-verdict.js";
 import { counted } from "./counted.js";
 import { isDiskFull } from "./machines.js";
@@ -89,8 +90,9 @@ function composeTexts(
   state: UnitStateInfo,
   machine: string,
 ): Partial<Pick<KnownFinding, "what" | "hint">> {
-  if (unit.compose === undefined) return {};
-  const { project, service } = unit.compose;
+  const compose = composeServiceOf(unit);
+  if (compose === undefined) return {};
+  const { project, service } = compose;
   const { reason } = judgeContainer({ unit, state }, undefined);
   const hint = `flotilla compose -p ${project} logs --tail 20 ${service}`;
   return reason === undefined ? { hint } : { what: `${reason} on ${machine}`, hint };

@@ -10,7 +10,8 @@ export interface PlacedUnit {
 
 /**
  * Returns a container's name, as Docker Compose gives it: its `container_name`, or `PROJECT-SERVICE-N`.
- * Those of a global service end in their machine's ID.
+ * A folder's container has Podman's: its `ContainerName=`, or `systemd-NAME`. Those of a global service end in
+ * their machine's ID.
  *
  * @example
  * ```ts
@@ -35,10 +36,26 @@ export function givenName(unit: UnitInfo): string | undefined {
   return unit.containerName ?? importContainerName(unit.description);
 }
 
-/** Tells whether a unit is a container of a Compose service, and not its template, pod or timer. */
-export function isServiceContainer({ name, compose }: UnitInfo): boolean {
+/** Tells whether a unit is a container of a project, and not a template, pod, timer or other unit of one. */
+export function isServiceContainer({ name, compose, folder, image }: UnitInfo): boolean {
   if (compose === undefined || name.includes("@.") || name.endsWith(".timer")) return false;
+  if (folder !== undefined) return image !== undefined;
   return !name.startsWith(`${compose.project}-${compose.service}-pod@`);
+}
+
+/**
+ * Returns a unit's project and service if a Compose file defines it, and not a folder of units.
+ *
+ * @example
+ * ```ts
+ * composeServiceOf(unit)?.service ?? unit.name; // the name that its user knows
+ * ```
+ */
+export function composeServiceOf(unit: {
+  readonly compose?: UnitInfo["compose"] | undefined;
+  readonly folder?: string | undefined;
+}): UnitInfo["compose"] {
+  return unit.folder === undefined ? unit.compose : undefined;
 }
 
 /** Looks a unit up by its name. */
@@ -49,10 +66,11 @@ export type UnitLookup = (name: string) => UnitInfo | undefined;
  * container, and a template or timer that of its service. Other units keep their own.
  */
 export function composeNameOf(unit: UnitInfo, unitOf: UnitLookup): string {
-  if (unit.compose === undefined) return unit.name;
+  const compose = composeServiceOf(unit);
+  if (compose === undefined) return unit.name;
   if (isServiceContainer(unit)) return containerName({ unit, state: undefined });
 
-  const { project, service } = unit.compose;
+  const { project, service } = compose;
   const owner = unitOf(unit.name.replace(/-pod@(?=\d)/, "@"));
   const hasOwner = owner !== undefined && isServiceContainer(owner);
   return hasOwner ? containerName({ unit: owner, state: undefined }) : `${project}-${service}`;

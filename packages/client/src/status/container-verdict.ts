@@ -1,6 +1,6 @@
 import type { ContainerStatus } from "../api/deployments/progress.js";
 import type { UnitInfo, UnitStateInfo } from "../api/units.js";
-import { containerName, type PlacedUnit } from "./container-name.js";
+import { composeServiceOf, containerName, type PlacedUnit } from "./container-name.js";
 import { containerStatus } from "./container-status.js";
 
 /** The reason why a container that should run does not work. */
@@ -8,7 +8,7 @@ export type ContainerProblem = "unplaced" | "blocked" | "failed" | "crashing" | 
 
 /** The verdict on one replica of a service. */
 export interface ContainerVerdict extends PlacedUnit {
-  /** Docker Compose's name for the container. A plain unit keeps its own. */
+  /** Docker Compose's name for the container. Any other unit keeps its own. */
   readonly name: string;
   /** Unlike `containerStatus`, it stays `restarting` between the crashes of a loop. */
   readonly status: ContainerStatus;
@@ -21,7 +21,7 @@ type Judgement = Pick<ContainerVerdict, "status" | "problem" | "reason">;
 
 /** Judges one replica. `pod` is the unit of its pod, which is placed and waits for it. */
 export function judgeContainer(placed: PlacedUnit, pod: UnitInfo | undefined): ContainerVerdict {
-  const name = placed.unit.compose ? containerName(placed) : placed.unit.name;
+  const name = composeServiceOf(placed.unit) ? containerName(placed) : placed.unit.name;
   return { ...placed, name, ...judge(placed, pod) };
 }
 

@@ -1,6 +1,7 @@
 /** Names containers and judges services. It needs nothing of Node, so that a browser can load it. */
 export {
   composeNameOf,
+  composeServiceOf,
   containerName,
   isServiceContainer,
   type PlacedUnit,

@@ -3,7 +3,7 @@
 import type { ContainerStatus } from "../api/deployments/progress.js";
 import type { UnitInfo, UnitStateInfo } from "../api/units.js";
 import { oneOffOf } from "../one-offs.js";
-import { isServiceContainer } from "./container-name.js";
+import { composeServiceOf, isServiceContainer } from "./container-name.js";
 import { statesOfUnit } from "./container-status.js";
 import { type ContainerVerdict, judgeContainer } from "./container-verdict.js";
 
@@ -19,7 +19,7 @@ export type ServiceCondition = "up" | "starting" | "degraded" | "down" | "stoppe
 
 /** The verdict on a Compose service, on the numbered instances of a template, or on another service unit. */
 export interface ServiceVerdict {
-  /** Such as `web` in a project, or else `web@.service` or `web.service`. */
+  /** Such as `web` in a project, `web@` in a folder, or else `web@.service` or `web.service`. */
   readonly service: string;
   readonly project?: string;
   readonly condition: ServiceCondition;
@@ -56,7 +56,7 @@ export function judgeServices(
 
   const services = new Map<string, Identity & { containers: ContainerVerdict[] }>();
   for (const unit of units.filter(isReplica)) {
-    const identity = unit.compose ?? { service: unit.name.replace(/@\d+\./, "@.") };
+    const identity = identityOf(unit);
     const key = `${unit.compose?.project ?? ""}/${identity.service}`;
     const service = services.get(key) ?? { ...identity, containers: [] };
     services.set(key, service);
@@ -69,8 +69,14 @@ export function judgeServices(
   return [...services.values()].map((service) => ({ ...service, ...judge(service.containers) }));
 }
 
+/** The numbered instances of a template stand in for each other, also in a folder. */
+function identityOf({ name, compose }: UnitInfo): Identity {
+  if (compose === undefined) return { service: name.replace(/@\d+\./, "@.") };
+  return { ...compose, service: compose.service.replace(/@\d+$/, "@") };
+}
+
 function isReplica(unit: UnitInfo): boolean {
-  if (unit.compose !== undefined) return isServiceContainer(unit);
+  if (composeServiceOf(unit) !== undefined) return isServiceContainer(unit);
   const isService = unit.name.endsWith(".service") && !unit.name.includes("@.");
   return isService && oneOffOf(unit) === undefined;
 }

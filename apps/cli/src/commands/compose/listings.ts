@@ -1,5 +1,5 @@
 import { createRequire } from "node:module";
-import { type ProcessInfo, splitPins } from "@flotilla/client";
+import { isServiceContainer, type ProcessInfo, splitPins } from "@flotilla/client";
 import { ifAbsent, readSnapshot, replicaOf } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../options/number-option.js";
@@ -79,7 +79,8 @@ export async function images(
   const { services } = await readTargets(invocation, names);
   const known = await api.images.list();
   const rows = [];
-  for (const { name } of services.flatMap(({ instances }) => instances)) {
+  for (const unit of services.flatMap(({ instances }) => instances).filter(isServiceContainer)) {
+    const { name } = unit;
     const { source, pins } = splitPins((await api.findUnit(name))?.content ?? "");
     const digest = Object.entries(pins).find(([key]) => key.startsWith("image:"))?.[1] ?? "";
     const image = known.find((one) => one.digest === digest);

@@ -1,5 +1,5 @@
 import { batchesInOrder, type JournalLine, PlainLog } from "@flotilla/client";
-import { serviceOfUnitName } from "@flotilla/internal/compose";
+import { serviceOfFolderUnit, serviceOfUnitName } from "@flotilla/internal/compose";
 import { Selection } from "../../cluster-units/selection.js";
 import { CliError } from "../../errors.js";
 import { followUnits } from "../../journal/follow.js";
@@ -33,7 +33,13 @@ export async function logs(
   }
   const instances = services.flatMap((service) => service.instances);
   // As in Docker, a prefix leaves out the project, unless the service has a `container_name`.
-  const givenNames = new Map(instances.map((unit) => [unit.name, unit.containerName]));
+  // A folder's user knows its units.
+  const givenNames = new Map(
+    instances.map(({ name, folder, containerName }) => [
+      name,
+      folder === undefined ? containerName : serviceOfFolderUnit(name),
+    ]),
+  );
   const nameOf = (unit: string): string =>
     givenNames.get(unit) ?? shortNameOf(serviceOfUnitName(project, unit), unit);
   const width = Math.max(...instances.map(({ name }) => nameOf(name).length));

@@ -134,7 +134,7 @@ export async function ps(
         machineText(one),
         statusText(one, codes.get(one.unit)),
         `${one.state?.restarts ?? 0}`,
-        one.image,
+        one.image || "-",
         one.endpoints.join(", ") || "-",
         ...(output.wide ? [labelsText(one.labels) || "-"] : []),
       ]);
@@ -153,7 +153,8 @@ function withVerdicts(containers: readonly Container[], { units, states }: Snaps
 
 /** Returns the status over time. Docker's formats have that of the moment. */
 function judgedStatus({ verdict, status }: Judged): Container["status"] {
-  return verdict?.status ?? status;
+  // The verdict is about units that should run.
+  return verdict?.unit.desired === "launched" ? verdict.status : status;
 }
 
 function statusText(container: Described, code: number | undefined): string {
@@ -211,8 +212,9 @@ async function describe(
 function asData(project: string, one: Described): object {
   const { name, service, unit, machine, reason, state, image, endpoints, labels } = one;
   const restarts = state?.restarts ?? 0;
+  const replica = unit.folder === undefined ? shortNameOf(service, unit.name) : service;
   return {
-    name: one.isOneOff ? withoutUnitPrefix(project, name) : shortNameOf(service, unit.name),
+    name: one.isOneOff ? withoutUnitPrefix(project, name) : replica,
     containerName: name,
     service,
     unit: unit.name,

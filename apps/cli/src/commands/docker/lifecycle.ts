@@ -111,7 +111,13 @@ export const rm: Verb<{ force?: boolean; volumes?: boolean }> = async (
   const [known, units] = await Promise.all([listContainers(context.api), context.api.units()]);
   const names = given.filter((name) => !force || findContainer(known, name));
   function check(one: DockerContainer): void {
-    const { name, project, service, isOneOff, status } = one;
+    const { name, project, service, isOneOff, status, unit } = one;
+    // A stopped one may be the job of a timer, or the unit that the others of its group follow.
+    if (unit.folder !== undefined) {
+      const message = `cannot remove container ${name}: it is a unit of the folder ${unit.folder}`;
+      const hint = `delete its file and deploy the folder, or run flotilla destroy ${unit.pod ?? unit.name}`;
+      throw new CliError(message, { hint });
+    }
     const [deployed] = project && !isOneOff ? selectDeployed(units, project, [service]) : [];
     if (deployed && timerOf(deployed)?.desired === "launched") {
       const hint = `flotilla compose -p ${project} rm -s ${service} removes it with its schedule`;

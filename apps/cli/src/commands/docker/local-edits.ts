@@ -1,3 +1,4 @@
+import { composeServiceOf } from "@flotilla/client";
 import type { DockerContainer } from "../../containers/names.js";
 import type { Invocation } from "../../projects/invocation.js";
 
@@ -7,7 +8,7 @@ export async function warnOfLocalEdits(
   action: "start" | "restart",
   containers: readonly DockerContainer[],
 ): Promise<void> {
-  const members = containers.flatMap(({ unit }) => unit.compose ?? []);
+  const members = containers.flatMap(({ unit }) => composeServiceOf(unit) ?? []);
   if (members.length === 0) return;
 
   // The other commands for containers need not load the converter.

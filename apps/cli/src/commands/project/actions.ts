@@ -29,7 +29,7 @@ const COLUMNS: Columns<ProjectInfo> = {
 
 /** `flotilla project ls`. */
 export async function list({ api, output }: Context): Promise<void> {
-  const projects = await api.projects.list().catch(refuseOlderDaemon);
+  const projects = await api.projects.list({ folders: true }).catch(refuseOlderDaemon);
   await output.show(projects, (all) => rowsText(all, COLUMNS, Object.keys(COLUMNS), output));
 }
 

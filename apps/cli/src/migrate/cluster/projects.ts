@@ -1,7 +1,13 @@
 // Applies the operations of `flotilla compose` to a project, without their output.
 
 import { createHash } from "node:crypto";
-import { type Client, isActiveDeployment, oneOffOf, type UnitInfo } from "@flotilla/client";
+import {
+  type Client,
+  composeServiceOf,
+  isActiveDeployment,
+  oneOffOf,
+  type UnitInfo,
+} from "@flotilla/client";
 import type { Project, Service } from "@flotilla/compose";
 import type { UpSettings } from "@flotilla/deploy/internal";
 import {
@@ -132,7 +138,7 @@ export async function unitsOf(api: Client, project: string): Promise<UnitInfo[]>
 /** Returns the Compose project of a unit, or of a container of `compose run`. */
 export function projectOfUnit(unit: UnitInfo): string | undefined {
   const oneOff = oneOffOf(unit);
-  return oneOff?.command === "compose" ? oneOff.project : unit.compose?.project;
+  return oneOff?.command === "compose" ? oneOff.project : composeServiceOf(unit)?.project;
 }
 
 /** Returns a digest that changes with a project's settings, images and replicas. */

@@ -203,7 +203,8 @@ async function otherUsers(
     const project = unit?.compose?.project;
     // A project that is stopped, or runs on a schedule, needs its data too.
     const isUser = project !== undefined || unit?.states.some(({ mainPid }) => mainPid > 0);
-    if (isUser && !moving.has(project)) users.push(user);
+    const moves = unit?.folder === undefined && moving.has(project);
+    if (isUser && !moves) users.push(user);
   }
   if (users.length === 0) return undefined;
   return {

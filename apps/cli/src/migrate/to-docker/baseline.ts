@@ -1,6 +1,6 @@
 import { inspectContainer } from "@flotilla/client/docker";
 import { type Detailed, withDetails } from "../../containers/details.js";
-import { listContainers } from "../../containers/names.js";
+import { listMovableContainers } from "../../containers/names.js";
 import type { DockerContainer } from "../docker/types.js";
 import type { LeavingProject } from "../journal/records.js";
 import type { Session } from "../session.js";
@@ -13,7 +13,7 @@ export async function recordFlotilla(
   projects: readonly LeavingProject[],
 ): Promise<Baseline> {
   const { api, journal } = session;
-  const containers = await withDetails(api, await listContainers(api));
+  const containers = await withDetails(api, await listMovableContainers(api));
 
   const pairs: Pair[] = [];
   for (const { name: project } of projects) {

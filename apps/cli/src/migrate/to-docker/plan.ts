@@ -1,5 +1,5 @@
 import { type Detailed, withDetails } from "../../containers/details.js";
-import { listContainers } from "../../containers/names.js";
+import { listMovableContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
 import { bytes } from "../../output/times.js";
 import { isStopped } from "../../projects/containers.js";
@@ -65,7 +65,7 @@ export async function planDeparture(
   names: readonly string[],
 ): Promise<DeparturePlan> {
   const { api } = session;
-  const containers = await withDetails(api, await listContainers(api));
+  const containers = await withDetails(api, await listMovableContainers(api));
   const containersOf = (name: string): Detailed[] =>
     containers.filter(({ unit }) => projectOfUnit(unit) === name);
   const ties = tiesOf(

@@ -2,7 +2,7 @@
 import { isActiveDeployment } from "@flotilla/client";
 import { ifAbsent } from "@flotilla/deploy/internal/light";
 import { withDetails } from "../../containers/details.js";
-import { listContainers } from "../../containers/names.js";
+import { listMovableContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
 import { unitsOf } from "../cluster/projects.js";
 import { containersOfProjects, revive } from "../docker/lifecycle.js";
@@ -37,7 +37,7 @@ export async function planRelease(session: Session, names: readonly string[]): P
   await requireDown(session, projects);
 
   const staying = journal.state.projects.filter((project) => !projects.includes(project));
-  const containers = await withDetails(api, await listContainers(api));
+  const containers = await withDetails(api, await listMovableContainers(api));
   const needed = [...staying.flatMap(networkNames), ...containers.flatMap((one) => one.networks)];
 
   const leaving: LeavingProject[] = [];

@@ -1,3 +1,4 @@
+import { composeServiceOf } from "@flotilla/client/status";
 import type { ComponentChildren, VNode } from "preact";
 import { explained, isSingleServer, machineName, nameOf } from "../state/cluster.js";
 import type { Unit } from "../state/model.js";
@@ -46,12 +47,14 @@ export function UnitTable(props: {
         ...machineColumn(machinesOf, "Machine"),
         Restarts: ({ states }) => states.reduce((sum, { restarts }) => sum + restarts, 0),
         Changed: ({ states }) => <Ago time={states[0]?.changedAt || undefined} />,
-        Details: ({ condition: { detail }, compose, description }) =>
+        Details: ({ condition: { detail }, compose, folder, description }) =>
           detail ? (
             explained(detail, compose?.project)
           ) : (
             // The description of a Compose unit only repeats its name.
-            <span class="muted">{(!compose && description) || "–"}</span>
+            <span class="muted">
+              {(!composeServiceOf({ compose, folder }) && description) || "–"}
+            </span>
           ),
       }}
     />

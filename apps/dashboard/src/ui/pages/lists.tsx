@@ -17,11 +17,11 @@ export function ProjectsPage(): VNode {
     <>
       <PageHead
         title="Projects"
-        subtitle={count(projects.filter(({ isDown }) => !isDown).length, "Compose project")}
+        subtitle={count(projects.filter(({ isDown }) => !isDown).length, "project")}
       />
       <ProjectTable applications={projects} filter />
       {others.length > 0 && (
-        <Section title="Units outside Compose projects">
+        <Section title="Units outside projects">
           {/* The page has one search box, which filters both tables. */}
           <OtherUnitTable
             applications={projects.length > 0 ? found : others}

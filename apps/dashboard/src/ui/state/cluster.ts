@@ -7,7 +7,7 @@ import type {
   Role,
   UnitInfo,
 } from "@flotilla/client";
-import { PlainLog } from "@flotilla/client/status";
+import { composeServiceOf, isServiceContainer, PlainLog } from "@flotilla/client/status";
 import { sleep } from "@flotilla/internal";
 import { batch, computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import { readEvents } from "../api/events.js";
@@ -73,8 +73,23 @@ export const listedUnits: ReadonlySignal<readonly Unit[]> = computed(
 
 /** Someone who runs only containers need not know about units. */
 export const unitNoun: ReadonlySignal<"Container" | "Unit"> = computed(() =>
-  listedUnits.value.every(({ compose, oneOff }) => compose || oneOff) ? "Container" : "Unit",
+  listedUnits.value.every(
+    (unit) => isServiceContainer(unit) || composeServiceOf(unit) || unit.oneOff,
+  )
+    ? "Container"
+    : "Unit",
 );
+
+/** Tells whether a project is a folder of units. Its record may come after its units, and outlasts them. */
+export function isFolder(project: string): boolean {
+  const hasUnit = units.value?.some(({ folder }) => folder === project) ?? false;
+  return hasUnit || projects.value.some((one) => one.name === project && one.isFolder);
+}
+
+/** Returns the command that deploys a project in its directory. */
+export function deployCommand(project: string): string {
+  return isFolder(project) ? "flotilla deploy ./" : `flotilla compose -p ${project} up`;
+}
 
 /** With one machine, there is nothing to say about placement, quorums or drains. */
 export const isSingleServer: ReadonlySignal<boolean> = computed(
@@ -172,7 +187,7 @@ async function loadLists(signal: AbortSignal): Promise<void> {
       call("GET /flotilla/v1/states", { signal }),
       call("GET /flotilla/v1/machines", { signal }),
       call("GET /flotilla/v1/machines/down", { signal }).catch(ifNotFound),
-      call("GET /flotilla/v1/projects", { signal }).catch(ifNotFound),
+      call("GET /flotilla/v1/projects", { query: { folders: true }, signal }).catch(ifNotFound),
     ]);
     const joined = joinUnits(unitList, states);
     // The first page does not wait for a second round of requests.

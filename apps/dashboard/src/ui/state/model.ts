@@ -6,6 +6,7 @@ import type {
   UnitStateInfo,
 } from "@flotilla/client";
 import {
+  composeServiceOf,
   containerStatus,
   isServiceContainer,
   judgeServices,
@@ -33,7 +34,7 @@ export interface Unit extends UnitInfo {
   readonly verdict: ServiceVerdict | undefined;
 }
 
-/** The units of a Compose project, the instances of a template, or one unit. */
+/** The units of a project, the instances of a template, or one unit. */
 export interface Application {
   readonly name: string;
   readonly kind: "project" | "template" | "unit";
@@ -43,7 +44,7 @@ export interface Application {
   readonly isDown: boolean;
 }
 
-/** A service of a Compose project. */
+/** A service of a Compose project, or a folder's unit with its instances. */
 export interface Service {
   readonly name: string;
   /** The template of its replicas, or the unit of a global service. */
@@ -80,8 +81,8 @@ export function isTemplate(name: string): boolean {
 
 /** Tells whether a unit only holds the network that some Compose services share. Users do not see it. */
 export function isHelper(unit: UnitInfo): boolean {
-  const { name, compose } = unit;
-  if (compose === undefined || isTemplate(name) || name.endsWith(".timer")) return false;
+  const { name } = unit;
+  if (!composeServiceOf(unit) || isTemplate(name) || name.endsWith(".timer")) return false;
   return !isServiceContainer(unit);
 }
 
@@ -255,13 +256,18 @@ export function groupApplications(
     .sort(byCondition);
 }
 
+/** A folder's instances count as one service, like the replicas of Compose. */
+function serviceOf({ compose, folder, template, name }: Unit): string {
+  return folder === undefined ? (compose?.service ?? "") : shortName(template ?? name);
+}
+
 /** Groups the units of one project by service. */
 export function groupServices(members: readonly Unit[]): Service[] {
-  return [...groupBy(members, ({ compose }) => compose?.service ?? "")]
+  return [...groupBy(members, serviceOf)]
     .map(([name, own]): Service => {
       // A service may also have a timer and a pod.
       const stem = `${own[0]!.compose?.project}-${name}`;
-      const isMain = (unit: string): boolean => [`${stem}@`, stem].includes(shortName(unit));
+      const isMain = (unit: string): boolean => [`${stem}@`, stem, name].includes(shortName(unit));
       const main = own.find((unit) => isMain(unit.name)) ?? own[0]!;
       const units = own.filter(isListed);
       return { name, main, units, condition: summarize(units) };

@@ -3,7 +3,7 @@ import { composeNameOf, containerName } from "@flotilla/client/status";
 import { serviceOfUnitName, unitPrefix } from "@flotilla/internal/compose";
 import { isHelper, isTemplate, shortName, templateOf } from "./model.js";
 
-/** The units that Compose or a `run` command has created, by name. */
+/** The units of projects and of the `run` commands, by name. */
 export type ComposeUnits = ReadonlyMap<string, UnitInfo>;
 
 /** A unit's name as its user knows it: the container `shop-web-1`, the service `web`, or `backup.timer`. */
@@ -23,6 +23,8 @@ export function displayName(name: string, known: ComposeUnits): DisplayName {
   const template = templateOf(name) ?? name.replace(/-run-[0-9a-f]+\.service$/, "@.service");
   const relative = known.get(name) ?? known.get(template);
   if (relative === undefined) return { text: shortName(name) };
+
+  if (relative.folder !== undefined) return { project: relative.folder, text: shortName(name) };
 
   const unit = { ...relative, name };
   const { compose, oneOff } = unit;
@@ -61,6 +63,7 @@ export function qualified({ project, text, isContainer }: DisplayName, within?: 
 /** Replaces the names of Compose units in a message. */
 export function withDisplayNames(message: string, known: ComposeUnits, within?: string): string {
   return message.replaceAll(UNIT_NAME, (unit) => {
+    if (known.get(unit)?.folder !== undefined) return unit;
     const name = displayName(unit, known);
     return name.project === undefined && !name.isContainer ? unit : qualified(name, within);
   });

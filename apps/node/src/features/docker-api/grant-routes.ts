@@ -12,7 +12,7 @@ type Parts = Pick<FeatureContext, "store" | "keys" | "view">;
 
 const Grant = v.strictObject({
   project: v.pipe(v.string(), v.check(isProjectName, "expected the name of a project")),
-  service: v.pipe(v.string(), v.regex(/^[\w.-]{1,255}$/, "expected the name of a service")),
+  service: v.pipe(v.string(), v.regex(/^[\w.@-]{1,255}$/, "expected the name of a service")),
   right: v.picklist(RIGHTS),
 });
 

@@ -10,6 +10,7 @@
  * - A user sets the tag outside any project, as with `flotilla image build -t`.
  */
 
+import { composeServiceOf } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { unitPrefix } from "@flotilla/internal/compose";
 import type { RequestOp } from "@flotilla/kv";
@@ -44,13 +45,16 @@ export function explicitValue(view: ClusterView, tag: string): TagValue | undefi
   return cached || project !== undefined ? explicit : { digest, revision: known.modRevision };
 }
 
-/** Returns a project's own value of a tag. A project of an earlier release has only its units' pins. */
+/**
+ * Returns a project's own value of a tag. A Compose project of an earlier release has only its units' pins,
+ * whereas a folder of one has followed the cluster's tags.
+ */
 export function ownValue(view: ClusterView, project: string, tag: string): TagValue | undefined {
   const known = view.records.projectTag.get(`${project}/${tag}`);
   if (known !== undefined) return { digest: known.value.digest, revision: known.modRevision };
   for (const [name, { value }] of view.units) {
     const digest = name.startsWith(unitPrefix(project)) && pinnedImages(value.content).get(tag);
-    if (digest && parseUnit(name, value.content).compose?.project === project) {
+    if (digest && composeServiceOf(parseUnit(name, value.content))?.project === project) {
       return { digest, revision: 0 };
     }
   }

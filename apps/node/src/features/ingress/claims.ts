@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { composeServiceOf, splitPins } from "@flotilla/client";
 import { serviceOfUnitName, unitPrefix } from "@flotilla/internal/compose";
 import { type IngressRule, parseUnitFile, parseUnitName, readIngressRule } from "@flotilla/units";
 import { COPY_PIN } from "../../state/units/copy-pin.js";
@@ -13,6 +13,7 @@ export interface Claim {
   readonly owner: string;
   readonly rule: IngressRule;
   readonly compose?: ParsedUnit["compose"];
+  readonly folder?: string | undefined;
   /** The source project, if the unit belongs to a copy. */
   readonly copyOf?: string | undefined;
   /** This release cannot read the unit's file, so the rule may lack a protection. */
@@ -36,7 +37,7 @@ const BY_INSTANCE = /Ingress.*%[nNiI]/;
 export function claimsOf(
   unit: string,
   rules: readonly IngressRule[],
-  facts: Pick<Claim, "compose" | "copyOf" | "isUnreadable"> = {},
+  facts: Pick<Claim, "compose" | "folder" | "copyOf" | "isUnreadable"> = {},
 ): Claim[] {
   const owner = parseUnitName(unit).template ?? unit;
   return rules.map((rule) => ({ unit, owner, rule, ...facts }));
@@ -49,16 +50,16 @@ export function claimsOf(
 export function claimsIn(name: string, content: string, parsed?: ParsedUnit): Claim[] {
   if (!content.includes("Ingress")) return [];
   if (name.includes("@.") && BY_INSTANCE.test(content)) return commonClaims(name, content);
-  const { model, compose } = parsed ?? parseUnit(name, content);
+  const { model, compose, folder } = parsed ?? parseUnit(name, content);
   const copyOf = splitPins(content).pins[COPY_PIN];
   if (model === undefined) {
     const rules = ingressLines(content).flatMap(({ rule }) => rule ?? []);
-    return claimsOf(name, rules, { compose, copyOf, isUnreadable: true });
+    return claimsOf(name, rules, { compose, folder, copyOf, isUnreadable: true });
   }
   const inPod = (model.pod?.containers ?? []).flatMap((one) =>
     claimsIn(one.model.name.name, one.content).map((claim) => ({ ...claim, copyOf })),
   );
-  return [...claimsOf(name, model.flotilla.ingress ?? [], { compose, copyOf }), ...inPod];
+  return [...claimsOf(name, model.flotilla.ingress ?? [], { compose, folder, copyOf }), ...inPod];
 }
 
 /** Returns the units that some files define, including the containers of pods. */
@@ -113,6 +114,7 @@ export function serviceNamed(project: string, unit: string): string | undefined 
 }
 
 /** Names a claim's unit in the words of its user. */
-export function ownerText({ owner, compose }: Pick<Claim, "owner" | "compose">): string {
-  return compose ? `service ${compose.service} of project ${compose.project}` : owner;
+export function ownerText(claim: Pick<Claim, "owner" | "compose" | "folder">): string {
+  const compose = composeServiceOf(claim);
+  return compose ? `service ${compose.service} of project ${compose.project}` : claim.owner;
 }

@@ -83,7 +83,7 @@ export class ClusterRoutes {
     );
   }
 
-  /** The project and service of a unit or template, if it exists and is from a Compose file. */
+  /** The project and service of a unit or template, if it exists and has a project. */
   composeOf(unit: string): Claim["compose"] {
     const stored = this.#view.units.get(unit)?.value;
     return stored && this.#models.get(unit, stored).compose;

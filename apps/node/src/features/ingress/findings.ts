@@ -1,4 +1,10 @@
-import { INGRESS_UNIT, type KnownFinding, machineDown, unitDown } from "@flotilla/client";
+import {
+  composeServiceOf,
+  INGRESS_UNIT,
+  type KnownFinding,
+  machineDown,
+  unitDown,
+} from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import { upMachinesWith } from "../../state/capabilities/queries.js";
 import { downMachines } from "../../state/membership/roster.js";
@@ -30,7 +36,7 @@ export function ingressFindings(
     ...versionFindings(view, all),
     ...all.flatMap((route) => closedFindings(view, routes, route)),
     ...conflicts.map(({ claim, message, hint }): KnownFinding => {
-      const what = `${claim.compose ? "a route" : "Ingress="} is ignored: ${message}`;
+      const what = `${composeServiceOf(claim) ? "a route" : "Ingress="} is ignored: ${message}`;
       const place = placeOf(claim, claim.unit);
       return { severity: "error", code: "ingress-conflict", ...place, what, hint };
     }),
@@ -41,7 +47,7 @@ export function ingressFindings(
 
 /** Access rules and alerts know a service by its unit, and a Compose user by its name. */
 function placeOf(claim: Claim, where = claim.owner): Pick<KnownFinding, "where" | "subject"> {
-  return { where, ...(claim.compose && { subject: ownerText(claim) }) };
+  return { where, ...(composeServiceOf(claim) && { subject: ownerText(claim) }) };
 }
 
 function proxyFindings(view: ClusterView): KnownFinding[] {
@@ -149,7 +155,7 @@ function backendFindings(view: ClusterView, routes: ClusterRoutes, route: Route)
     ({ unit, machine, address }) =>
       address === undefined && view.states.get(unit)?.get(machine)?.value.active === "active",
   );
-  const { compose } = wanted;
+  const compose = composeServiceOf(wanted);
   const command = compose
     ? `compose -p ${compose.project} logs ${compose.service}`
     : `status ${wanted.unit}`;

@@ -1,4 +1,4 @@
-import { INGRESS_UNIT, type Pins } from "@flotilla/client";
+import { composeServiceOf, INGRESS_UNIT, type Pins } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { IngressRule, UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
@@ -35,9 +35,10 @@ export function ingressResolver(
     const { name, model, copyOf, alongside = new Map<string, undefined>() } = request;
     const rules = model.flotilla.ingress;
     if (rules === undefined) return {};
-    const { compose } = parseUnit(name, request.content);
-    const subject = compose ? `service ${compose.service}` : name;
-    checkKind(name, model, compose?.service);
+    const { compose, folder } = parseUnit(name, request.content);
+    const service = composeServiceOf({ compose, folder })?.service;
+    const subject = service ? `service ${service}` : name;
+    checkKind(name, model, service);
     const secrets = rules.flatMap(({ secrets, basicAuth }) =>
       [secrets?.cert, secrets?.key, basicAuth].flatMap((one) => one ?? []),
     );
@@ -45,11 +46,11 @@ export function ingressResolver(
     // The files of one deployment are named after their project and service.
     const composeOf = (unit: string): typeof compose =>
       compose && { project: compose.project, service: serviceNamed(compose.project, unit) ?? unit };
-    const own = claimsOf(name, rules, { compose, copyOf });
+    const own = claimsOf(name, rules, { compose, folder, copyOf });
     const conflict = () => {
       const staying = rivalsOf(routes, own).filter((one) => !alongside.has(one.owner));
       const coming = [...alongside].flatMap(([unit, next]) =>
-        claimsOf(unit, next?.flotilla.ingress ?? [], { compose: composeOf(unit), copyOf }),
+        claimsOf(unit, next?.flotilla.ingress ?? [], { compose: composeOf(unit), folder, copyOf }),
       );
       const others = [...staying, ...coming].filter(
         ({ unit, owner }) => unit !== name && owner !== name,

@@ -1,5 +1,6 @@
 // Of two units that declare one route, the older wins, whichever declared it first. So a route must be
 // free when it is written, and no unfinished deployment or rollout may be about to write it either.
+import { composeServiceOf } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
 import { claimFence } from "../../state/data/claims.js";
@@ -92,20 +93,21 @@ export function conflictError(
   project: string | undefined,
 ): NodeError {
   const subject = subjectOf(claim);
-  if (project && other && other.compose?.project !== project) {
+  if (project && other && composeServiceOf(other)?.project !== project) {
     const cause = `${routeName(claim.rule)} conflicts with a route of another project`;
     return new NodeError("bad-unit", `${subject}: ${cause}`, {
       hint: "use another host or path, or ask an admin",
     });
   }
-  const isUnitFile = claim.compose === undefined && claim.unit !== DASHBOARD_UNIT;
+  const isUnitFile = composeServiceOf(claim) === undefined && claim.unit !== DASHBOARD_UNIT;
   const cause = `${isUnitFile ? "Ingress= " : ""}${message}`;
   return new NodeError("bad-unit", `${subject}: ${cause}`, { hint });
 }
 
-function subjectOf({ unit, compose }: Claim): string {
-  if (unit === DASHBOARD_UNIT) return "cannot expose the dashboard";
-  return compose ? `service ${compose.service}` : unit;
+function subjectOf(claim: Claim): string {
+  const compose = composeServiceOf(claim);
+  if (claim.unit === DASHBOARD_UNIT) return "cannot expose the dashboard";
+  return compose ? `service ${compose.service}` : claim.unit;
 }
 
 function conflictWith(others: readonly Claim[], claim: Claim): Conflict | undefined {

@@ -1,3 +1,4 @@
+import { composeServiceOf } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import { byMatchingOrder, type Place, routeFor } from "../../state/units/route-matching.js";
@@ -259,7 +260,7 @@ function dashboardConflict(claim: Claim, first: Claim | undefined): Reason | und
 function routeConflict(claim: Claim, accepted: readonly Claim[]): Reason | undefined {
   const name = routeName(claim.rule);
   if (accepted.some(({ unit }) => unit === claim.unit)) {
-    const lines = claim.compose ? "entries of x-flotilla.ingress" : "Ingress= lines";
+    const lines = composeServiceOf(claim) ? "entries of x-flotilla.ingress" : "Ingress= lines";
     return { message: `${name} is declared twice`, hint: `remove one of the ${lines}` };
   }
   const other = accepted.find(({ owner }) => owner !== claim.owner);
@@ -280,15 +281,16 @@ function takenHint(claim: Claim, other: Claim): string {
   const remove = removalHint(claim, other);
   // A copy's data is thrown away, so it must not get a share of the requests.
   if (claim.copyOf ?? copyOf) return `use another host or path, or ${remove}`;
-  const share = claim.compose ? "shared: true" : "shared=yes";
+  const compose = composeServiceOf(claim);
+  const share = compose ? "shared: true" : "shared=yes";
   const hint = `use another host or path, ${remove}, or add ${share} to both to balance over them`;
   // Two projects with the same service are mostly one file with different overrides.
-  const isSameFile =
-    claim.compose !== undefined && claim.compose.service === other.compose?.service;
+  const isSameFile = compose !== undefined && compose.service === composeServiceOf(other)?.service;
   return isSameFile ? `${hint}. In an override file, "ingress: !override" drops this route` : hint;
 }
 
-function removalHint(claim: Claim, { owner, compose }: Claim): string {
+function removalHint(claim: Claim, { owner, compose, folder }: Claim): string {
+  if (folder !== undefined) return `remove it from ${owner} in the folder ${folder}`;
   if (compose === undefined) return `destroy ${owner}`;
   // Between a `down` and the next `up`, a wider route would get the requests.
   return compose.project === claim.compose?.project

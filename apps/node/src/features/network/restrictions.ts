@@ -1,4 +1,4 @@
-import type { NetworkRestrictions } from "@flotilla/client";
+import { composeServiceOf, type NetworkRestrictions } from "@flotilla/client";
 import { isConfined } from "../../state/capabilities/confined.js";
 import { isInCopy } from "../../state/units/copy-pin.js";
 import {
@@ -53,7 +53,10 @@ export function networkRestrictions(
 
 function networkUses({ view, models }: PoolSource): NetworkUse[] {
   return [...view.units].flatMap(([unit, { value }]) => {
-    const { model, compose } = models.get(unit, value);
+    // A folder's settings of a network apply only to its own units.
+    const parsed = models.get(unit, value);
+    const { model } = parsed;
+    const compose = composeServiceOf(parsed);
     if (model === undefined || compose === undefined) return [];
 
     const isTrusted = !isConfined(value.content) && !isInCopy(value.content);

@@ -1,4 +1,4 @@
-import { MACHINE_FACT_PREFIX } from "@flotilla/client";
+import { composeServiceOf, MACHINE_FACT_PREFIX } from "@flotilla/client";
 import { CAPABILITIES, type Capability, hasCapability, isOneOf } from "@flotilla/internal";
 import { cdiCapability } from "@flotilla/units";
 import { parseUnit } from "../../state/units/unit-models.js";
@@ -36,7 +36,7 @@ function unitsThatNeed(capability: string, machine: KnownMachine, view: ClusterV
   return [...view.units].flatMap(([name, { value }]) => {
     const isHere = concernsAll || view.states.get(name)?.has(machine.id);
     if (!isHere || !value.content.includes(requirement)) return [];
-    const { project, service } = parseUnit(name, value.content).compose ?? {};
+    const { project, service } = composeServiceOf(parseUnit(name, value.content)) ?? {};
     return service ? `service ${service} of project ${project}` : name.replace(/@.*\./, "@.");
   });
 }

@@ -86,10 +86,7 @@ function ClusterOverview(): VNode {
         </div>
       </Section>
       {others.length > 0 && (
-        <Section
-          title="Units outside Compose projects"
-          aside={<a href={href("units")}>All units</a>}
-        >
+        <Section title="Units outside projects" aside={<a href={href("units")}>All units</a>}>
           <OtherUnitTable applications={others.slice(0, ROWS_MAX)} />
         </Section>
       )}

@@ -31,10 +31,7 @@ export function ServerOverview(): VNode {
       )}
       <Problems query={diagnosis} />
       {others.length > 0 && (
-        <Section
-          title="Units outside Compose projects"
-          aside={<a href={href("units")}>All units</a>}
-        >
+        <Section title="Units outside projects" aside={<a href={href("units")}>All units</a>}>
           <OtherUnitTable applications={others.slice(0, ROWS_MAX)} />
         </Section>
       )}

@@ -6,7 +6,13 @@ import { ActionButtons } from "../../actions/dialog.js";
 import { call, ifNotFound } from "../../api/http.js";
 import { Ago, Badge, Empty, Loaded } from "../../components/basics.js";
 import { count } from "../../format.js";
-import { explained, isSingleServer, nameOf, unitsByName } from "../../state/cluster.js";
+import {
+  deployCommand,
+  explained,
+  isSingleServer,
+  nameOf,
+  unitsByName,
+} from "../../state/cluster.js";
 import { type Condition, TONES } from "../../state/model.js";
 import { href } from "../../state/route.js";
 import { type Query, useQuery } from "../../state/use-query.js";
@@ -63,13 +69,17 @@ export function CurrentDeployment(props: {
   return newest && newest.phase !== "done" ? <Deployment info={newest} /> : null;
 }
 
-export function Deployments({ query }: { readonly query: Query<DeploymentInfo[]> }): VNode {
+export function Deployments(props: {
+  readonly project: string;
+  readonly query: Query<DeploymentInfo[]>;
+}): VNode {
+  const { project, query } = props;
   return (
     <Loaded query={query}>
       {(all) =>
         all.length === 0 ? (
           <Empty>
-            There are no deployments yet. <code>flotilla compose up</code> starts one.
+            There are no deployments yet. <code>{deployCommand(project)}</code> starts one.
           </Empty>
         ) : (
           all.map((info) => <Deployment key={info.id} info={info} />)

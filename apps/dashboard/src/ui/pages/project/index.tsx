@@ -10,7 +10,7 @@ import { ResourceUse } from "../../components/history.js";
 import { Logs } from "../../components/logs.js";
 import { Tabs } from "../../components/tabs.js";
 import { UnitTable } from "../../components/unit-table.js";
-import { nameOf, projects, shownEvents, units } from "../../state/cluster.js";
+import { isFolder, nameOf, projects, shownEvents, units } from "../../state/cluster.js";
 import { isListed, isTemplate, summarizeProject } from "../../state/model.js";
 import { NotFound } from "../not-found.js";
 import { AutoscaleNote } from "../workload/autoscale.js";
@@ -22,7 +22,7 @@ import { ServiceTable } from "./services.js";
 
 const FAULTS_MAX = 3;
 
-/** The page of a Compose project. */
+/** The page of a Compose project or a folder of units. */
 export function ProjectPage({ name }: { readonly name: string }): VNode {
   const members = (units.value ?? []).filter(({ compose }) => compose?.project === name);
   const record = projects.value.find((project) => project.name === name);
@@ -36,12 +36,17 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
   const events = shownEvents.value.filter(
     (event) => "unit" in event && nameOf(event.unit).project === name,
   );
+  const [kind, noun] = isFolder(name)
+    ? ["Folder of units", "Units"]
+    : ["Compose project", "Containers"];
+  // The page of a folder's unit has its file.
+  const hasFiles = !isFolder(name) || record?.source !== undefined;
   return (
     <>
       <PageHead
         title={name}
         condition={summarizeProject(members)}
-        subtitle={`Compose project${record?.revision ? ` · revision ${record.revision}` : ""}`}
+        subtitle={`${kind}${record?.revision ? ` · revision ${record.revision}` : ""}`}
       >
         {containers.length > 0 && <ActionButtons actions={[updateAction(name)]} />}
         <ActionButtons actions={projectActions(name, containers)} />
@@ -61,8 +66,8 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
               <ResourceUse of={{ project: name }} live={containers} />
               {containers.length > 0 && (
                 <>
-                  <Section title="Containers">
-                    <UnitTable label="Containers" units={containers} within={name} empty="" />
+                  <Section title={noun}>
+                    <UnitTable label={noun} units={containers} within={name} empty="" />
                   </Section>
                   <Endpoints units={containers} />
                 </>
@@ -70,8 +75,8 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
             </>
           ),
           Logs: <Logs name={name} units={containers} />,
-          Files: <ProjectFiles project={name} />,
-          Deployments: <Deployments query={deployments} />,
+          ...(hasFiles && { Files: <ProjectFiles project={name} /> }),
+          Deployments: <Deployments project={name} query={deployments} />,
           Revisions: <ProjectRevisions project={name} />,
           Events: <EventTable events={events} filter />,
           Audit: <AuditTable project={name} />,

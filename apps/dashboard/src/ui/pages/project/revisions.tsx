@@ -6,12 +6,14 @@ import { call, ifNotFound } from "../../api/http.js";
 import { Ago, Badge, ImageName, Loaded } from "../../components/basics.js";
 import { Table } from "../../components/table.js";
 import { bytes, count, dateAndTime, shortDigest } from "../../format.js";
-import { hasRole } from "../../state/cluster.js";
+import { deployCommand, hasRole, isFolder } from "../../state/cluster.js";
 import { useQuery } from "../../state/use-query.js";
 import { RevisionChanges } from "./changes.js";
 
-function causeOf({ cause, restores, withData }: ProjectRevision): string {
+function causeOf({ cause, restores, withData }: ProjectRevision, project: string): string {
   if (restores !== undefined) return `Rollback to ${restores}${withData ? " with data" : ""}`;
+  if (isFolder(project) && cause === "found") return "Changed without a deployment";
+  if (isFolder(project)) return cause === "up" ? "deploy" : cause;
   return cause === "found" ? "Changed without Compose" : `compose ${cause}`;
 }
 
@@ -55,7 +57,7 @@ export function ProjectRevisions(props: {
             keyOf={({ revision }) => revision}
             empty={
               <>
-                There are no revisions yet. <code>flotilla compose up</code> adds one.
+                There are no revisions yet. <code>{deployCommand(project)}</code> adds one.
               </>
             }
             columns={{
@@ -72,7 +74,7 @@ export function ProjectRevisions(props: {
               ),
               Time: ({ at }) => <Ago time={at} />,
               Author: ({ author }) => author ?? <span class="muted">unknown</span>,
-              Cause: causeOf,
+              Cause: (one) => causeOf(one, project),
               Changes: (one) => <Changes revision={one} only={service} />,
               ...(all.some(({ checkpoint }) => checkpoint) && {
                 Checkpoint: ({ checkpoint }: ProjectRevision) =>

@@ -3,6 +3,7 @@ import { Badge, ImageName } from "../../components/basics.js";
 import { Links, useAddresses } from "../../components/links.js";
 import { Table } from "../../components/table.js";
 import { machineColumn, machinesOf } from "../../components/unit-table.js";
+import { deployCommand } from "../../state/cluster.js";
 import { groupServices, type Service, type Unit } from "../../state/model.js";
 import { href } from "../../state/route.js";
 
@@ -19,8 +20,8 @@ export function ServiceTable(props: {
       keyOf={({ name }) => name}
       empty={
         <>
-          No service is deployed. <code>flotilla compose -p {props.project} up</code> in the
-          project's directory deploys them.
+          No service is deployed. <code>{deployCommand(props.project)}</code> in the project's
+          directory deploys them.
         </>
       }
       columns={{

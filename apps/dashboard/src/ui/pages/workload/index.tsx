@@ -1,3 +1,4 @@
+import { composeServiceOf } from "@flotilla/client/status";
 import type { VNode } from "preact";
 import type { Action } from "../../actions/action.js";
 import { isScheduled, projectActions } from "../../actions/deployments.js";
@@ -43,7 +44,8 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
   const example = own ?? instances[0];
   if (example === undefined) return <NotFound what={`The unit ${name}`} />;
   const { compose } = example;
-  const isService = compose !== undefined && standsForService(name, compose.service);
+  const isOfComposeFile = composeServiceOf(example) !== undefined;
+  const isService = compose && isOfComposeFile && standsForService(name, compose.service);
   const of = isService
     ? { project: compose.project, service: compose.service }
     : { unit: name, ...(compose && { project: compose.project }) };
@@ -84,22 +86,24 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
           ),
           Logs: <Logs name={nameOf(name).text} units={instances} />,
           Shell: <ShellTab units={instances} />,
-          Revisions: compose ? (
-            <ProjectRevisions {...compose} />
-          ) : (
-            <Revisions name={name} query={rollout} />
-          ),
+          Revisions:
+            compose && isOfComposeFile ? (
+              <ProjectRevisions {...compose} />
+            ) : (
+              <Revisions name={name} query={rollout} />
+            ),
           Events: <Events about={[name]} />,
-          File: compose ? (
-            <>
-              <ProjectFiles project={compose.project} />
-              <FileCard title="The unit file that Flotilla has generated" isOpen={false}>
-                {file}
-              </FileCard>
-            </>
-          ) : (
-            file
-          ),
+          File:
+            compose && isOfComposeFile ? (
+              <>
+                <ProjectFiles project={compose.project} />
+                <FileCard title="The unit file that Flotilla has generated" isOpen={false}>
+                  {file}
+                </FileCard>
+              </>
+            ) : (
+              file
+            ),
         }}
       />
     </>
@@ -115,8 +119,9 @@ function standsForService(unit: string, service: string): boolean {
 /** A Compose service starts and stops as a whole, and so does each part of a scheduled job. */
 function startAndStop(name: string, unit: Unit, instances: readonly Unit[]): Action[] {
   const { text } = nameOf(name);
-  if (unit.compose === undefined) return lifecycleActions(text, instances);
-  const { project, service } = unit.compose;
+  const own = composeServiceOf(unit);
+  if (own === undefined) return lifecycleActions(text, instances);
+  const { project, service } = own;
   const members = (units.value ?? []).filter(
     ({ compose, name }) =>
       compose?.project === project && compose.service === service && !isTemplate(name),
@@ -127,7 +132,8 @@ function startAndStop(name: string, unit: Unit, instances: readonly Unit[]): Act
 
 function Subtitle({ name, unit }: { readonly name: string; readonly unit: Unit }): VNode {
   const template = templateOf(name);
-  if (unit.compose === undefined) {
+  const compose = composeServiceOf(unit);
+  if (compose === undefined) {
     return (
       <>
         {unit.description || name}
@@ -137,10 +143,16 @@ function Subtitle({ name, unit }: { readonly name: string; readonly unit: Unit }
             · instance of <UnitLink name={template} />
           </>
         )}
+        {unit.folder && (
+          <>
+            {" "}
+            · in the folder <ProjectLink name={unit.folder} />
+          </>
+        )}
       </>
     );
   }
-  const { project, service } = unit.compose;
+  const { project, service } = compose;
   const isService = standsForService(name, service);
   return (
     <>

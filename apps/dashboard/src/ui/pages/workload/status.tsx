@@ -1,4 +1,5 @@
 import type { UnitStatusReport } from "@flotilla/client";
+import { composeServiceOf } from "@flotilla/client/status";
 import type { ComponentChildren, VNode } from "preact";
 import { call, ifNotFound } from "../../api/http.js";
 import {
@@ -64,14 +65,14 @@ function Report({
   const facts: Readonly<Record<string, ComponentChildren>> = {
     Machine: !isSingleServer.value && <MachineLink id={report.machine} />,
     State:
-      unit.compose && state
+      composeServiceOf(unit) && state
         ? conditionOn(unit, report.machine).label
         : `${report.active} (${report.sub})`,
     Changed: <Ago time={report.changedAt || undefined} />,
     "Health check": health ?? (report.active === "active" ? "none defined" : "not running"),
     Restarts: String(report.restarts + (healthFailure?.restarts ?? 0)),
     "Main process": mainPid > 0 && String(mainPid),
-    Result: !unit.compose && report.result !== "success" && report.result,
+    Result: !composeServiceOf(unit) && report.result !== "success" && report.result,
     "Last exit": exitSignal ?? (exitCode !== undefined && `code ${exitCode}`),
     Image: unit.image && <ImageName name={unit.image} />,
     Digest: imageDigest && <code>{shortDigest(imageDigest)}</code>,

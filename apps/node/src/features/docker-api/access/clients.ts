@@ -27,6 +27,7 @@ export interface DockerClient {
     readonly networks: readonly string[];
     /** A limited credential has deployed it. */
     readonly isConfined: boolean;
+    readonly isOfFolder?: boolean;
   };
   /** It sees only this project. An empty name matches none. */
   readonly project?: string;
@@ -56,7 +57,7 @@ export function clientOf(holder: SocketHolder, source: AccessSource): DockerClie
   const owner = ownerOf(name.name, holder, source);
 
   // A file cannot gain the grants of another project by naming it.
-  const { compose } = source.models.get(name.name, holder);
+  const { compose, folder } = source.models.get(name.name, holder);
   const service = compose?.project === owner ? compose : undefined;
   const granted = grantedTo(service, source.view);
 
@@ -70,6 +71,7 @@ export function clientOf(holder: SocketHolder, source: AccessSource): DockerClie
       hostName: containerHostName(name, container ?? {}),
       networks: container?.networks.map((network) => network.name) ?? [],
       isConfined: isConfined(holder.content),
+      ...(folder && { isOfFolder: true }),
     },
     ...(scopeOf(holder) === "project" && { project: owner ?? "" }),
     ...(fleet.global && { machine: holder.machine }),
@@ -95,13 +97,15 @@ export function clientOn(
 }
 
 /** The facts that decide who sees a container. */
-type Visibility = Pick<Entry, "owner" | "machine" | "isInCopy">;
+type Visibility = Pick<Entry, "owner" | "machine" | "isInCopy" | "isOfFolder">;
 
 /**
  * Tells whether a container exists for a client. A copy exists only for itself: a proxy derives
  * routes from labels, variables and even the service's name, and the copy has production's.
  */
-function sees(client: DockerClient, { owner, machine, isInCopy }: Visibility): boolean {
+function sees(client: DockerClient, { owner, machine, isInCopy, isOfFolder }: Visibility): boolean {
+  // A limited credential has no right to a folder, even if that has the name of its project.
+  if (isOfFolder && client.container?.isConfined) return false;
   if (client.machine !== undefined && client.machine !== machine) return false;
   return client.project === undefined ? !isInCopy : client.project === owner;
 }
@@ -111,11 +115,16 @@ export function seesUnit(client: DockerClient, unit: string, source: AccessSourc
   const { view, models } = source;
   const stored = view.units.get(unit)?.value;
   if (stored === undefined) return false;
-  const { model, compose, oneOff } = models.get(unit, stored);
+  const { model, compose, folder, oneOff } = models.get(unit, stored);
   if (model?.container === undefined || (compose ?? oneOff) === undefined) return false;
   const machine = model.fleet.global ? client.machine : view.schedule.get(unit)?.value.machine;
   const owner = ownerOf(unit, stored, source);
-  return sees(client, { owner, machine, isInCopy: isInCopy(stored.content) });
+  return sees(client, {
+    owner,
+    machine,
+    isInCopy: isInCopy(stored.content),
+    isOfFolder: folder !== undefined,
+  });
 }
 
 /**

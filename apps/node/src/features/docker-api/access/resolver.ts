@@ -7,6 +7,7 @@ import {
   requireUpdatedMachines,
 } from "../../../state/capabilities/require-updated.js";
 import type { MachineRecord } from "../../../state/records.js";
+import { isFromCompose } from "../../../state/units/unit-models.js";
 import type { UnitResolver } from "../../../state/units/unit-resolver.js";
 import type { FeatureContext } from "../../feature.js";
 import { settingOf } from "../records.js";
@@ -75,7 +76,7 @@ export async function choosePin(
   if (deployed !== undefined) return pinOf(deployed);
   if (isStored) return undefined;
   requireUpdated(options.view, `choose a Docker socket for ${model.name.name}`);
-  return askMachines(model, options);
+  return askMachines(candidate, options);
 }
 
 /** Refuses while a manager is older than 0.5.0, because it would drop the pin when it makes an instance. */
@@ -102,14 +103,19 @@ function deployedVersion(
 }
 
 /** A replica can move, so it has one side on all machines. A container of a global service cannot. */
-async function askMachines(model: UnitModel, options: ChoiceOptions): Promise<string | undefined> {
+async function askMachines(
+  { model, content }: ContainerFile,
+  options: ChoiceOptions,
+): Promise<string | undefined> {
   const { machineId } = model.fleet;
   const named = model.flotilla.machines ?? [];
   const machines = [...options.view.machines.values()]
     .map(({ value }) => value)
     .filter(({ id }) => id.startsWith(machineId ?? ""))
     .filter(({ name }) => named.length === 0 || named.includes(name));
-  const answers = await Promise.all(machines.map((machine) => runsDockerOn(machine, options)));
+  const answers = await Promise.all(
+    machines.map((machine) => runsDockerOn(machine, content, options)),
+  );
   const withDocker = machines.filter((_, index) => answers[index]).map(({ id }) => id);
   if (withDocker.length === 0) return EVERYWHERE;
   const isMixed = model.fleet.global && withDocker.length < machines.length;
@@ -118,6 +124,7 @@ async function askMachines(model: UnitModel, options: ChoiceOptions): Promise<st
 
 async function runsDockerOn(
   { id, name }: MachineRecord,
+  content: string,
   { peers, machineId, runsDocker }: ChoiceOptions,
 ): Promise<boolean> {
   if (id === machineId) return runsDocker();
@@ -125,7 +132,9 @@ async function runsDockerOn(
     return JSON.parse(await readText(await peers.open(id, { route: ENGINE_ROUTE }))) === true;
   } catch (cause) {
     const message = `cannot tell whether Docker runs on ${name}: ${messageOf(cause)}`;
-    const hint = "try again, or set x-flotilla.docker-api to read, control or host";
+    const hint = isFromCompose(content)
+      ? "try again, or set x-flotilla.docker-api to read, control or host"
+      : "try again when that machine answers";
     throw new NodeError("machine-unreachable", message, { hint, cause });
   }
 }

@@ -50,7 +50,10 @@ const ALTERNATIVES: readonly Route<string>[] = [
     /^DELETE \/containers\/|^POST \/containers\/prune$/,
     "flotilla docker rm or flotilla compose down",
   ],
-  [/^POST \/containers\/.+\/(rename|update)$/, "flotilla compose up, with a changed Compose file"],
+  [
+    /^POST \/containers\/.+\/(rename|update)$/,
+    "flotilla compose up or flotilla deploy, with changed files",
+  ],
   [/^POST \/containers\/.+\/(un)?pause$/, "flotilla docker stop and flotilla docker start"],
   [/^POST \/containers\/.+\/wait$/, "flotilla compose wait"],
   [
@@ -58,13 +61,13 @@ const ALTERNATIVES: readonly Route<string>[] = [
     "flotilla docker logs or flotilla docker exec",
   ],
   [/ \/containers\/.+\/(archive|export|changes)$/, "flotilla docker cp"],
-  [/^POST \/images\/create$/, "flotilla docker pull, or x-flotilla.auto-update for updates"],
+  [/^POST \/images\/create$/, "flotilla docker pull, or automatic updates"],
   [/^POST \/(build|session|grpc)/, "flotilla docker build"],
   [/^POST \/auth$/, "flotilla docker login"],
   [/ \/(images|commit|distribution)/, "flotilla image"],
   [/^GET \/system\/df$/, "flotilla docker system df"],
   [/ \/volumes/, "flotilla docker volume"],
-  [/ \/networks/, "flotilla docker network, or the networks of a Compose file"],
+  [/ \/networks/, "flotilla docker network, or the networks of the project's files"],
 ];
 
 const SWARM = / \/(swarm|nodes|services|tasks|secrets|configs)(\/|$)/;
@@ -90,10 +93,11 @@ export function endpointFor(request: string, client: DockerClient): [Endpoint, s
   if (SWARM.test(request)) throw new DockerError(503, "This node is not a swarm manager.");
   const [alternative] = match(ALTERNATIVES, request) ?? [];
   if (alternative === undefined) throw new DockerError(404, "page not found");
+  const ownDocker = ", or set x-flotilla.docker-api: host for the machine's own Docker";
   throw new Refusal({
     kind: "unsupported",
     message: `cannot ${request}: Flotilla's Docker socket does not offer it`,
-    hint: `use ${alternative}, or set x-flotilla.docker-api: host for the machine's own Docker`,
+    hint: `use ${alternative}${client.container?.isOfFolder ? "" : ownDocker}`,
   });
 }
 
@@ -101,5 +105,8 @@ function controlHint({ container }: DockerClient): string {
   if (container?.service === undefined) return "mount the socket without :ro";
   const { project, service } = container.service;
   const command = `flotilla docker socket ${project}/${service} --grant control`;
-  return `set x-flotilla.docker-api: control on its service, or run as an admin: ${command}`;
+  const edit = container.isOfFolder
+    ? "mount the socket without :ro"
+    : "set x-flotilla.docker-api: control on its service";
+  return `${edit}, or run as an admin: ${command}`;
 }

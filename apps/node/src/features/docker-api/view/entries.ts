@@ -30,6 +30,7 @@ export interface Entry {
   readonly owner: string | undefined;
   readonly isConfined: boolean;
   readonly isInCopy: boolean;
+  readonly isOfFolder: boolean;
   readonly hostName: string;
   readonly hasTerminal: boolean;
   /** Milliseconds since the epoch. */
@@ -115,6 +116,7 @@ function entryOf(
     owner: ownerOf(name, file, source),
     isConfined: isConfined(file.content),
     isInCopy: isInCopy(file.content),
+    isOfFolder: listed.unit.folder !== undefined,
     hostName: containerHostName(model.name, model.container),
     createdAt: times?.loadedAt ?? state?.changedAt ?? finishedAt ?? earlier?.createdAt ?? 0,
   };

@@ -1,4 +1,4 @@
-import type { Pins } from "@flotilla/client";
+import { composeServiceOf, type Pins } from "@flotilla/client";
 import {
   attachmentOf,
   type ContainerNetwork,
@@ -68,7 +68,7 @@ function refuse(
   problem: Problem | undefined,
 ): void {
   if (problem === undefined) return;
-  const { compose } = parseUnit(name, content);
+  const compose = composeServiceOf(parseUnit(name, content));
   const subject = compose ? `service ${compose.service}` : name;
   throw new NodeError(code, `${subject}: ${problem[0]}`, { hint: problem[1] });
 }
