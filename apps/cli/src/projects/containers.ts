@@ -3,10 +3,10 @@ import {
   type Client,
   containerName,
   oneOffOf,
-  runStatus,
   type UnitInfo,
   type UnitStateInfo,
 } from "@flotilla/client";
+import { runStatus } from "@flotilla/client/status";
 import {
   type DeployedService,
   deployedServices,

@@ -97,6 +97,11 @@ it.runIf(hasRelease && canRunNetworkCluster)(
       return true;
     });
 
+    await waitFor("a lasting address for an adopted container", async () => {
+      const { services } = await cluster.api.network();
+      return services.find(({ name }) => name === "unit:localapp.service")?.backends.length === 1;
+    });
+
     expect(await deployAll("flotilla")).toEqual(printed);
     expect(await deployed()).toEqual(before);
   },

@@ -121,7 +121,9 @@ export async function top(invocation: Invocation, names: readonly string[]): Pro
     ...oneOffsOf(targets, names),
   ];
   const rows: string[][] = [];
-  for (const container of containers.filter(hasProcess)) {
+  // Only a container's processes can be listed, and a folder also has other units.
+  const listed = containers.filter(({ unit, isOneOff }) => isOneOff || isServiceContainer(unit));
+  for (const container of listed.filter(hasProcess)) {
     const { service, unit } = container;
     for (const process of await api.containers.processes(unit.name, machineOf(container))) {
       rows.push([service, `${replicaOf(unit.name) ?? "-"}`, ...processCells(process)]);

@@ -9,7 +9,9 @@ const actions = (): Promise<typeof import("./actions.js")> => import("./actions.
 export function addProjects(program: Command, context: ContextOf): void {
   const project = program
     .command("project")
-    .description("list Compose projects, and grant them host names, ports and resources");
+    .description(
+      "list Compose projects and folders, and grant them host names, ports and resources",
+    );
   const named = (usage: string, description: string, verb: "show" | "create" | "remove"): Command =>
     withFormat(project.command(usage))
       .description(description)

@@ -258,3 +258,29 @@ it("derives CPU use from counters, and ignores one that started again", () => {
     { timeMs: 2_000, cpuPercent: 50, memoryBytes: 30 },
   ]);
 });
+
+it("shows a folder as one project, whose units keep their names", () => {
+  const names = ["site.target", "worker.service", "web@.service", "web@1.service", "web@2.service"];
+  const listed = names.map((name) => {
+    const compose = { project: "site", service: name.replace(".service", "") };
+    return unit(name, {
+      compose,
+      folder: "site",
+      ...(name.includes("@.") && { desired: "inactive" }),
+    });
+  });
+  const running = names.filter((name) => !name.includes("@.")).map((name) => state(name));
+  const units = joinUnits(listed, running);
+
+  expect(groupApplications(units)).toMatchObject([
+    { name: "site", kind: "project", condition: { label: "4/4 running" } },
+  ]);
+  expect(groupServices(units).map(({ main }) => main.name)).toEqual([
+    "site.target",
+    "web@.service",
+    "worker.service",
+  ]);
+  const known = new Map(listed.map((one) => [one.name, one]));
+  expect(qualified(displayName("web@1.service", known))).toBe("site/web@1");
+  expect(withDisplayNames("see worker.service", known)).toBe("see worker.service");
+});

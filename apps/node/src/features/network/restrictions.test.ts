@@ -88,3 +88,8 @@ it("lets no limited caller restrict the network of another project", () => {
   const content = withPins(`${value.content}\n`, { [CONFINED_PIN]: "yes" });
   expect(restrictionsOf([[name, { value: { content } }]])).toEqual({});
 });
+
+it("gives no project the restrictions of a folder's unit", () => {
+  const content = "[Container]\nImage=app\nNetwork=back:internal=true\n[X-Folder]\nName=site\n";
+  expect(restrictionsOf([["app.service", { value: { content } }]])).toEqual({});
+});

@@ -18,7 +18,13 @@ function unit(name: string, line = "", pins = {}) {
 const served = (name: string, line: string, more = {}) =>
   unit(name, line, { [`docker-api:${name}`]: "flotilla", ...more });
 
+function ofFolder(folder: string, name: string) {
+  const content = `[Container]\nImage=app\n[X-Folder]\nName=${folder}\n`;
+  return [`${name}.service`, { value: { content, hash: unitHash(content) } }] as const;
+}
+
 const units = new Map([
+  ofFolder("guest", "wiki"),
   unit("shop-web"),
   served("shop-reader", `${SOCKET}:ro`),
   served("shop-tool", SOCKET),
@@ -58,6 +64,10 @@ it("acts for a container under its name, and within its credential's project", a
   expect((await ask("guest-tool", "POST units/guest-tool.service/exec")).project).toBe("guest");
 });
 
+it("acts on a folder's container", async () => {
+  await expect(ask("shop-tool", "POST units/wiki.service/exec")).resolves.toBeDefined();
+});
+
 it("lets a container wait in the queue of a project that it may restart", async () => {
   for (const method of ["PUT", "DELETE"]) {
     await expect(ask("shop-tool", `${method} deployments/shop/1/turn`)).resolves.toBeDefined();
@@ -86,6 +96,7 @@ it.each([
   ["another file", "shop-tool", "PUT units/shop-web.service", { desired: "loaded", content: "" }],
   ["another machine's container", "shop-tool", "GET images", {}, "w2"],
   ["another project", "guest-tool", "GET units/shop-web.service/journal"],
+  ["a folder with the name of its project", "guest-tool", "GET units/wiki.service/journal"],
   ["a copy's source", "trial-tool", "POST units/shop-web.service/exec"],
   ["a copy", "shop-tool", "POST units/trial-tool.service/exec"],
 ])("refuses %s", async (_, ...request) => {
