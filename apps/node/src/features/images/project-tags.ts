@@ -10,13 +10,12 @@
  * - A user sets the tag outside any project, as with `flotilla image build -t`.
  */
 
-import { composeServiceOf } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { unitPrefix } from "@flotilla/internal/compose";
 import type { RequestOp } from "@flotilla/kv";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
-import { parseUnit } from "../../state/units/unit-models.js";
+import { isFromFolder, parseUnit } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { deleteOp, putOp } from "../../state/writes/registry.js";
 import { pinnedImages } from "./pins.js";
@@ -45,16 +44,14 @@ export function explicitValue(view: ClusterView, tag: string): TagValue | undefi
   return cached || project !== undefined ? explicit : { digest, revision: known.modRevision };
 }
 
-/**
- * Returns a project's own value of a tag. A Compose project of an earlier release has only its units' pins,
- * whereas a folder of one has followed the cluster's tags.
- */
+/** Returns a project's own value of a tag. A project of an earlier release has only its units' pins. */
 export function ownValue(view: ClusterView, project: string, tag: string): TagValue | undefined {
   const known = view.records.projectTag.get(`${project}/${tag}`);
   if (known !== undefined) return { digest: known.value.digest, revision: known.modRevision };
   for (const [name, { value }] of view.units) {
-    const digest = name.startsWith(unitPrefix(project)) && pinnedImages(value.content).get(tag);
-    if (digest && composeServiceOf(parseUnit(name, value.content))?.project === project) {
+    const mayBeOwn = name.startsWith(unitPrefix(project)) || isFromFolder(value.content);
+    const digest = mayBeOwn && pinnedImages(value.content).get(tag);
+    if (digest && parseUnit(name, value.content).compose?.project === project) {
       return { digest, revision: 0 };
     }
   }
