@@ -107,6 +107,22 @@ http { access_log off; ${temporary.join(" ")} server { listen 8080; ${locations.
     expect(await pidOf("front.service")).toBe(nginx);
   });
 
+  it("are listed if a path unit has started them, and docker stop says why it cannot", async () => {
+    const folder = writeFolder(join(cluster.root, "inbox"), {
+      "import.path": `[Path]\nPathExists=/proc\n${ENABLED}\n`,
+      "import.container": container("Exec=sleep 1000"),
+    });
+    await ok("start", folder);
+    onTestFinished(async () => {
+      await ok("destroy", folder);
+    });
+    await waitFor("the container", () => pidOf("import.service"));
+
+    expect(await ok("compose", "-p", "inbox", "ps")).toMatch(/^systemd-import\s+\w+\s+running/m);
+    const { stderr } = await cluster.machines[0].flotilla("docker", "stop", "systemd-import");
+    expect(stderr).toContain("another unit of the folder inbox has started it");
+  });
+
   describe.runIf(existsSync(TRAEFIK))("behind Traefik", () => {
     beforeAll(async () => {
       const flags = "--providers.docker.exposedbydefault=false --global.checknewversion=false";

@@ -53,7 +53,7 @@ export function refusalOf(
   if (action === "stop" && runsOnDemand && hasProcess(container)) {
     return {
       message: `cannot stop ${name}: another unit of the folder ${unit.folder} has started it`,
-      hint: `stop that unit, or run flotilla docker kill ${name}`,
+      hint: `stop that unit, and then run flotilla kill ${unit.name}`,
     };
   }
 

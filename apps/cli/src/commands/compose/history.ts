@@ -7,7 +7,10 @@ import { shortDigest } from "../../output/short-digest.js";
 import { bytes, shortTime } from "../../output/times.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 
-const COLUMNS: Columns<ProjectRevision> = {
+/** A revision, with those of its changed services that have lost their container. */
+type Row = ProjectRevision & { readonly removed: readonly string[] };
+
+const COLUMNS: Columns<Row> = {
   revision: ({ revision }) => `${revision}`,
   time: ({ at }) => shortTime(at),
   author: ({ author }) => printable(author ?? ""),
@@ -20,10 +23,12 @@ const COLUMNS: Columns<ProjectRevision> = {
     checkpoint
       ? `${bytes(checkpoint.sizeBytes)} at ${shortTime(checkpoint.at)}${checkpoint.problem ? " (cannot be restored)" : ""}`
       : "",
-  services: ({ services, changed }, full) => {
+  services: ({ services, changed, removed }, full) => {
     const shown = services.filter(({ service }) => full || changed.includes(service));
-    const removed = changed.filter((name) => !services.some(({ service }) => service === name));
-    const texts = [...shown.map(serviceText), ...removed.map((name) => `${name} removed`)];
+    const others = changed
+      .filter((name) => !services.some(({ service }) => service === name))
+      .map((name) => (removed.includes(name) ? `${name} removed` : name));
+    const texts = [...shown.map(serviceText), ...others];
     return printable(texts.join(", "));
   },
 };
@@ -35,7 +40,8 @@ export async function history(invocation: Invocation): Promise<void> {
   const revisions = await api.projects.revisions(project).catch(refuseOlderDaemon);
   const hasCheckpoints = revisions.some(({ checkpoint }) => checkpoint);
   const shown = Object.keys(COLUMNS).filter((name) => name !== "checkpoint" || hasCheckpoints);
-  await output.show(revisions, (all) => rowsText(all, COLUMNS, shown, output));
+  const rows = revisions.map((one, at) => ({ ...one, removed: removedBy(one, revisions[at - 1]) }));
+  await output.show(revisions, () => rowsText(rows, COLUMNS, shown, output));
   for (const { revision, checkpoint: { problem } = {} } of revisions) {
     if (problem) invocation.context.warn(printable(`warning: checkpoint ${revision}: ${problem}`));
   }
@@ -43,6 +49,12 @@ export async function history(invocation: Invocation): Promise<void> {
   // A manager of an early release has no deployments.
   const deployments = await api.deployments.list(project).catch(() => []);
   for (const line of refusalLines(revisions, deployments)) invocation.context.warn(printable(line));
+}
+
+/** A revision lists only containers, so a folder's timer or process may be absent without being removed. */
+function removedBy({ services }: ProjectRevision, previous: ProjectRevision | undefined): string[] {
+  const before = previous?.services.map(({ service }) => service) ?? [];
+  return before.filter((name) => !services.some(({ service }) => service === name));
 }
 
 /** Describes the refusals of the revisions, and of the recent deployments that have left none, as a restart. */

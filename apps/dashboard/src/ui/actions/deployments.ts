@@ -6,7 +6,7 @@ import type {
 } from "@flotilla/client";
 import { ApiError, call, callForLines } from "../api/http.js";
 import { count } from "../format.js";
-import { nameOf } from "../state/cluster.js";
+import { isFolder, nameOf } from "../state/cluster.js";
 import type { Unit } from "../state/model.js";
 import type { Action } from "./action.js";
 
@@ -59,13 +59,14 @@ export function projectRollback(
   { revision, services, checkpoint }: ProjectRevision,
 ): Action {
   const names = services.map(({ service }) => service).join(", ");
+  const content = isFolder(project) ? "units" : `${count(services.length, "service")} (${names})`;
   return {
     verb: "Restore",
     subject: `revision ${revision} of ${project}`,
     role: "deploy",
     isDisruptive: true,
     explanation:
-      `The project returns to this revision's ${count(services.length, "service")} (${names}) in ` +
+      `The project returns to this revision's ${content} in ` +
       "rolling updates, and other services are removed. The data in volumes is not rolled back." +
       (checkpoint
         ? ` To restore its checkpoint too, run flotilla compose -p ${project} rollback --data ${revision}.`

@@ -19,14 +19,17 @@ function causeOf({ cause, restores, withData }: ProjectRevision, project: string
 
 function Changes(props: {
   readonly revision: ProjectRevision;
+  readonly project: string;
   readonly only?: string | undefined;
 }) {
   const { changed, services } = props.revision;
+  // A revision lists only containers, and a folder has other units too.
+  const unlisted = isFolder(props.project) ? "" : "removed";
   return (props.only === undefined ? changed : [props.only]).map((name) => {
     const service = services.find((one) => one.service === name);
     return (
       <div key={name}>
-        <strong>{name}</strong> {service ? <ImageName name={service.image} /> : "removed"}{" "}
+        <strong>{name}</strong> {service ? <ImageName name={service.image} /> : unlisted}{" "}
         {service?.digest && <code>{shortDigest(service.digest)}</code>}{" "}
         {service?.replicas !== undefined && (
           <span class="muted">{count(service.replicas, "replica")}</span>
@@ -75,7 +78,7 @@ export function ProjectRevisions(props: {
               Time: ({ at }) => <Ago time={at} />,
               Author: ({ author }) => author ?? <span class="muted">unknown</span>,
               Cause: (one) => causeOf(one, project),
-              Changes: (one) => <Changes revision={one} only={service} />,
+              Changes: (one) => <Changes project={project} revision={one} only={service} />,
               ...(all.some(({ checkpoint }) => checkpoint) && {
                 Checkpoint: ({ checkpoint }: ProjectRevision) =>
                   checkpoint
