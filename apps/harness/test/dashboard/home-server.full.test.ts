@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CHROMIUM, launchBrowser, startDashboard } from "../../src/dashboard/browser.js";
 import { shellProject } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
+import { writeFolder } from "../folders/support.js";
 import { BUSYBOX, canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
 import { defectsOf, openPage, visit } from "./pages.js";
 
@@ -192,5 +193,34 @@ describe.runIf(canRun)("the dashboard of a home server", { timeout: 300_000 }, (
     expect(texts.units).toMatch(/media-client-1.*jellyfin/s);
     expect(texts.volumes).toMatch(/\/library\s+ready\s+Bind mount/);
     expect(texts.secrets).toMatch(/api_token\s+photos/);
+  });
+
+  it("shows a folder of units as a project, with its logs and actions", async () => {
+    const folder = writeFolder(join(cluster.root, "notes"), {
+      "editor.container": `[Container]\nImage=${BUSYBOX}\nExec=sleep 9999\nStopTimeout=1\n`,
+      "indexer.service": "[Service]\nExecStart=/bin/sh -c 'echo indexing; exec sleep 9999'\n",
+    });
+    const { code, stderr } = await cluster.machines[0].flotilla("start", folder);
+    expect(code, stderr).toBe(0);
+
+    const page = await openPage(browser, dashboard.url);
+    await page
+      .getByRole("table", { name: "Projects" })
+      .getByRole("link", { name: "notes" })
+      .click();
+    await page.getByText("Folder of units").waitFor();
+    await page
+      .getByRole("table", { name: "Services" })
+      .getByRole("link", { name: "indexer" })
+      .waitFor();
+    await visit(page, "projects/notes/logs");
+    await page.getByText("indexing").waitFor();
+
+    await page.getByRole("button", { name: "Stop" }).click();
+    await page.getByRole("dialog").getByRole("button", { name: "Stop" }).click();
+    await waitFor("the stop", async () => {
+      const units = (await cluster.api.units()).filter(({ folder }) => folder === "notes");
+      return units.every(({ desired }) => desired === "loaded");
+    });
   });
 });

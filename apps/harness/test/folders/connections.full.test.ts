@@ -121,6 +121,10 @@ http { access_log off; ${temporary.join(" ")} server { listen 8080; ${locations.
     expect(await ok("compose", "-p", "inbox", "ps")).toMatch(/^systemd-import\s+\w+\s+running/m);
     const { stderr } = await cluster.machines[0].flotilla("docker", "stop", "systemd-import");
     expect(stderr).toContain("another unit of the folder inbox has started it");
+
+    await ok("stop", "import.path");
+    await ok("compose", "-p", "inbox", "kill", "import");
+    await waitFor("its end", async () => (await pidOf("import.service")) === 0);
   });
 
   describe.runIf(existsSync(TRAEFIK))("behind Traefik", () => {

@@ -53,7 +53,7 @@ export function refusalOf(
   if (action === "stop" && runsOnDemand && hasProcess(container)) {
     return {
       message: `cannot stop ${name}: another unit of the folder ${unit.folder} has started it`,
-      hint: `stop that unit, and then run flotilla kill ${unit.name}`,
+      hint: `stop that unit, and then run flotilla compose -p ${unit.folder} kill ${service}`,
     };
   }
 
