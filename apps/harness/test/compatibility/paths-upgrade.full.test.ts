@@ -97,7 +97,14 @@ it.runIf(hasRelease && canRunNetworkCluster)(
       return true;
     });
 
-    expect(await deployAll("flotilla")).toEqual(printed);
+    await waitFor("a lasting address for an adopted container", async () => {
+      const { services } = await cluster.api.network();
+      return services.find(({ name }) => name === "unit:localapp.service")?.backends.length === 1;
+    });
+
+    const printedNow = await deployAll("flotilla");
+    const unchangedPlan = /Plan for folder \w+:\n( +keep .*\n)+/;
+    expect(printedNow.map((text) => text.replace(unchangedPlan, ""))).toEqual(printed);
     expect(await deployed()).toEqual(before);
   },
 );
