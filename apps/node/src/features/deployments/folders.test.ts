@@ -1,0 +1,90 @@
+import { withPodContainers } from "@flotilla/units";
+import { describe, expect, it } from "vitest";
+import { service, startWorld, TENANT } from "../../../test/support/deployment-world.js";
+import { folderUnit } from "../../../test/support/folder-units.js";
+import { planAdoption } from "../projects/adoption.js";
+
+const container = (name: string, lines = "", more = {}) =>
+  folderUnit(`${name}.service`, `[Container]\nImage=localhost/base\n${lines}`, more);
+const failing = (unit) => ({
+  ...unit,
+  content: unit.content.replace("V=1 ACT=serve", "V=2 ACT=fail"),
+});
+
+/** A pod with the container `web`, and `dump`, which does not start with it. */
+function site(more = {}) {
+  const containers = Object.entries({ web: "", dump: "StartWithPod=no" }).map(([name, line]) => ({
+    file: `${name}.container`,
+    content: container(name, `Pod=site.pod\n${line}`).content,
+  }));
+  const pod = folderUnit("site-pod.service", "[Pod]", more);
+  return { ...pod, content: withPodContainers(pod.content, containers) };
+}
+
+const launched = ({ view }) =>
+  [...view.desired].flatMap(([name, { value }]) => (value.state === "launched" ? name : [])).sort();
+
+describe("a folder's pod", () => {
+  const IDLE_DUMP = { onDemandMembers: ["dump"] };
+
+  it("starts, and stops again, a container that does not start with it", async () => {
+    const world = await startWorld();
+    await world.up([site()]);
+    expect(launched(world)).toEqual(["dump.service", "site-pod.service", "web.service"]);
+
+    expect((await world.up([site(IDLE_DUMP)])).phase).toBe("done");
+    expect(launched(world)).toEqual(["site-pod.service", "web.service"]);
+  });
+
+  it("stops once the folder no longer starts it", async () => {
+    const world = await startWorld();
+    await world.up([site(IDLE_DUMP)]);
+    expect((await world.up([site({ onDemand: true })])).phase).toBe("done");
+    expect(launched(world)).toEqual([]);
+  });
+
+  it.each(["rollback", "start", "restart"])(
+    "starts no container on demand in a %s",
+    async (action) => {
+      const world = await startWorld();
+      await world.up([site(IDLE_DUMP)]);
+      await world.up([site(IDLE_DUMP), container("other")]);
+      expect((await world.deploy({ action })).phase).toBe("done");
+      expect(launched(world)).not.toContain("dump.service");
+    },
+  );
+});
+
+it("restores a unit that has failed after it was stopped with a removed job", async () => {
+  const world = await startWorld();
+  const migrate = container("migrate", "[Service]\nType=oneshot", { onDemand: true });
+  await world.up([migrate, container("app", "[Unit]\nRequires=migrate.service")]);
+  const files = world.files();
+
+  const { failure } = await world.up([failing(container("app"))], { retire: ["migrate"] });
+  expect(failure.message).toMatch(/it was rolled back$/);
+  expect([world.files(), launched(world)]).toEqual([files, ["app.service"]]);
+});
+
+describe("the name of a folder", () => {
+  it("is closed to a Compose file, also of a limited caller, until it is destroyed", async () => {
+    const world = await startWorld();
+    await world.up([container("db")]);
+    const request = { action: "up", services: [service("web")] };
+    await expect(world.plan(request, TENANT)).rejects.toThrow("a folder of units has that name");
+
+    await world.deploy({ action: "down" });
+    expect((await world.deploy(request)).phase).toBe("done");
+    await expect(world.up([container("db")])).rejects.toThrow("a Compose project has that name");
+  });
+
+  it("gives a project of that name none of its units or volumes", async () => {
+    const world = await startWorld();
+    await world.writer.create(["shop"]);
+    const { unit, content } = container("db", "Volume=rows:/data");
+    await world.put("unit", unit, { content, hash: "0".repeat(40) });
+
+    expect(planAdoption(world).assignments).toEqual([]);
+    expect((await world.plan({ action: "down" })).services).toEqual([]);
+  });
+});
