@@ -1,5 +1,6 @@
 import type { DesiredState, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { UnplacedReasons } from "../engine/placement/unplaced-reasons.js";
+import { upMachinesWithout } from "../state/capabilities/queries.js";
 import { arrivalOf } from "../state/placement/arrivals.js";
 import { mayRunOn } from "../state/placement/may-run-on.js";
 import { isBeingReplaced } from "../state/rollouts/replacements.js";
@@ -7,7 +8,8 @@ import { hashOfLaunch, launchOf, timedRunOf } from "../state/runs/launch.js";
 import { recentCrashesOf } from "../state/runs/recent-crashes.js";
 import { holdsNothing, isCompletedJob, runOf, type UnitRun } from "../state/runs/run.js";
 import { delaysDrain } from "../state/runs/running-jobs.js";
-import type { UnitModels } from "../state/units/unit-models.js";
+import { podmanName } from "../state/units/podman-name.js";
+import type { ParsedUnit, UnitModels } from "../state/units/unit-models.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
 import { blockerOf } from "./awaited-units.js";
 
@@ -27,13 +29,20 @@ export class UnitReader {
     return [...this.#view.units.keys()].sort();
   }
 
+  /** While a machine runs 0.5.0, the CLI of 0.6.0 looks for a folder's units among those without `compose`. */
+  #listsFolders(): boolean {
+    return upMachinesWithout(this.#view, "path-treatments").length === 0;
+  }
+
   info(name: string): UnitInfo | undefined {
     const unit = this.#view.units.get(name)?.value;
     if (unit === undefined) return undefined;
     const parsed = this.#models.get(name, unit);
     const { model, compose, folder, oneOff, sites } = parsed;
     const containerName =
-      parsed.containerName ?? this.#view.records.keptIdentity.get(name)?.value.name;
+      parsed.containerName ??
+      this.#view.records.keptIdentity.get(name)?.value.name ??
+      quadletNameOf(parsed);
     const desired = this.#view.desired.get(name)?.value.state ?? "inactive";
     const target = this.#targetOf(name);
     const unplaced = desired === "inactive" ? undefined : this.#unplaced.reason(name);
@@ -64,7 +73,7 @@ export class UnitReader {
       run,
       ...(isCompletedJob(run) && { finished: true, finishedAt: run.at }),
       ...(run.type === "succeeded" && run.as === "container" && { exited: true }),
-      ...(compose && { compose }),
+      ...(compose && (!folder || this.#listsFolders()) && { compose }),
       ...(folder && { folder }),
       ...(containerName && { containerName }),
       ...(oneOff && { oneOff }),
@@ -175,6 +184,12 @@ export class UnitReader {
     const isNext = state.ended !== undefined && state.ended !== launchOf(this.#view, name);
     return state.launched && !isNext ? "launched" : "loaded";
   }
+}
+
+/** Returns the name that a folder's container would have under Podman. */
+function quadletNameOf({ folder, model }: ParsedUnit): string | undefined {
+  if (!folder || model?.container === undefined) return undefined;
+  return model.container.name ?? podmanName(model.name.name);
 }
 
 function compare(a: string, b: string): number {

@@ -6,25 +6,30 @@ import { call, ifNotFound } from "../../api/http.js";
 import { Ago, Badge, ImageName, Loaded } from "../../components/basics.js";
 import { Table } from "../../components/table.js";
 import { bytes, count, dateAndTime, shortDigest } from "../../format.js";
-import { hasRole } from "../../state/cluster.js";
+import { deployCommand, hasRole, isFolder } from "../../state/cluster.js";
 import { useQuery } from "../../state/use-query.js";
 import { RevisionChanges } from "./changes.js";
 
-function causeOf({ cause, restores, withData }: ProjectRevision): string {
+function causeOf({ cause, restores, withData }: ProjectRevision, project: string): string {
   if (restores !== undefined) return `Rollback to ${restores}${withData ? " with data" : ""}`;
+  if (isFolder(project) && cause === "found") return "Changed without a deployment";
+  if (isFolder(project)) return cause === "up" ? "deploy" : cause;
   return cause === "found" ? "Changed without Compose" : `compose ${cause}`;
 }
 
 function Changes(props: {
   readonly revision: ProjectRevision;
+  readonly project: string;
   readonly only?: string | undefined;
 }) {
   const { changed, services } = props.revision;
+  // A revision lists only containers, and a folder has other units too.
+  const unlisted = isFolder(props.project) ? "" : "removed";
   return (props.only === undefined ? changed : [props.only]).map((name) => {
     const service = services.find((one) => one.service === name);
     return (
       <div key={name}>
-        <strong>{name}</strong> {service ? <ImageName name={service.image} /> : "removed"}{" "}
+        <strong>{name}</strong> {service ? <ImageName name={service.image} /> : unlisted}{" "}
         {service?.digest && <code>{shortDigest(service.digest)}</code>}{" "}
         {service?.replicas !== undefined && (
           <span class="muted">{count(service.replicas, "replica")}</span>
@@ -55,7 +60,7 @@ export function ProjectRevisions(props: {
             keyOf={({ revision }) => revision}
             empty={
               <>
-                There are no revisions yet. <code>flotilla compose up</code> adds one.
+                There are no revisions yet. <code>{deployCommand(project)}</code> adds one.
               </>
             }
             columns={{
@@ -72,8 +77,8 @@ export function ProjectRevisions(props: {
               ),
               Time: ({ at }) => <Ago time={at} />,
               Author: ({ author }) => author ?? <span class="muted">unknown</span>,
-              Cause: causeOf,
-              Changes: (one) => <Changes revision={one} only={service} />,
+              Cause: (one) => causeOf(one, project),
+              Changes: (one) => <Changes project={project} revision={one} only={service} />,
               ...(all.some(({ checkpoint }) => checkpoint) && {
                 Checkpoint: ({ checkpoint }: ProjectRevision) =>
                   checkpoint
