@@ -2,7 +2,7 @@ import type { UnitModel } from "@flotilla/units";
 import { modelOf } from "../../state/placement/ties.js";
 import { isBatch, ONE_OFF_LABEL } from "../../state/runs/launch.js";
 import type { FeatureContext } from "../feature.js";
-import { DataMap } from "./map.js";
+import { resourceId } from "../projects/index.js";
 
 /** Tells whether a unit runs to completion. Restarting it would run its work twice. */
 export function isBatchOrOneOff(model: UnitModel): boolean {
@@ -18,10 +18,11 @@ export function runningJobs(
   { view, models }: Pick<FeatureContext, "view" | "models">,
   project: string,
 ): string[] {
-  const map = new DataMap({ view, models });
   return [...view.states].flatMap(([name, states]) => {
+    const file = view.units.get(name)?.value;
+    const owner = view.records.owner.get(resourceId({ kind: "unit", name }))?.value.project;
     const hasProcess =
-      map.projectOf(name) === project &&
+      (owner ?? (file && models.get(name, file).folder)) === project &&
       [...states.values()].some(({ value }) => value.sub === "start" || value.sub === "running");
     const model = hasProcess ? modelOf(name, view, models) : undefined;
     return model?.container !== undefined && isBatchOrOneOff(model) ? name : [];
