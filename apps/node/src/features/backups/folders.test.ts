@@ -5,6 +5,7 @@ import { parseUnit } from "../../state/units/unit-models.js";
 import { unitHash } from "../../state/writes/registry.js";
 import { DataMap, runningJobs } from "../data/index.js";
 import { tieFindings } from "../local-paths/findings.js";
+import { newProject } from "../projects/records.js";
 import { checkPolicies } from "../volumes/policy.js";
 import { listItems } from "./items.js";
 
@@ -13,12 +14,11 @@ const FOLDER = "[X-Folder]\nName=shop\n";
 const CAPABILITIES = ["backups", "data-map", "freezer", "system-directories"];
 
 /** The leader has adopted the folder `shop`, which no deployment has declared. */
-async function start(capabilities = CAPABILITIES) {
+async function start(capabilities = CAPABILITIES, isFolder = true) {
   const cluster = await startBackupState();
   const { put, view } = cluster;
   await put("machine", "m2", { ...view.machines.get("m2").value, capabilities });
-  const grants = { volumes: [], networks: [], secrets: [], configs: [], images: [], hosts: [] };
-  await put("project", "shop", { createdAt: 1, grants: { ...grants, ports: [] }, limits: {} });
+  await put("project", "shop", { ...newProject(1), isFolder });
   await put("owner", "volume/data", { project: "shop" });
   return {
     ...cluster,
@@ -60,6 +60,14 @@ describe("the containers of a folder", () => {
     await cluster.put("volume", "anon-1", { machine: "m2", machineName: "m2", id: ID });
     await cluster.put("volumeCopy", `anon-1@${ID}/m2`, owner);
     expect(listItems(cluster)).toMatchObject([{ project: "shop", method: "freeze" }]);
+  });
+
+  it("give a Compose project of the same name none of their data", async () => {
+    const cluster = await start(CAPABILITIES, false);
+    await cluster.container("db", "Volume=/srv/shop:/files");
+    await cluster.put("volume", "anon-1", { machine: "m2", machineName: "m2", id: ID });
+    await cluster.put("volumeCopy", `anon-1@${ID}/m2`, { unit: "db.service", destination: "/db" });
+    expect(listItems(cluster).map(({ project }) => project)).toEqual([undefined, undefined]);
   });
 
   it("keep a backup waiting while they run as a job, unlike a process", async () => {

@@ -161,7 +161,10 @@ export class DataMap {
     const { view, models } = this.#known;
     const file = view.units.get(unit)?.value;
     const owner = view.records.owner.get(resourceId({ kind: "unit", name: unit }))?.value.project;
-    return owner ?? (file && models.get(unit, file).compose?.project);
+    const { compose, folder } = (file && models.get(unit, file)) ?? {};
+    // A Compose project gets none of the data of a folder with its name.
+    const namesake = folder && view.records.project.get(folder)?.value;
+    return namesake && !namesake.isFolder ? owner : (owner ?? compose?.project);
   }
 
   /** Tells whether a unit has a mount that overlaps any of the data, and that `counts`. */

@@ -170,7 +170,7 @@ export async function restoreSnapshots(
     const { earlier, missing } = await replaceAll(director, steps, request, operation);
     await view.refresh();
     for (const { project, service } of jobsOn(director, steps)) {
-      const isFolder = isFolderProject(project, { ...director, ownership: projects.ownership });
+      const isFolder = isFolderProject(project, projects);
       const next = isFolder ? `deploy of folder ${project}` : `up of project ${project}`;
       const text = `the restored data may lack the work of job ${service}; the next ${next} runs it again`;
       await report({ type: "warning", text });

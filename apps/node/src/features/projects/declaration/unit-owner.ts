@@ -6,5 +6,7 @@ export function ownerOfUnit(
   { view, models, ownership }: StateSource,
 ): string | undefined {
   const file = view.units.get(unit)?.value;
-  return ownership.ownerOf("unit", unit) ?? (file && models.get(unit, file).folder);
+  const folder = file && models.get(unit, file).folder;
+  if (folder !== undefined && ownership.takesFolder(folder)) return folder;
+  return ownership.ownerOf("unit", unit);
 }
