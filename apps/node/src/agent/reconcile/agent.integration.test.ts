@@ -336,3 +336,26 @@ it("starts a path unit only once the service that it triggers has its new file",
   release();
   await expect.poll(active, { timeout: 10_000 }).toContain("index.path");
 });
+
+it("resumes a paused unit only after the pause of a unit that it requires", async () => {
+  let withdraw: () => void;
+  const withdrawal = new Promise<void>((resolve) => (withdraw = resolve));
+  const beforeStop = async (name: string) => (name === "cache.service" ? withdrawal : undefined);
+  const units = {
+    "db.service": "",
+    "cache.service": "[Unit]\nRequires=db.service",
+    "web.service": "[Unit]\nRequires=cache.service",
+  };
+  const { put, active, pid } = await startMachine(units, { beforeStop });
+  await expect.poll(active, { timeout: 10_000 }).toHaveLength(3);
+  const earlier = pid("db.service");
+  await put("db.service", "[Unit]\nDescription=edited");
+  await expect.poll(() => pid("db.service") || earlier, { timeout: 10_000 }).not.toBe(earlier);
+
+  await put("other.service", "");
+  await expect.poll(active, { timeout: 10_000 }).toContain("other.service");
+  expect(active()).not.toContain("web.service");
+
+  withdraw();
+  await expect.poll(active, { timeout: 10_000 }).toHaveLength(4);
+});

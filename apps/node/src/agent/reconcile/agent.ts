@@ -232,6 +232,14 @@ export class Agent implements AsyncDisposable {
     return names.size === 0 ? names : withStarters(names, this.#modelsHere());
   }
 
+  /** Returns the units whose start a pause in progress would cancel, because they stop with that unit. */
+  #behindPauses(): ReadonlySet<string> {
+    if (![...this.#workers.values()].some(({ isPausing }) => isPausing)) return new Set();
+    return this.#withDependents({
+      isFirst: ({ name }) => this.#workers.get(name.name)?.isPausing === true,
+    });
+  }
+
   async #reconcile(): Promise<void> {
     const { view, presence } = this.#options;
     const lease = presence.lease;
@@ -261,6 +269,7 @@ export class Agent implements AsyncDisposable {
     if (!this.#mayAct(lease)) return;
     // A start that a socket, a path or a target asks for would be lost with the earlier file.
     const unclaimed = this.#unclaimed(replaced.filter(lacksFile));
+    const behindPauses = this.#behindPauses();
     const knowsHost = this.#refreshHostUnits(targets);
     const loads = this.#loads + (this.#options.hostUnits?.activations ?? 0);
     let isWaiting = false;
@@ -269,8 +278,8 @@ export class Agent implements AsyncDisposable {
       this.#retries.review(name, worker, target);
       const isUnknown = worker.loaded?.launch === undefined && unclaimed.has(name);
       if (!knowsHost && startsNext(worker, target)) continue;
-      const waits =
-        paused.has(name) || isUnknown || this.#waits.awaitsOthers(name, worker, targets);
+      const isPaused = paused.has(name) || (behindPauses.has(name) && startsNext(worker, target));
+      const waits = isPaused || isUnknown || this.#waits.awaitsOthers(name, worker, targets);
       if (!waits) worker.launch(target, loads + this.#waits.neededElsewhere(name, worker));
       // A claim depends on no other unit, and wakes the agent itself.
       isWaiting ||= !isUnknown && startsNext(worker, target);

@@ -112,6 +112,11 @@ export class UnitWorker {
     return { hash, launch: this.#launched, started: this.#started, startedAt: this.#startedAt };
   }
 
+  /** Whether the unit is stopping in order to start again. */
+  get isPausing(): boolean {
+    return this.#pausing;
+  }
+
   /** Whether the unit is being paused or unloaded. */
   get isLeaving(): boolean {
     return this.#pausing || this.#unloading;

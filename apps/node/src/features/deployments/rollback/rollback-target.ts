@@ -24,6 +24,7 @@ import { isDown, type ProjectState } from "../plan/project-state.js";
 import type { RestoredService } from "../plan/wanted.js";
 import type { ChosenRevision } from "./choose-revision.js";
 import { declaredService } from "./declared-service.js";
+import { editedMountWarnings } from "./edited-mounts.js";
 import { refuseMissing } from "./missing-parts.js";
 import { withPresentInstances } from "./scaled-instances.js";
 import {
@@ -72,6 +73,7 @@ export function rollbackTarget(
   const changed = differing.filter((service) => !skipped.includes(service));
   const notRestored = differing.filter((service) => skipped.includes(service));
   const warnings = scope.isUnattended ? [] : deviationWarnings(revision, notRestored);
+  warnings.push(...editedMountWarnings(groups, deployed));
   if (changed.length === 0 && revision.ifUnchanged) warnings.push(revision.ifUnchanged);
 
   const selected = spec.services.filter(({ service }) => !unselected.includes(service));
