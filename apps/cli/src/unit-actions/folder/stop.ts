@@ -51,7 +51,7 @@ export async function destroyFolder(
   // Imported lazily, because it loads the Compose converter.
   const { deploy, submitInTurn } = await import("../../projects/deployment/submit.js");
   const submit = options.block ? deploy : submitInTurn;
-  await submit(muted(context), project, { action: "down" });
+  await submit(muted(context), project, { action: "down", folder: true });
   await reportRemovals(context, names, options);
 }
 

@@ -73,9 +73,40 @@ describe("the name of a folder", () => {
     const request = { action: "up", services: [service("web")] };
     await expect(world.plan(request, TENANT)).rejects.toThrow("a folder of units has that name");
 
-    await world.deploy({ action: "down" });
+    await world.deploy({ action: "down", folder: true });
     expect((await world.deploy(request)).phase).toBe("done");
     await expect(world.up([container("db")])).rejects.toThrow("a Compose project has that name");
+  });
+
+  it.each([
+    { action: "down" },
+    { action: "down", scope: {} },
+    { action: "stop", scope: { active: ["db"] } },
+    { action: "rm", scope: { active: ["db"] } },
+  ])("does not let a Compose project's %j reach it", async (request) => {
+    const world = await startWorld();
+    await world.up([container("db")]);
+    await expect(world.deploy(request)).rejects.toThrow("shop is a folder of units");
+    expect(launched(world)).toEqual(["db.service"]);
+  });
+
+  it("stays the folder's if something else creates the project before its adoption", async () => {
+    const world = await startWorld();
+    const { unit, content } = container("db");
+    await world.put("unit", unit, { content, hash: "0".repeat(40) });
+    await world.writer.create(["shop"]);
+    expect(world.ownership.project("shop").isFolder).toBe(true);
+  });
+
+  it("gets the volume of a folder that was destroyed", async () => {
+    const world = await startWorld();
+    await world.writer.create(["before"], undefined, ["before"]);
+    await world.writer.assign([{ project: "before", kind: "volume", name: "rows" }]);
+    const { unit, content } = container("db", "Volume=rows:/data");
+    await world.put("unit", unit, { content, hash: "0".repeat(40) });
+
+    const { assignments } = planAdoption(world);
+    expect(assignments).toEqual([{ project: "shop", kind: "volume", name: "rows" }]);
   });
 
   it("gives a project of that name none of its units or volumes", async () => {

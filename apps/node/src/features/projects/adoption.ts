@@ -70,8 +70,6 @@ export function planAdoption(
   adoptsFolders = true,
 ): {
   readonly projects: readonly string[];
-  /** The names that only a folder has. */
-  readonly folders: readonly string[];
   readonly assignments: readonly Assignment[];
 } {
   const { view, ownership } = source;
@@ -88,11 +86,14 @@ export function planAdoption(
     if (ownership.project(project)?.external?.includes(resourceId({ kind, name }))) return;
     assignments.push({ project, kind, name });
   };
+  const isDestroyedFolder = (project: string): boolean =>
+    ownership.project(project)?.isFolder === true && !folders.has(project);
   for (const { kind, name, users, trusted } of usage.values()) {
     const owner = ownership.ownerOf(kind, name);
     const [only = ""] = users.size === 1 ? users : [];
     if (folders.has(only)) {
-      if (kind === "volume" && owner === undefined && known.includes(only)) adopt(only, kind, name);
+      const isFree = owner === undefined || isDestroyedFolder(owner);
+      if (kind === "volume" && isFree && known.includes(only)) adopt(only, kind, name);
     } else if (kind === "unit") {
       if (owner === only || !isProjectName(only) || !inNamespace(only, kind, name)) continue;
       assignments.push({ project: only, kind, name, isNew: owner !== undefined });
@@ -110,11 +111,11 @@ export function planAdoption(
     adopt(project, kind, name);
   }
   const missing = known.filter((name) => !view.records.project.has(name));
-  return { projects: missing, folders: [...folders], assignments };
+  return { projects: missing, assignments };
 }
 
 /** Returns the names of the deployed folders, except those that a Compose project has too. */
-function foldersOf({ view, models }: AdoptionSource): Set<string> {
+export function foldersOf({ view, models }: AdoptionSource): Set<string> {
   const files = [...view.units].map(([name, { value }]) => models.get(name, value));
   const taken = new Set(files.map(({ compose, folder }) => (folder ? "" : compose?.project)));
   return new Set(files.flatMap(({ folder }) => (folder && !taken.has(folder) ? folder : [])));

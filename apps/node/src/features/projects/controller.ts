@@ -49,8 +49,8 @@ export class ProjectController implements Controller {
     if (version !== this.#adopted.version || adoptsFolders !== this.#adopted.adoptsFolders) {
       const wait = this.#adopted.at + ADOPTION_MS - now();
       if (wait > 0) return wait;
-      const { projects, folders, assignments } = planAdoption(this.#options, adoptsFolders);
-      await writer.create(projects, leadership, folders);
+      const { projects, assignments } = planAdoption(this.#options, adoptsFolders);
+      await writer.create(projects, leadership);
       await writer.assign(assignments, leadership);
       this.#adopted = { version, adoptsFolders, at: now() };
     }

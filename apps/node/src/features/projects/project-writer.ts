@@ -9,7 +9,13 @@ import { deleteOp, isThere, putOp, unchanged } from "../../state/writes/registry
 import { REQUEST_BYTES } from "../../store/node-store.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import type { FeatureContext } from "../feature.js";
-import { type AdoptionSource, type Assignment, generatedFor, usageByResource } from "./adoption.js";
+import {
+  type AdoptionSource,
+  type Assignment,
+  foldersOf,
+  generatedFor,
+  usageByResource,
+} from "./adoption.js";
 import { checkDefinitions } from "./conflicts.js";
 import { withIdentities } from "./grant-identity.js";
 import { coversHost, readHost, withGrants } from "./grants.js";
@@ -47,14 +53,15 @@ export class ProjectWriter {
     this.#options = options;
   }
 
-  /** Creates those projects that do not exist. Those among `folders` are for the folders of their names. */
+  /** Creates those projects that do not exist. One is a folder's if that is deployed, or among `newFolders`. */
   create(
     names: readonly string[],
     leadership?: number,
-    folders: readonly string[] = [],
+    newFolders: readonly string[] = [],
   ): Promise<void> {
     const { keys, view } = this.#options;
     const missing = names.filter((name) => !view.records.project.has(name));
+    const folders = missing.length > 0 ? [...foldersOf(this.#options), ...newFolders] : [];
     const writes = missing.map((name) => {
       // Only a project that the controller finds running may adopt what already has its name.
       const earlier = leadership === undefined ? generatedFor(view, name).map(resourceId) : [];

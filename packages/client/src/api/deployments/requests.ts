@@ -246,6 +246,8 @@ export interface DownRequest extends ServiceSelection {
   readonly images?: "local" | "all";
   /** Also delete the project's keys in the store. */
   readonly keys?: boolean;
+  /** Confirms that the project is a folder of units. Otherwise its removal is refused. */
+  readonly folder?: boolean;
 }
 
 /** Removes stopped containers. The plan warns of those that are kept because others need them. */

@@ -19,7 +19,7 @@ import { withDefaultSelection } from "./default-selection.js";
 import { handlerOf } from "./handlers/index.js";
 import { withTagsLookedUp } from "./look-up-tags.js";
 import type { DeployerOptions, Parts } from "./parts.js";
-import { isOfFolder } from "./project-kind.js";
+import { isOfFolder, refuseComposeCommand } from "./project-kind.js";
 import { stagedDigests } from "./staged-images.js";
 import { handOver, refuseEnded } from "./steps.js";
 
@@ -289,6 +289,7 @@ export class Deployer {
     staged: TagDigests = {},
   ): Promise<Planned> {
     await this.#parts.view.refresh();
+    refuseComposeCommand(project, request, this.#parts);
     const given =
       request.action === "update"
         ? updateAsUp(project, request, caller, this.#parts)

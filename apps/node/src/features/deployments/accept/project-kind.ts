@@ -2,6 +2,7 @@
 import type { UpRequest } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
+import type { Submission } from "../plan/request.js";
 import type { Parts } from "./parts.js";
 
 type Files = Pick<UpRequest, "services">;
@@ -26,6 +27,24 @@ export function refuseOtherKind(
   } else if (reader.units(project).some(({ folder }) => folder !== undefined)) {
     throw refusal("a folder of units", "choose another project name with -p");
   }
+}
+
+/** Throws NodeError if a command that may be meant for a Compose project would stop or remove a folder's units. */
+export function refuseComposeCommand(
+  project: string,
+  request: Submission["request"],
+  { reader }: Pick<Parts, "reader">,
+): void {
+  const hasComposeFile = "scope" in request && request.scope?.active !== undefined;
+  const isRefused = request.action === "down" ? !request.folder : hasComposeFile;
+  if (!isRefused || !reader.units(project).some(({ folder }) => folder !== undefined)) return;
+  throw new NodeError(
+    "project-conflict",
+    `${project} is a folder of units, not a Compose project`,
+    {
+      hint: `name another project with -p; to stop or remove the folder, give its path to flotilla stop or destroy`,
+    },
+  );
 }
 
 /** Makes the project of a destroyed folder an ordinary one, if a Compose file is deployed to it. */

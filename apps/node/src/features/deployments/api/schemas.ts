@@ -203,6 +203,7 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     stopTimeoutMs,
     volumes: optional(names),
     keys: flag,
+    folder: flag,
   }),
   v.strictObject({
     action: v.literal("rm"),

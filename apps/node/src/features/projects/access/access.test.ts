@@ -27,7 +27,7 @@ const OTHER = "a unit outside the project";
 const CONCEALED = `shop-web@1.service, ${OTHER}, ${OTHER} and ${OTHER}`;
 
 /** Serves the routes to a caller that is limited to the project shop. */
-async function limitedClient(router: Router, hasGate = true) {
+async function limitedClient(router: Router, { hasGate = true, isFolder = false } = {}) {
   const keys = registryKeys("/flotilla/", FEATURE_KINDS);
   const member = await startStore();
   onTestFinished(() => member.stop());
@@ -43,6 +43,7 @@ async function limitedClient(router: Router, hasGate = true) {
   const ownership = new Ownership(parts);
   const confinement = new Confinement({ ...parts, ownership });
   const writer = new ProjectWriter({ ...parts, ownership });
+  if (isFolder) await writer.create(["shop"], undefined, ["shop"]);
   if (hasGate) router.limit(projectGate({ ...parts, ownership, confinement, writer }));
   const api = await serve(router, { authenticator: { check: () => CALLER } });
   return createClient({ endpoints: [api.url] });
@@ -52,7 +53,16 @@ it("refuses a limited caller on a router without rules", async () => {
   const router = new Router().on("GET /flotilla/v1/units", (call) =>
     sendJson(call.response, 200, []),
   );
-  const client = await limitedClient(router, false);
+  const client = await limitedClient(router, { hasGate: false });
+  await expect(client.units()).rejects.toMatchObject({ status: 403 });
+});
+
+it("refuses a limited caller whose project's name belongs to a folder", async () => {
+  const router = new Router().on("GET /flotilla/v1/units", (call) =>
+    sendJson(call.response, 200, []),
+  );
+  expect(await (await limitedClient(router)).units()).toEqual([]);
+  const client = await limitedClient(router, { isFolder: true });
   await expect(client.units()).rejects.toMatchObject({ status: 403 });
 });
 

@@ -24,6 +24,8 @@ export function projectGate(options: GateOptions): ProjectGate {
     // A CI job may build an image or store a secret before its first `compose up`.
     const isChange = caller.role === "deploy" && /^(PUT|POST)/.test(route);
     if (isChange && !ownership.project(project)) await options.writer.create([project]);
+    // A folder is an admin's, and may have got the name after the credential was issued.
+    if (ownership.project(project)?.isFolder) throw limitedRefusal(caller, "a folder of units");
     const scope = new Scope(project, options);
     await rule.check?.({ ...call, scope, view, models, ownership, confinement });
     // An error may repeat the names that the caller has sent.
