@@ -42,11 +42,13 @@ export function folderCluster({ isLocal = false } = {}) {
   }
 
   /** Returns the names of the units that it has changed. A refusal has the whole printed text. */
-  async function deploy(directory: string): Promise<string[]> {
+  async function deploy(directory: string, replace = true): Promise<string[]> {
     printed.length = 0;
-    const { units, provide } = await prepareFolder(context, directory).catch((error) => {
-      throw new Error(errorText(error));
-    });
+    const { units, provide } = await prepareFolder(context, directory, { replace }).catch(
+      (error) => {
+        throw new Error(errorText(error));
+      },
+    );
     using _files = await provide();
     destroy(directory);
     for (const { name, content, desired } of units) {

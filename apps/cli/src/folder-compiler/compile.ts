@@ -48,6 +48,7 @@ export function compile(tree: Tree, { isStrict }: CompileOptions): Folder {
     mounts,
     variables,
     unread: tree.unread,
+    unsearched: tree.unsearched,
     files: [...sources.usedFiles],
     diagnostics,
   };

@@ -26,6 +26,8 @@ export interface Folder {
   readonly files: readonly string[];
   /** The subdirectories that are not read, because others can write to them. */
   readonly unread: readonly string[];
+  /** The directories that may hide more units, because they were not searched to the end. */
+  readonly unsearched: readonly string[];
   readonly diagnostics: readonly Diagnostic[];
 }
 

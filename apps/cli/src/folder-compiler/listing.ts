@@ -1,4 +1,4 @@
-import { readdirSync, statSync } from "node:fs";
+import { accessSync, constants, readdirSync, statSync } from "node:fs";
 import { basename, extname, join, resolve } from "node:path";
 import { QUADLET_TYPES, UNIT_TYPES } from "@flotilla/units";
 import { readUnitText } from "../unit-files/unit-file-limit.js";
@@ -8,6 +8,15 @@ const TYPES: ReadonlySet<string> = new Set([...UNIT_TYPES, ...QUADLET_TYPES]);
 export function isDirectory(path: string): boolean {
   try {
     return statSync(path).isDirectory();
+  } catch {
+    return false;
+  }
+}
+
+export function canList(directory: string): boolean {
+  try {
+    accessSync(directory, constants.R_OK | constants.X_OK);
+    return true;
   } catch {
     return false;
   }

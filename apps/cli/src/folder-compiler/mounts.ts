@@ -26,7 +26,7 @@ export interface PathMount {
 }
 
 /** A line of either key, in the terms of Volume=. */
-interface MountLine {
+export interface MountLine {
   readonly source: string;
   readonly target: string;
   readonly options: readonly string[];
@@ -37,8 +37,7 @@ const OWNER_KEYS = ["User", "Group", "UID", "GID"];
 
 /** Rewrites the mounts of a container or pod, and returns those of paths. */
 export function readMounts(draft: Draft, section: string, sources: Sources): PathMount[] {
-  const lines = [...draft.lines(section, "Volume"), ...draft.lines(section, "Mount")];
-  return lines.flatMap((line) => {
+  return mountLines(draft, section).flatMap((line) => {
     const written = parseMount(line);
     if (written === undefined) return [];
 
@@ -68,13 +67,17 @@ export function readMounts(draft: Draft, section: string, sources: Sources): Pat
   });
 }
 
+export function mountLines(draft: Draft, section: string): Line[] {
+  return [...draft.lines(section, "Volume"), ...draft.lines(section, "Mount")];
+}
+
 /** Returns a stand-in for a local path, with which its line can be checked before it is replaced. */
 export function checkablePath(path: string): string {
   return posix.resolve("/", path.replaceAll(/[^\w./@+-]/g, "_"));
 }
 
 /** Returns undefined for an anonymous volume, or for a Mount= with quotes or several mounts. */
-function parseMount({ key, value }: Line): MountLine | undefined {
+export function parseMount({ key, value }: Line): MountLine | undefined {
   if (key === "Volume") {
     const [source, target, options] = unquoted(value).split(":");
     return source && target ? { source, target, options: options?.split(",") ?? [] } : undefined;

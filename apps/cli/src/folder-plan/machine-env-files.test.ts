@@ -18,7 +18,12 @@ async function running(file: string, textOf: (path: string) => string, isLocal =
     const time = new Date(cluster.state.startedAt + 1000);
     utimesSync(path, time, time);
   };
-  return { ...cluster, path, edit, redeploy: () => cluster.deploy(directory) };
+  return {
+    ...cluster,
+    path,
+    edit,
+    redeploy: (replace = true) => cluster.deploy(directory, replace),
+  };
 }
 
 it.each([
@@ -35,6 +40,14 @@ it.each([
     expect(await redeploy()).toEqual(["a.service"]);
     state.startedAt += HOUR_MS;
   }
+});
+
+it("only names an edit in a start, which replaces nothing", async () => {
+  const textOf = (path) => container(`EnvironmentFile=${path}`);
+  const { redeploy, edit, output } = await running("a.container", textOf);
+  edit();
+  expect(await redeploy(false)).toEqual([]);
+  expect(output()).toMatch(/was edited after a.service started\n.*flotilla restart a.service/);
 });
 
 it("names the file and the command on another computer", async () => {

@@ -27,26 +27,28 @@ interface Finding {
   readonly editedAt?: number;
 }
 
-/** Changes the text of the units whose env files were edited, and names the files that it cannot check. */
+/** Names the env files that were edited or cannot be checked. With `replace`, an edit changes its units' text. */
 export async function applyMachineEnvFiles(
   context: Context,
   folder: Folder,
   deployed: Deployed,
+  { replace }: { readonly replace: boolean },
 ): Promise<void> {
   const unchecked = new Map<string, Set<string>>();
   for (const unit of folder.units) {
     const doubts: Finding[] = [];
     for (const draft of draftsOf(unit)) {
       const findings = await findEdits(context, folder, runningFrom(draft, deployed));
-      const edits = findings.flatMap(({ editedAt }) => editedAt ?? []);
+      const edits = replace ? findings.flatMap(({ editedAt }) => editedAt ?? []) : [];
       const known = deployed.get(draft.name.name)?.draft.value(SECTION, KEY);
       const stamp = edits.length > 0 ? new Date(Math.max(...edits)).toISOString() : known;
       if (stamp !== undefined) draft.add(SECTION, KEY, stamp);
 
       for (const { path, unit: name } of findings.filter(({ editedAt }) => editedAt)) {
         context.warn(printable(`note: ${path} was edited after ${name} started`));
+        if (!replace) context.warn(printable(`  hint: flotilla restart ${name} applies it`));
       }
-      doubts.push(...findings);
+      doubts.push(...findings.filter(({ editedAt }) => editedAt === undefined));
     }
 
     // A unit with a new text restarts, and so reads its files.

@@ -67,8 +67,15 @@ export interface PreparedFolder {
   readonly provide: (signal?: AbortSignal) => Promise<void>;
 }
 
-/** Reads a directory and the cluster, and prints the warnings. It changes nothing. */
-export async function prepareFolder(context: Context, directory: string): Promise<PreparedFolder> {
+/**
+ * Reads a directory and the cluster, and prints the warnings. It changes nothing. `replace` is false
+ * for a command that restarts no running unit.
+ */
+export async function prepareFolder(
+  context: Context,
+  directory: string,
+  options: { readonly replace: boolean } = { replace: true },
+): Promise<PreparedFolder> {
   const { api } = context;
   const deployed = await readDeployed(api, directory);
   const folder = await readFolder(context, directory, deployed);
@@ -104,7 +111,7 @@ export async function prepareFolder(context: Context, directory: string): Promis
 
   warnOfLeftVolumes(context, folder, known);
   const recordVolumes = await claimVolumes(context, folder, known);
-  await applyMachineEnvFiles(context, folder, known);
+  await applyMachineEnvFiles(context, folder, known, options);
   await warnOfOutsideLinks(context, graph);
 
   const own = wantedUnits(folder, graph, launched, known);

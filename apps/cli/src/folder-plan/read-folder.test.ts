@@ -1,4 +1,4 @@
-import { appendFileSync, mkdirSync, renameSync, rmSync } from "node:fs";
+import { appendFileSync, chmodSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { container, folderWith } from "../../test/folder.js";
@@ -74,6 +74,40 @@ it("does not remove a unit whose directory a container has come to write to", as
   await cluster.deploy(top);
   appendFileSync(join(top, "files.container"), container("Volume=./apps:/apps"));
   await expect(cluster.deploy(top)).rejects.toThrow(/a.container:1:.*can now write/);
+});
+
+// Root can list any directory.
+it.skipIf(process.getuid() === 0)("does not remove a unit whose directory is closed", async () => {
+  const top = folderWith({ "a.container": container(), "z/b.container": container() }, "systemd");
+  const cluster = folderCluster();
+  await cluster.deploy(top);
+  chmodSync(join(top, "z"), 0o000);
+  const refusal = await cluster.deploy(top).catch((error) => error);
+  chmodSync(join(top, "z"), 0o700);
+  expect(refusal.message).toContain("flotilla destroy b.service");
+});
+
+it("refuses a drop-in that another user can write to", async () => {
+  const top = folderWith({ "a.container": container(), "container.d/a.conf": "[Container]\n" });
+  chmodSync(join(top, "container.d"), 0o777);
+  await expect(folderCluster().deploy(top)).rejects.toThrow("Another user can write to");
+});
+
+it.each([
+  ["VolumeName=rows", true],
+  ["", false],
+])("does not move to an empty volume once the file with '%s' is gone", async (line, isRefused) => {
+  const unit = container("Volume=data.volume:/data");
+  const top = folderWith(
+    { "a.container": unit, "../data.volume": `[Volume]\n${line}\n` },
+    "systemd/a",
+  );
+  const cluster = folderCluster();
+  await cluster.deploy(top);
+  rmSync(join(top, "../data.volume"));
+  const refusal = await cluster.deploy(top).then(() => "", String);
+  expect(refusal.includes("has its data in rows")).toBe(isRefused);
+  expect(refusal !== "").toBe(isRefused);
 });
 
 it("refuses to open a deployed internal network whose file is gone", async () => {

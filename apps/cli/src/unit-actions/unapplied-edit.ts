@@ -1,7 +1,7 @@
 /** Finds the local edits that a command does not apply. A command that meets one must not report success. */
 
 import { existsSync } from "node:fs";
-import { basename, dirname } from "node:path";
+import { basename, dirname, resolve } from "node:path";
 import type { UnitDetail } from "@flotilla/client";
 import { serviceNameOf } from "@flotilla/units";
 import type { UnitContext } from "../cluster-units/outcome.js";
@@ -51,11 +51,17 @@ async function isEditedInFolder(
   known: UnitDetail,
   path: string,
 ): Promise<boolean> {
-  const directory = dirname(path);
-  if (folderNameOf(directory) !== folderOf(known)) return true;
+  let directory = dirname(path);
+  // The file may be in a subdirectory of its folder.
+  while (folderNameOf(directory) !== folderOf(known)) {
+    const parent = resolve(directory, "..");
+    if (parent === resolve(directory)) return true;
+    directory = parent;
+  }
 
   const { prepareFolder } = await import("../folder-plan/prepare.js");
-  const { units } = await prepareFolder({ ...context, warn: () => undefined }, directory);
+  const silent = { ...context, warn: () => undefined };
+  const { units } = await prepareFolder(silent, directory, { replace: false });
   return units.find(({ name }) => name === (known.pod ?? known.name))?.isEdited ?? true;
 }
 

@@ -7,7 +7,7 @@ import { homedir } from "node:os";
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { type Diagnostic, isQuadletName } from "@flotilla/units";
 import { fileDiagnostic } from "../draft.js";
-import { entriesOf, isDirectory, unitFilesIn } from "../listing.js";
+import { canList, entriesOf, isDirectory, unitFilesIn } from "../listing.js";
 import { declaredWrites } from "./declared-writes.js";
 import { type WrittenPath, WrittenPaths } from "./written-paths.js";
 
@@ -33,6 +33,8 @@ export interface Tree {
   readonly podmanRoot?: string | undefined;
   /** The subdirectories that are not read, because a container or another user can write to them. */
   readonly unread: readonly string[];
+  /** The directories that may hide more of its units, because they were not searched to the end. */
+  readonly unsearched: readonly string[];
   /** Whether `environment.d` applies. */
   readonly hasEnvironment: boolean;
   readonly written: WrittenPaths;
@@ -58,6 +60,7 @@ export function singleDirectory(directory: string, known: readonly WrittenPath[]
     above: [],
     others: [],
     unread: [],
+    unsearched: [],
     hasEnvironment: false,
     written,
     diagnostics: [],
@@ -84,6 +87,8 @@ export function findTree(directory: string, known: readonly WrittenPath[] = []):
   const isSafe = (path: string): boolean => written.covering(path).length === 0;
   const unsafe = [...avoidedBelow, ...below.filter((path) => !isSafe(path))];
   const own = [directory, ...below.filter(isSafe).filter(hasQuadletFiles)];
+  const isCut = below.length === DIRECTORIES_MAX;
+  const closed = [...avoidedBelow, ...below].filter((path) => isSafe(path) && !canList(path));
   return {
     directory,
     own,
@@ -91,12 +96,13 @@ export function findTree(directory: string, known: readonly WrittenPath[] = []):
     others: [...below, ...beside].filter((path) => !own.includes(path) && isSafe(path)),
     podmanRoot: [directory, ...ancestors].findLast(isPodmanRoot),
     unread: unsafe,
+    unsearched: isCut ? [directory] : closed,
     hasEnvironment: true,
     written,
     diagnostics: [
       ...unsafe.filter(hasQuadletFiles).map((path) => unreadWarning(path, written)),
       ...unreadParent(directory, ancestors).map((path) => unreadWarning(path, written)),
-      ...(below.length === DIRECTORIES_MAX ? [limitWarning(directory)] : []),
+      ...(isCut ? [limitWarning(directory)] : []),
     ],
   };
 }
@@ -157,7 +163,7 @@ function isPodmanRoot(path: string): boolean {
 }
 
 /** Tells whether a user who cannot edit the folder could put files into a directory, as into /tmp. */
-function isOfOthers(path: string, folder: string): boolean {
+export function isOfOthers(path: string, folder: string): boolean {
   const [its, own] = [statSync(path), statSync(folder)];
   const isPublic = (mode: number): boolean => (mode & 0o002) !== 0;
   // On a Windows drive, every directory has such a mode.

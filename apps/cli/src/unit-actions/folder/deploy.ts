@@ -18,8 +18,13 @@ import { refuseEdits, refuseStranded, requireFolderProjects } from "./checks.js"
 import { folderPlanText, pathsText } from "./plan-text.js";
 import { type DeploySettings, deployRequest, startRequest } from "./request.js";
 
-/** Returns the request for a folder, or throws if the command refuses it. */
-type RequestOf = (prepared: PreparedFolder) => UpRequest;
+/** What a command asks for. */
+interface Intent {
+  /** Whether edits restart running units. */
+  readonly replace: boolean;
+  /** Returns the request for a folder, or throws if the command refuses it. */
+  readonly requestOf: (prepared: PreparedFolder) => UpRequest;
+}
 
 interface SubmittedFolder {
   readonly prepared: PreparedFolder;
@@ -32,9 +37,12 @@ export async function startFolder(
   directory: string,
   options: DesireOptions & { readonly replace: boolean },
 ): Promise<void> {
-  const folder = await submitFolder(context, directory, (prepared) => {
-    if (!options.replace) refuseEdits(directory, prepared);
-    return startRequest(prepared);
+  const folder = await submitFolder(context, directory, {
+    replace: options.replace,
+    requestOf(prepared) {
+      if (!options.replace) refuseEdits(directory, prepared);
+      return startRequest(prepared);
+    },
   });
   // Without edits, the deployment only writes the units, which the next command may need.
   if (options.block || !options.replace) await followFolder(muted(context), folder, options);
@@ -47,9 +55,10 @@ export async function deployFolder(
   directory: string,
   options: DesireOptions & DeploySettings,
 ): Promise<void> {
-  const folder = await submitFolder(context, directory, (prepared) =>
-    deployRequest(prepared, options),
-  );
+  const folder = await submitFolder(context, directory, {
+    replace: true,
+    requestOf: (prepared) => deployRequest(prepared, options),
+  });
   await context.output.say(folderPlanText(folder.prepared.name, folder.submitted.plan));
   if (options.block) await followFolder(context, folder, options);
   await reportUnits(context, folder.prepared, options);
@@ -59,14 +68,14 @@ export async function deployFolder(
 async function submitFolder(
   context: Context,
   directory: string,
-  requestOf: RequestOf,
+  intent: Intent,
 ): Promise<SubmittedFolder> {
   await requireFolderProjects(context.api, directory);
   const folder = await interruptibly(async (signal) => {
     await using ticket = queueTicket(deployContext(context, { signal }), folderNameOf(directory));
     for (;;) {
       try {
-        const result = await attempt(context, directory, requestOf, ticket, signal);
+        const result = await attempt(context, directory, intent, ticket, signal);
         if (result !== "busy") return result;
       } catch (error) {
         if (!isOvertaken(error)) throw error;
@@ -82,7 +91,7 @@ async function submitFolder(
 async function attempt(
   context: Context,
   directory: string,
-  requestOf: RequestOf,
+  { replace, requestOf }: Intent,
   ticket: QueueTicket,
   signal: AbortSignal,
 ): Promise<SubmittedFolder | "busy"> {
@@ -90,7 +99,7 @@ async function attempt(
   const deployments = await api.deployments.list(folderNameOf(directory));
   if (deployments.some(isActiveDeployment)) return "busy";
 
-  const prepared = await prepareFolder(context, directory);
+  const prepared = await prepareFolder(context, directory, { replace });
   const request = requestOf(prepared);
   await refuseStranded(api, directory, prepared);
   await output.say(pathsText(prepared));

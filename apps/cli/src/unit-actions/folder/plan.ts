@@ -35,7 +35,9 @@ async function requestOf(
 ): Promise<PlanRequest> {
   if (verb === "start" || verb === "deploy") {
     await requireFolderProjects(context.api, directory);
-    const prepared = await prepareFolder(context, directory);
+    const prepared = await prepareFolder(context, directory, {
+      replace: replace || verb === "deploy",
+    });
     if (verb === "start" && !replace) refuseEdits(directory, prepared);
     const up = verb === "start" ? startRequest(prepared) : deployRequest(prepared, DEPLOY);
     const plan = await context.api.deployments.plan(prepared.name, up);
