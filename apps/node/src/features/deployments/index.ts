@@ -50,7 +50,6 @@ import { deploymentRoutes } from "./routes.js";
 import { Sweep } from "./sweep/sweep.js";
 
 export { isJob } from "./plan/is-job.js";
-export { templateOf } from "./plan/names.js";
 export type { ProjectUnit } from "./plan/project-reader.js";
 export { groupWithPod } from "./plan/project-state.js";
 export { updateStopOf } from "./plan/update-stop.js";

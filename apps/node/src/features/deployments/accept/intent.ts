@@ -24,7 +24,9 @@ export function intentOf(
   const keepsVersions = request.services.some(({ recreate }) => recreate === "never");
   const services = keepsVersions ? newVersions : servicesOfTasks(program.tasks);
   const defaults = defaultServices(request, state, applied);
-  const hasDefaults = defaults.every((name) => services.includes(name));
+  // A request that can retire services has all the others, also those that need no task.
+  const hasDefaults =
+    request.retire !== undefined || defaults.every((name) => services.includes(name));
 
   return {
     change: greatestChange(changes),

@@ -30,6 +30,8 @@ export class ServiceTasks {
   readonly #earlierTasks: readonly Gate[];
   /** By the template or global unit of each member that was added. */
   readonly #milestones = new Map<string, Milestones>();
+  /** By template, the last task of the latest instance that is updated as a service of its own. */
+  readonly #lastOfTemplate = new Map<string, number>();
 
   constructor(
     builder: ProgramBuilder,
@@ -74,9 +76,16 @@ export class ServiceTasks {
       const ready = this.#milestones.get(taker.unit)?.ready;
       if (ready !== undefined) after.push({ task: ready, required: true });
     }
+
+    // Instances take turns, so that a bad version stops only the first.
+    const template = change.plan.action === "update" ? wanted.model.name.template : undefined;
+    const sibling = this.#lastOfTemplate.get(template ?? "");
+    if (sibling !== undefined) after.push({ task: sibling, required: true });
+
     steps.push(...launchSteps(change, machines, this.#state));
     const launched = builder.add({ ...commonFields(change), service, unit, after, steps });
     this.#addReadinessTasks(change, launched, stranded);
+    if (template !== undefined) this.#lastOfTemplate.set(template, builder.tasks.length - 1);
   }
 
   /** Returns the step that applies the request's stop timeout to the containers that the change stops. */
