@@ -24,6 +24,7 @@ import {
   warnOfLeftVolumes,
   warnOfOutsideLinks,
 } from "./checks.js";
+import { takenContainerNames } from "./container-names.js";
 import {
   type Deployed,
   type DeployedUnit,
@@ -34,6 +35,7 @@ import {
   SECTION,
 } from "./deployed.js";
 import { applyMachineEnvFiles } from "./machine-env-files.js";
+import { mistypedUnits } from "./mistyped-units.js";
 import { planPaths } from "./paths.js";
 import { readFolder } from "./read-folder.js";
 import { refuseBrokenDependencies } from "./removed-units.js";
@@ -79,7 +81,11 @@ export async function prepareFolder(
   const { api } = context;
   const deployed = await readDeployed(api, directory);
   const folder = await readFolder(context, directory, deployed);
-  reportProblems(context, folder);
+  const clashes = [
+    ...(await mistypedUnits(context, folder, deployed)),
+    ...(await takenContainerNames(context, folder, deployed)),
+  ];
+  reportProblems(context, { ...folder, diagnostics: [...folder.diagnostics, ...clashes] });
 
   const drafts = folder.units.flatMap(draftsOf);
   const origin = originOf(directory, deployed);
