@@ -59,12 +59,12 @@ function guessedUpdate({ name, content }: UnitGroup, view: ClusterView): Service
   const { atOnce = 1, surge = false } = view.rollouts.get(name)?.value.strategy ?? {};
 
   const { model } = parseUnit(name, content);
-  const models = (model ? withContainers(model) : []).filter(({ container }) => container);
+  const models = (model ? withContainers(model) : []).filter(({ pod }) => pod === undefined);
   const checks = models.map(({ container }) => container?.health);
   const checksMs = checks.map(
     (check) => (check?.startPeriodMs ?? 0) + (check?.intervalMs ?? 0) * (check?.retries ?? 3),
   );
-  const isJob = models.every(({ service }) => service?.type === "oneshot");
+  const isJob = models.length > 0 && models.every(({ service }) => service?.type === "oneshot");
 
   return {
     atOnce,
