@@ -12,7 +12,7 @@ const TARGET_FIELDS =
  */
 const DETAIL_FIELDS = [
   "grant revoke limits role project user path port signal revision backup as target",
-  "request.services request.remove request.volumes request.keys request.revision",
+  "request.services request.remove request.retire request.volumes request.keys request.revision",
   "request.copy request.checkpoint request.checkpointPolicy request.leaveOut request.data",
   "availability count desired desiredState min max cpu memory units machine",
   "force replace copy orphaned all keep keepServers keepTemplate resume skipFailed",

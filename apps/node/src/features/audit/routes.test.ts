@@ -16,7 +16,8 @@ const INCIDENTAL = `after expected hold held wait follow live lines since rename
   awaitLast inactive defines external atOnce atMost canaries concurrency revert surge windows groupBy
   selector policy metadata sshKeys sha256 appId email username author platform publicKey signatures
   terminal interactive remove workingDirectory source.type eab dns partial
-  composeFiles request.paths isFile declared scope externalVolumes built`.split(/\s+/);
+  composeFiles request.paths isFile declared scope externalVolumes built
+  request.lookUpTags request.folder`.split(/\s+/);
 
 /** Older clients do the same through the first route of each pair. */
 const SAME_ACTION = [
