@@ -52,6 +52,11 @@ export interface DashboardRoutes {
    * ends after 90 days, or earlier with the credential that made the link.
    */
   "POST /flotilla/v1/logins": { role: "none"; gives: NewToken };
+  /**
+   * For the dashboard's page, if its browser has cleared its storage: returns the login of which a cookie
+   * has a copy. `token` is absent if there is none.
+   */
+  "GET /flotilla/v1/logins/current": { role: "none"; gives: { readonly token?: string } };
   /** Revokes the login that sends the request; 404 for any other credential. */
   "DELETE /flotilla/v1/logins/current": { role: "read"; gives: null };
 }

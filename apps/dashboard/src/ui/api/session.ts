@@ -1,14 +1,17 @@
-import type { ErrorBody, NewToken } from "@flotilla/client";
+import type { ErrorBody, LoginLink, NewToken } from "@flotilla/client";
 import { type Signal, signal } from "@preact/signals";
 
 const STORAGE_KEY = "flotilla.token";
-/** Present if the token came from a one-time link. Logging out then revokes it. */
-const FROM_LINK_KEY = "flotilla.from-link";
+/** Present if the token is a login, which logging out revokes. Otherwise it came from a `#token=` link. */
+const IS_LOGIN_KEY = "flotilla.from-link";
+/** Present after a logout, so that a login that could not be revoked is not recalled from its cookie. */
+const LOGGED_OUT_KEY = "flotilla.logged-out";
+const API_TOKEN_PREFIX = "flotilla_";
 const TIMEOUT_MS = 30_000;
 
 /**
- * The bearer token. It is never a cookie: the browser then sends no credential by itself, and
- * another site cannot act for the user.
+ * The bearer token. No cookie authorizes a request: the browser then sends no credential by itself,
+ * and another site cannot act for the user.
  */
 export const token: Signal<string | undefined> = signal(
   localStorage.getItem(STORAGE_KEY) ?? undefined,
@@ -17,12 +20,14 @@ export const token: Signal<string | undefined> = signal(
 /** Why the last session ended, for the login page. */
 export const logoutReason: Signal<string | undefined> = signal(undefined);
 
-/** True while a one-time link is being exchanged for a token. */
+/** True while a login is being requested or recalled. */
 export const isLoggingIn: Signal<boolean> = signal(false);
 
-export function logIn(value: string): void {
+function remember(value: string, { isLogin }: { readonly isLogin: boolean }): void {
   localStorage.setItem(STORAGE_KEY, value);
-  localStorage.removeItem(FROM_LINK_KEY);
+  if (isLogin) localStorage.setItem(IS_LOGIN_KEY, "yes");
+  else localStorage.removeItem(IS_LOGIN_KEY);
+  localStorage.removeItem(LOGGED_OUT_KEY);
   logoutReason.value = undefined;
   token.value = value;
 }
@@ -30,37 +35,78 @@ export function logIn(value: string): void {
 /** Forgets the token. `reason` is the cluster's refusal of it; without one, the user has asked. */
 export function logOut(reason?: string): void {
   const current = token.peek();
-  const isFromLink = localStorage.getItem(FROM_LINK_KEY) !== null;
+  const isLogin = localStorage.getItem(IS_LOGIN_KEY) !== null;
   localStorage.removeItem(STORAGE_KEY);
-  localStorage.removeItem(FROM_LINK_KEY);
+  localStorage.removeItem(IS_LOGIN_KEY);
+  localStorage.setItem(LOGGED_OUT_KEY, "yes");
   logoutReason.value = reason;
   token.value = undefined;
-  if (reason !== undefined || current === undefined || !isFromLink) return;
+  if (reason !== undefined || current === undefined || !isLogin) return;
 
   send("DELETE", "logins/current", current).catch(({ message }: Error) => {
     logoutReason.value = `this browser has forgotten its login, but could not revoke it: ${message}`;
   });
 }
 
-/** Exchanges a link's code for a token. If that fails, an earlier login stays. */
+/** Exchanges a link's code for a login. If that fails, an earlier login stays. */
 async function logInByLink(code: string): Promise<void> {
-  isLoggingIn.value = true;
   try {
-    const response = await send("POST", "logins", code);
-    const login: NewToken = await response.json();
-    logIn(login.token);
-    localStorage.setItem(FROM_LINK_KEY, "yes");
+    await whileLoggingIn(useLink(code));
   } catch (error) {
     logoutReason.value = (error as Error).message;
-  } finally {
-    isLoggingIn.value = false;
   }
 }
 
-async function send(method: string, path: string, secret: string): Promise<Response> {
+/** Exchanges a typed API token for a login, so that the browser never stores the token itself. */
+export async function logInByToken(value: string): Promise<void> {
+  // The key of `flotilla dashboard` ends with that command.
+  if (!value.startsWith(API_TOKEN_PREFIX)) return remember(value, { isLogin: false });
+
+  const exchange = async (): Promise<void> => {
+    const link: LoginLink = await (await send("POST", "login-links", value)).json();
+    await useLink(link.code);
+  };
+  try {
+    await whileLoggingIn(exchange());
+  } catch {
+    // A cluster without a majority makes no login, but can still be looked at until this page is closed.
+    // If the token is wrong, the first request logs out with the reason.
+    logoutReason.value = undefined;
+    token.value = value;
+  }
+}
+
+async function useLink(code: string): Promise<void> {
+  const login: NewToken = await (await send("POST", "logins", code)).json();
+  remember(login.token, { isLogin: true });
+}
+
+/** Safari clears the storage of a site that is not visited for a week. The login's cookie needs TLS. */
+function mayHaveLostLogin(): boolean {
+  const isUnknown = token.peek() === undefined && localStorage.getItem(LOGGED_OUT_KEY) === null;
+  return isUnknown && !isLoggingIn.peek() && location.protocol === "https:";
+}
+
+async function recallLogin(): Promise<void> {
+  const recall = async (): Promise<void> => {
+    const login: { token?: string } = await (await send("GET", "logins/current")).json();
+    if (login.token !== undefined) remember(login.token, { isLogin: true });
+  };
+  // The login page is the right answer to any failure.
+  await whileLoggingIn(recall()).catch(() => undefined);
+}
+
+function whileLoggingIn(work: Promise<void>): Promise<void> {
+  isLoggingIn.value = true;
+  return work.finally(() => {
+    isLoggingIn.value = false;
+  });
+}
+
+async function send(method: string, path: string, secret?: string): Promise<Response> {
   const response = await fetch(`/flotilla/v1/${path}`, {
     method,
-    headers: { authorization: `Bearer ${secret}` },
+    headers: secret === undefined ? {} : { authorization: `Bearer ${secret}` },
     signal: AbortSignal.timeout(TIMEOUT_MS),
   }).catch(() => {
     throw new Error("the cluster does not respond");
@@ -76,11 +122,12 @@ function readLoginLink(): void {
   const [, kind, secret] = /^#(token|login)=([\w-]+)$/.exec(location.hash) ?? [];
   if (secret === undefined) return;
   history.replaceState(null, "", "#/");
-  if (kind === "token") logIn(secret);
+  if (kind === "token") remember(secret, { isLogin: false });
   else void logInByLink(secret);
 }
 
 readLoginLink();
+if (mayHaveLostLogin()) void recallLogin();
 addEventListener("hashchange", readLoginLink);
 addEventListener("storage", ({ key, newValue }) => {
   if (key === STORAGE_KEY) token.value = newValue ?? undefined;

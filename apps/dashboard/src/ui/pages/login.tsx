@@ -1,12 +1,12 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { isLoggingIn, logIn, logoutReason } from "../api/session.js";
+import { isLoggingIn, logInByToken, logoutReason } from "../api/session.js";
 
 export function Login(): VNode {
   const [value, setValue] = useState("");
   const submit = (event: Event): void => {
     event.preventDefault();
-    logIn(value.trim());
+    void logInByToken(value.trim());
   };
   if (isLoggingIn.value) {
     return (

@@ -71,6 +71,46 @@ describe("a login link", () => {
     expect((await send("GET /whoami", maker.token)).status).toBe(200);
   });
 
+  it("names the login after its device, and sets no cookie under a shared host name", async () => {
+    const { admin, urls } = await startManagers();
+    const { code } = await admin.dashboard.createLink();
+    const response = await fetch(`${urls[0]}/flotilla/v1/logins`, {
+      method: "POST",
+      headers: {
+        authorization: `Bearer ${code}`,
+        origin: urls[0],
+        "user-agent": "Mozilla/5.0 (Android 15; Mobile; rv:133.0) Gecko/133.0 Firefox/133.0",
+      },
+    });
+    expect((await response.json()).name).toMatch(/^dashboard login of .* \(Firefox on Android\)$/);
+    expect(response.headers.get("set-cookie")).toBeNull();
+  });
+
+  it.each(["read", "deploy", "admin"])(
+    "gives a login with the role %s back from its cookie, which authorizes nothing",
+    async (role) => {
+      const { admin, urls, link, logIn } = await startManagers();
+      const maker = await admin.createToken({ name: "ann", role });
+      const login = await logIn(maker.token);
+      const get = (path, token, site = "same-origin") =>
+        fetch(`${urls[0]}/flotilla/v1/${path}`, {
+          headers: { cookie: `a=b; __Host-flotilla-login=${token}`, "sec-fetch-site": site },
+        });
+      const recall = async (token, site) => (await get("logins/current", token, site)).json();
+
+      expect(await recall(login.token)).toEqual({ token: login.token });
+      expect((await get("whoami", login.token)).status).toBe(401);
+      for (const site of ["same-site", "cross-site", "none"]) {
+        expect(await recall(login.token, site)).toEqual({});
+      }
+      for (const other of [maker.token, (await link(maker.token)).code, "nonsense"]) {
+        expect(await recall(other)).toEqual({});
+      }
+      await admin.revokeToken(login.id);
+      expect(await recall(login.token)).toEqual({});
+    },
+  );
+
   it("works once among concurrent uses on several managers, and is no token", async () => {
     const { admin, urls, send } = await startManagers();
     const { code } = await admin.dashboard.createLink();

@@ -1,8 +1,9 @@
+import type { IncomingMessage } from "node:http";
 import type { LoginLink, NewToken } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import type { Caller } from "../../api/auth/caller.js";
 import { managerHint } from "../../api/auth/managers.js";
-import { bearerToken, findLink, isValid, makeToken } from "../../api/auth/tokens.js";
+import { bearerToken, findLink, findToken, isValid, makeToken } from "../../api/auth/tokens.js";
 import { sendJson } from "../../api/http-errors.js";
 import { noteOutcome } from "../../api/observed-request.js";
 import type { Router } from "../../api/router.js";
@@ -13,21 +14,31 @@ import { deleteOp, putOp, unchanged } from "../../state/writes/registry.js";
 import { deletionsMax } from "../../store/txn-limit.js";
 import type { FeatureContext } from "../feature.js";
 import { dashboardInfo } from "./address.js";
+import { deviceName } from "./device-name.js";
+import { loginCookie, NO_LOGIN_COOKIE, tokenInCookie } from "./login-cookie.js";
 import { displacedBy, linkOf, loginOf } from "./logins.js";
 
 type LoginOptions = Pick<FeatureContext, "store" | "keys" | "view" | "registry" | "machineId">;
 
-/** Registers the routes that create login links, exchange them for logins, and log out. */
+/** Registers the routes that create login links, exchange them for logins, recall a login, and log out. */
 export function loginRoutes(router: Router, options: LoginOptions): void {
-  const { view, registry } = options;
+  const { view, registry, machineId } = options;
   router
     .on("POST /flotilla/v1/login-links", async ({ response, caller }) => {
       sendJson(response, 200, await createLink(caller, options));
     })
     .on("POST /flotilla/v1/logins", async ({ request, response, signal }) => {
-      const login = await useLink(bearerToken(request) ?? "", signal, options);
+      const login = await useLink(request, signal, options);
       noteOutcome(request, { body: { name: login.name, role: login.role } });
+      const cookie = loginCookie(request, dashboardInfo(view, machineId).host, login);
+      if (cookie !== undefined) response.setHeader("set-cookie", cookie);
       sendJson(response, 200, login);
+    })
+    .on("GET /flotilla/v1/logins/current", ({ request, response }) => {
+      const token = tokenInCookie(request) ?? "";
+      const isLogin = findToken(token, view)?.value.login !== undefined;
+      response.setHeader("cache-control", "no-store");
+      sendJson(response, 200, isLogin ? { token } : {});
     })
     .on("DELETE /flotilla/v1/logins/current", async ({ response, caller }) => {
       const id = caller.credential?.token;
@@ -37,7 +48,7 @@ export function loginRoutes(router: Router, options: LoginOptions): void {
         });
       }
       await registry.revokeToken(id);
-      response.writeHead(204).end();
+      response.writeHead(204, { "set-cookie": NO_LOGIN_COOKIE }).end();
     });
 }
 
@@ -55,7 +66,7 @@ async function createLink(caller: Caller, options: LoginOptions): Promise<LoginL
 
 /** Replaces a link with a login in one transaction, so that one of several concurrent uses succeeds. */
 async function useLink(
-  code: string,
+  request: IncomingMessage,
   signal: AbortSignal,
   options: LoginOptions,
 ): Promise<NewToken> {
@@ -64,11 +75,12 @@ async function useLink(
     const message = "this machine is a worker, and a login needs a manager";
     throw new NodeError("needs-manager", message, { hint: managerHint(view) });
   }
+  const code = bearerToken(request) ?? "";
   // Another manager may have made the link a moment ago.
   if (findLink(code, view) === undefined) await view.reachesStore(signal);
   const link = findLink(code, view) ?? refuseLink();
 
-  const login = loginOf(link.value, Date.now());
+  const login = loginOf(link.value, Date.now(), deviceName(request.headers["user-agent"]));
   const { id, token, hash } = makeToken(login.project, login.login);
   const record = { ...login, hash };
   const { succeeded, revision } = await store.txn({

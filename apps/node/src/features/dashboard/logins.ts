@@ -34,12 +34,16 @@ export function linkOf(caller: Caller, tokens: Tokens, now: number): Draft {
   };
 }
 
-/** Returns the login that a link gives. */
-export function loginOf({ role, project, login }: TokenRecord, now: number): Draft {
+/** Returns the login that a link gives on `device`. */
+export function loginOf(
+  { role, project, login }: TokenRecord,
+  now: number,
+  device?: string,
+): Draft {
   if (login?.stage !== "link") throw new Error("only a link gives a login");
   const { maker } = login;
   return {
-    name: `dashboard login of ${maker.name}`,
+    name: `dashboard login of ${maker.name}${device === undefined ? "" : ` (${device})`}`,
     role,
     ...(project !== undefined && { project }),
     createdAt: now,
