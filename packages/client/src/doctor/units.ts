@@ -75,7 +75,7 @@ function problemOf(
   }
   if (recentCrashes !== undefined) {
     const times = recentCrashes === 1 ? "once" : `${recentCrashes} times in a row`;
-    const what = `failed ${times} on ${machine}, and has only just started again`;
+    const what = `failed ${times} on ${machine}, and has not yet stayed up for longer`;
     return { code: "unit-restarting", what };
   }
   if (active === "active" && health === "unhealthy") {

@@ -311,7 +311,8 @@ export abstract class MachineState {
   protected setState(sub: ServiceSubState): void {
     if (isUp(sub) && !isUp(this.sub)) this.upSince = this.now.steady;
     if (isUp(this.sub) && this.#hasRunLong) this.backoffFrom = this.restarts;
-    if (isAtRest(this.sub) && !isAtRest(sub)) this.startedAt = this.now.wall;
+    const isNewRun = isAtRest(this.sub) && !isAtRest(sub) && sub !== "auto-restart";
+    if (isNewRun) this.startedAt = this.now.wall;
     this.sub = sub;
     this.stateChangedAt = this.now.wall;
     this.stateSince = this.now.steady;

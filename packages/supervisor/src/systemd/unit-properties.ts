@@ -24,7 +24,9 @@ export function statusFrom(
     return key in properties && value < UNKNOWN ? value : undefined;
   };
   const nextUsec = known("NextElapseUSecRealtime");
-  const startedUsec = number("InactiveExitTimestamp");
+  // For systemd, a unit also stops being inactive when the pause before its restart begins.
+  const isPaused = text("SubState").startsWith("auto-restart");
+  const startedUsec = number(isPaused ? "ExecMainStartTimestamp" : "InactiveExitTimestamp");
   const memory = known("MemoryCurrent");
   const tasks = known("TasksCurrent");
   const cpu = known("CPUUsageNSec");

@@ -5,12 +5,24 @@ type Crashes = NonNullable<StateRecord["crashes"]>;
 
 /** As in Docker, a program that exits within this time has not started successfully. */
 const STARTED_MS = 10_000;
-/** A run of this length ends a streak. */
-const STABLE_MS = 600_000;
-/** One crash is no loop. */
-const LOOP_MIN = 2;
+/** A run of this length is long. */
+const LONG_MS = 600_000;
+/** A crash after a run of this length is an incident of its own, such as one during a nightly backup. */
+const UNRELATED_MS = 12 * 3_600_000;
+/** The crashes that make a loop. Two that are hours apart can be a coincidence. */
+const LOOP_MIN = { quick: 2, slow: 3 } as const;
 
 const NONE: Crashes = { count: 0, settleMs: 0 };
+
+/** They are counted apart, so that a few failed starts after one long run do not count as a loop for hours. */
+interface Streaks {
+  /** The crashes since the latest long run, including the one that ended it. */
+  readonly quick: Crashes;
+  /** The crashes that ended long runs. */
+  readonly slow: Crashes;
+}
+
+const NO_STREAKS: Streaks = { quick: NONE, slow: NONE };
 
 interface Known {
   readonly hash: string;
@@ -19,7 +31,7 @@ interface Known {
   readonly startedAt: number | undefined;
   /** The end of that run, if the pause after it was seen. */
   readonly exit?: { readonly at: number; readonly isClean: boolean } | undefined;
-  readonly crashes: Crashes;
+  readonly streaks: Streaks;
 }
 
 /**
@@ -43,10 +55,11 @@ export class CrashStreaks {
 
     // A new file and a start by a command both begin afresh.
     const isContinued = before?.hash === hash && restarts >= before.restarts;
-    const crashes = isContinued ? extended(before, status) : NONE;
+    const streaks = isContinued ? extended(before, status) : NO_STREAKS;
 
-    this.#known.set(name, { hash, restarts, startedAt, exit: exitOf(status), crashes });
-    return crashes.count >= LOOP_MIN ? crashes : undefined;
+    this.#known.set(name, { hash, restarts, startedAt, exit: exitOf(status), streaks });
+    if (streaks.slow.count >= LOOP_MIN.slow) return streaks.slow;
+    return streaks.quick.count >= LOOP_MIN.quick ? streaks.quick : undefined;
   }
 
   forget(unit: string): void {
@@ -57,22 +70,37 @@ export class CrashStreaks {
     const state = this.#publishedOf(unit);
     if (state === undefined) return undefined;
     const { hash, restarts, startedAt, crashes = NONE } = state;
-    return { hash, restarts, startedAt, crashes };
+    const kind = crashes.settleMs > LONG_MS ? "slow" : "quick";
+    return { hash, restarts, startedAt, streaks: { ...NO_STREAKS, [kind]: crashes } };
   }
 }
 
-/** Adds the restarts since the previous observation to a streak. */
-function extended({ restarts, startedAt, exit, crashes }: Known, status: UnitStatus): Crashes {
+/** Adds the restarts since the previous observation to the streaks. */
+function extended({ restarts, startedAt, exit, streaks }: Known, status: UnitStatus): Streaks {
   const added = status.restarts - restarts;
-  if (added === 0) return crashes;
+  if (added === 0) return streaks;
 
   const endedAt = exit?.at ?? status.stateChangedAt;
   const ranMs = Math.max(0, endedAt - (startedAt ?? endedAt));
-  if (exit?.isClean && ranMs >= STARTED_MS) return NONE;
-  if (ranMs >= STABLE_MS) return { count: added, settleMs: STARTED_MS };
+  if (exit?.isClean && ranMs >= STARTED_MS) return NO_STREAKS;
 
-  const settleMs = Math.min(STABLE_MS, STARTED_MS + 2 * ranMs);
-  return { count: crashes.count + added, settleMs: Math.max(crashes.settleMs, settleMs) };
+  const settleMs = STARTED_MS + 2 * ranMs;
+  if (ranMs < LONG_MS) {
+    const latest = { count: added, settleMs: Math.min(LONG_MS, settleMs) };
+    return { ...streaks, quick: joined(streaks.quick, latest) };
+  }
+
+  const quick = { count: added, settleMs: STARTED_MS };
+  if (ranMs >= UNRELATED_MS) return { quick, slow: NONE };
+  const hadSettled = ranMs >= streaks.slow.settleMs;
+  return { quick, slow: joined(hadSettled ? NONE : streaks.slow, { count: 1, settleMs }) };
+}
+
+function joined(earlier: Crashes, later: Crashes): Crashes {
+  return {
+    count: earlier.count + later.count,
+    settleMs: Math.max(earlier.settleMs, later.settleMs),
+  };
 }
 
 function exitOf({ willRestart, sub, stateChangedAt, result }: UnitStatus): Known["exit"] {
