@@ -9,6 +9,7 @@ import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
 import type { Invocation } from "../../projects/invocation.js";
 import { ownMachine } from "../../projects/own-machine.js";
+import { allSettled } from "../all-settled.js";
 import type { LeavingProject } from "../journal/records.js";
 import type { Session } from "../session.js";
 
@@ -29,7 +30,7 @@ export async function recordReturn(
 ): Promise<void> {
   // A volume with a path is that directory itself, and so is never outdated.
   const copies = (await api.volumes.list()).filter(({ path }) => path === undefined);
-  for (const { name, volumes } of projects) {
+  await allSettled(projects, async ({ name, volumes }) => {
     const earlier = journal.state.projects.find((project) => project.name === name)?.volumes;
     const names = Object.values({ ...earlier, ...volumes }).map((volume) => volume.name);
     const own = copies.filter((copy) => names.includes(copy.name));
@@ -37,7 +38,7 @@ export async function recordReturn(
     await replaceFile(pathOf(environment, name), `${JSON.stringify(record)}\n`, {
       exactMode: 0o644,
     });
-  }
+  });
 }
 
 /** Undoes {@link recordReturn}, because Flotilla gets the present data again. */

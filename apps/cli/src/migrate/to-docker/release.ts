@@ -7,8 +7,7 @@ import { CliError } from "../../errors.js";
 import { unitsOf } from "../cluster/projects.js";
 import { containersOfProjects, revive } from "../docker/lifecycle.js";
 import { rivalError } from "../docker/network-owners.js";
-import { noteNewMembers, readPresent, restoreNetworks } from "../docker/networks.js";
-import { openEngine } from "../guard/engine.js";
+import { readPresent } from "../docker/networks.js";
 import { reroute } from "../guard/projects.js";
 import {
   type Departure,
@@ -20,7 +19,7 @@ import {
 } from "../journal/records.js";
 import { note, type Row, someOf } from "../plan/rows.js";
 import type { Session } from "../session.js";
-import { closeDeparture, removeFromFlotilla } from "./switch.js";
+import { closeDeparture, removeFromFlotilla, reopenDocker } from "./switch.js";
 
 /** A release that has not begun. */
 export interface Release {
@@ -62,7 +61,7 @@ export async function planRelease(session: Session, names: readonly string[]): P
 
 /** Carries out a release. It can be repeated, because the journal forgets the projects last. */
 export async function runRelease(session: Session, { leaving }: Release): Promise<void> {
-  const { docker, journal, say } = session;
+  const { docker, say } = session;
   await reroute(session, leaving, { from: "flotilla", to: "neither" });
   try {
     // A script may have started one while the command waited for consent.
@@ -82,11 +81,7 @@ export async function runRelease(session: Session, { leaving }: Release): Promis
   };
   await removeFromFlotilla(session, move);
 
-  await openEngine(session, leaving);
-  const networks = networksOf(journal.state, leaving);
-  const present = await readPresent(docker, leaving);
-  noteNewMembers(networks, present);
-  await restoreNetworks(docker, networks, present);
+  await reopenDocker(session, leaving);
 
   // With its restart policy, a stopped container of a retired project would start at the next boot.
   const running = (await containersOfProjects(docker, leaving)).filter(

@@ -21,7 +21,7 @@ import { openEngine } from "../guard/engine.js";
 import { reroute } from "../guard/projects.js";
 import { recordReturn } from "../guard/returned.js";
 import { forget } from "../journal/folders.js";
-import { type Departure, hasReached, networksOf } from "../journal/records.js";
+import { type Departure, hasReached, type LeavingProject, networksOf } from "../journal/records.js";
 import { beginStep, type Session } from "../session.js";
 import { startSuccessors, successorsOf, updateContainers } from "./containers.js";
 import { planLeavingVolumes } from "./plan.js";
@@ -38,11 +38,7 @@ export async function switchToDocker(
     await stopBothSides(session, move);
 
     await beginStep(session, move, "networks", "Restoring Docker's networks");
-    await openEngine(session, move.projects);
-    const networks = networksOf(session.journal.state, move.projects);
-    const present = await readPresent(session.docker, move.projects);
-    noteNewMembers(networks, present);
-    await restoreNetworks(session.docker, networks, present);
+    await reopenDocker(session, move.projects);
 
     await beginStep(session, move, "create", "Updating Docker's containers");
     for (const project of move.undoes ? [] : move.projects) {
@@ -111,6 +107,19 @@ export async function startsOf({ api }: Session, { projects }: Departure): Promi
 /** Tells whether Flotilla may have something of these projects. If not, it need not even be up. */
 export function involvesFlotilla({ undoes }: Departure): boolean {
   return undoes?.hasCreated !== false;
+}
+
+/** Lets Docker's engine start the projects again, on the networks that they had. */
+export async function reopenDocker(
+  session: Session,
+  projects: readonly LeavingProject[],
+): Promise<void> {
+  const { docker, journal } = session;
+  await openEngine(session, projects);
+  const networks = networksOf(journal.state, projects);
+  const present = await readPresent(docker, projects);
+  noteNewMembers(networks, present);
+  await restoreNetworks(docker, networks, present);
 }
 
 async function stopBothSides(session: Session, move: Departure): Promise<void> {
