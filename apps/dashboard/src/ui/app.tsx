@@ -1,46 +1,48 @@
 import type { VNode } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { ActionDialog } from "./actions/dialog.js";
-import { logOut, token } from "./api/session.js";
-import { Badge, Loading } from "./components/basics.js";
+import { token } from "./api/session.js";
+import { Loading } from "./components/basics.js";
+import { Sidebar } from "./components/sidebar.js";
 import { AlertsPage } from "./pages/alerts.js";
 import { BackupsPage } from "./pages/backups.js";
 import { ImageUpdatesPage } from "./pages/image-updates/index.js";
-import { AuditPage, EventsPage, ProjectsPage, UnitsPage } from "./pages/lists.js";
+import { AuditPage, EventsPage, UnitsPage } from "./pages/lists.js";
 import { Login } from "./pages/login.js";
 import { MachinePage } from "./pages/machine.js";
 import { MachinesPage } from "./pages/machines.js";
 import { NotFound } from "./pages/not-found.js";
-import { Overview } from "./pages/overview/index.js";
+import { ClusterOverview } from "./pages/overview/index.js";
 import { ProjectPage } from "./pages/project/index.js";
+import { ProjectsPage } from "./pages/projects.js";
 import { ImagesPage, SecretsPage, VolumesPage } from "./pages/resources.js";
+import { ServerPage } from "./pages/server.js";
 import { UnitPage } from "./pages/workload/index.js";
-import { isVisible, theme, toggleTheme } from "./state/browser.js";
+import { isVisible } from "./state/browser.js";
 import {
-  caller,
   failure,
   followCluster,
   forgetCluster,
-  isStreaming,
-  unitNoun,
+  isLimited,
+  isSingleServer,
   units,
 } from "./state/cluster.js";
-import { href, route } from "./state/route.js";
+import { route } from "./state/route.js";
 
-/** The pages of the navigation, by the first part of their path. */
-const PAGES: ReadonlyMap<string, { readonly label: string; readonly Page: () => VNode }> = new Map([
-  ["", { label: "Overview", Page: Overview }],
-  ["projects", { label: "Projects", Page: ProjectsPage }],
-  ["updates", { label: "Updates", Page: ImageUpdatesPage }],
-  ["units", { label: "Units", Page: UnitsPage }],
-  ["machines", { label: "Machines", Page: MachinesPage }],
-  ["images", { label: "Images", Page: ImagesPage }],
-  ["volumes", { label: "Volumes", Page: VolumesPage }],
-  ["backups", { label: "Backups", Page: BackupsPage }],
-  ["secrets", { label: "Secrets", Page: SecretsPage }],
-  ["alerts", { label: "Alerts", Page: AlertsPage }],
-  ["events", { label: "Events", Page: EventsPage }],
-  ["audit", { label: "Audit", Page: AuditPage }],
+/** The pages whose path has one part. */
+const PAGES: ReadonlyMap<string, () => VNode> = new Map([
+  ["projects", ProjectsPage],
+  ["updates", ImageUpdatesPage],
+  ["backups", BackupsPage],
+  ["server", () => (isSingleServer.value ? <ServerPage /> : <ClusterOverview />)],
+  ["machines", MachinesPage],
+  ["units", UnitsPage],
+  ["images", ImagesPage],
+  ["volumes", VolumesPage],
+  ["secrets", SecretsPage],
+  ["alerts", AlertsPage],
+  ["events", EventsPage],
+  ["audit", AuditPage],
 ]);
 
 export function App(): VNode {
@@ -51,9 +53,8 @@ function Shell(): VNode {
   const visible = isVisible.value;
   const main = useRef<HTMLElement>(null);
   const [first = "", name] = route.value.path;
-  // Links of earlier releases say "applications".
-  const section = first === "applications" ? "projects" : first;
-  const page = `${section}/${name}`;
+  const section = sectionOf(first);
+  const page = `${first}/${name}`;
   const shownPage = useRef(page);
 
   useEffect(() => forgetCluster, []);
@@ -79,31 +80,7 @@ function Shell(): VNode {
       <button type="button" class="skip" onClick={() => main.current?.focus()}>
         Skip to content
       </button>
-      <header>
-        <a class="brand" href={href()}>
-          Flotilla
-        </a>
-        <nav aria-label="Main">
-          {[...PAGES].map(([path, { label }]) => (
-            <a key={path} href={href(path)} aria-current={path === section ? "page" : undefined}>
-              {path === "units" ? `${unitNoun.value}s` : label}
-            </a>
-          ))}
-        </nav>
-        <div class="buttons">
-          <Connection />
-          <span class="muted role" title={caller.value?.name}>
-            {caller.value && `Role: ${caller.value.role}`}
-            {caller.value?.project && ` in ${caller.value.project}`}
-          </span>
-          <button type="button" class="plain" onClick={toggleTheme}>
-            {theme.value === "dark" ? "Light" : "Dark"} theme
-          </button>
-          <button type="button" class="plain" onClick={() => logOut()}>
-            Log out
-          </button>
-        </div>
-      </header>
+      <Sidebar section={section} name={name} />
       <main ref={main} tabIndex={-1} key={page} class="stack">
         {failure.value && (
           <p class="note bad" role="alert">
@@ -119,6 +96,15 @@ function Shell(): VNode {
   );
 }
 
+/** Resolves the first part of a path to a key of {@link PAGES}, if it is another name for one. */
+function sectionOf(first: string): string {
+  // Links of earlier releases say "applications".
+  if (first === "applications") return "projects";
+  if (first === "machines" && isSingleServer.value) return "server";
+  if (first !== "" || units.value === undefined) return first;
+  return isSingleServer.value || isLimited() ? "projects" : "server";
+}
+
 function Content({
   section,
   name,
@@ -128,18 +114,10 @@ function Content({
 }): VNode {
   if (name !== undefined && section === "units") return <UnitPage name={name} />;
   if (name !== undefined && section === "projects") return <ProjectPage name={name} />;
-  if (name !== undefined && section === "machines") return <MachinePage id={name} />;
-  const Page = PAGES.get(section)?.Page;
+  if (name !== undefined && ["machines", "server"].includes(section))
+    return <MachinePage id={name} />;
+  const Page = PAGES.get(section);
   return Page ? <Page /> : <NotFound what="This page" />;
-}
-
-function Connection(): VNode {
-  if (failure.value) return <Badge tone="bad" label="offline" />;
-  return isStreaming.value ? (
-    <Badge tone="good" label="live" />
-  ) : (
-    <Badge tone="busy" label="connecting" />
-  );
 }
 
 function focusSearch(event: KeyboardEvent): void {

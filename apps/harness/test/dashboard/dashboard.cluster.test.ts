@@ -7,7 +7,7 @@ import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { CHROMIUM, launchBrowser, startDashboard } from "../../src/dashboard/browser.js";
 import { FlotillaCluster, waitFor } from "../../src/index.js";
-import { act, defectsOf, openPage, visit } from "./pages.js";
+import { act, actionsOf, defectsOf, openPage, visit } from "./pages.js";
 
 const MARKUP = "<img src=x onerror=alert(1)>";
 /** Unit names cannot contain `<`; this is its escaped form. */
@@ -120,7 +120,7 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     expect(await running()).toHaveLength(3);
     await page.getByRole("table", { name: "Endpoints" }).getByText(/:8083/).waitFor();
 
-    await page.getByRole("link", { name: "Logs" }).click();
+    await page.getByRole("link", { name: "Logs", exact: true }).click();
     const log = page.getByRole("log");
     await log.getByText("web@3").first().waitFor();
     const newest = async () =>
@@ -224,7 +224,8 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     await page.getByText("Role: read").waitFor();
     for (const path of ["", "machines", "units/web@.service", "units/web@1.service"]) {
       await visit(page, path);
-      expect(await page.locator("main button").allTextContents()).toEqual([]);
+      expect(await actionsOf(page)).toEqual([]);
+      expect(await page.getByRole("link", { name: /^Shell of/ }).count()).toBe(0);
     }
     const status = await page.evaluate(async (token) => {
       const headers = { authorization: `Bearer ${token}` };
@@ -237,7 +238,7 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     await logIn(deployer.token);
     await act(page, "Restart", "web@1", { step: "Restart web@1" });
     await visit(page, "machines");
-    expect(await page.locator("main button").allTextContents()).toEqual([]);
+    expect(await actionsOf(page)).toEqual([]);
   });
 
   it("speaks Compose, and shows a limited user one project without a refused request", async () => {
@@ -265,7 +266,7 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     const page = await openPage(browser, `${apiUrl}/ui/#token=${token}`);
     await page.getByText("Role: deploy in shop").waitFor();
     await visit(page, "projects/shop");
-    await page.getByRole("row", { name: /^shop-api-1 .*It waits for / }).waitFor();
+    await page.getByRole("row", { name: /^api .*It waits for / }).waitFor();
     await page.getByRole("link", { name: "Events", exact: true }).last().click();
     await page.getByRole("cell", { name: /^shop-front-1 became healthy on \w+$/ }).waitFor();
     await visit(page, "projects/shop/revisions");
@@ -365,7 +366,6 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
   it.each([
     ["light", 1280],
     ["dark", 380],
-    ...(process.env["SCREENSHOTS"] ? [["dark", 1280]] : []),
   ])(
     "has no serious accessibility violation in the %s theme at %i pixels",
     async (colorScheme, width) => {

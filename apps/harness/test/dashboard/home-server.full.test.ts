@@ -7,12 +7,12 @@ import { shellProject } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
 import { writeFolder } from "../folders/support.js";
 import { BUSYBOX, canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
-import { defectsOf, openPage, visit } from "./pages.js";
+import { act, defectsOf, openPage, visit } from "./pages.js";
 
 const MARKUP = "<img src=x onerror=alert(1)>";
 const PHONE = { viewport: { width: 380, height: 700 }, hasTouch: true };
 const CLUSTER_WORDS = /voter|quorum|cordon|drain|placement/i;
-const UNIT_WORDS = /-pod|@\d|\.service|\.bind\.|compose\.\w+\./;
+const UNIT_WORDS = /\bunits?\b|flotilla-ingress|\*-\*|-pod|@\d|\.service|\.bind\.|compose\.\w+\./i;
 
 const photos = (workers) => `# The family's photos ${MARKUP}
 name: photos
@@ -139,7 +139,7 @@ describe.runIf(canRun)("the dashboard of a home server", { timeout: 300_000 }, (
     },
   );
 
-  it("links to published ports and Traefik's hosts, and folds away what is down", async () => {
+  it("links to published ports and Traefik's hosts, and folds away what is not deployed", async () => {
     const page = await openPage(browser, dashboard.url);
     const hrefs = (name) =>
       row(page, name)
@@ -154,9 +154,76 @@ describe.runIf(canRun)("the dashboard of a home server", { timeout: 300_000 }, (
     await row(page, "media").getByText("3/3 running").waitFor();
 
     expect(await page.getByRole("link", { name: "old" }).count()).toBe(0);
-    await page.getByText("1 project is down").click();
+    await page.getByText("1 project is not deployed").click();
     await page.getByRole("link", { name: "old" }).click();
-    await page.locator(".page-head").getByText("down", { exact: true }).waitFor();
+    await page.locator(".page-head").getByText("not deployed", { exact: true }).waitFor();
+  });
+
+  it("has four destinations in one row on a phone, and the other pages below the last", async () => {
+    const page = await openPage(browser, dashboard.url, PHONE);
+    await visit(page, "");
+    const links = page.getByRole("navigation", { name: "Main" }).getByRole("link");
+    expect(await links.allInnerTexts()).toEqual(["Projects", "Updates", "Backups", "Server"]);
+    const tops = await links.evaluateAll((all) =>
+      all.map((one) => one.getBoundingClientRect().top),
+    );
+    expect(new Set(tops).size).toBe(1);
+    expect(await page.getByRole("link", { name: "Volumes" }).count()).toBe(0);
+
+    await links.last().tap();
+    await page.getByRole("link", { name: "Volumes" }).tap();
+    await page.getByRole("heading", { name: "Volumes", level: 1 }).waitFor();
+    await visit(page, "machines");
+    await page.getByRole("heading", { name: "n1", level: 1 }).waitFor();
+  });
+
+  it("leads from a row to logs, a shell and a restart, and lists each service once", async () => {
+    const page = await openPage(browser, dashboard.url);
+    const pid = async () => (await cluster.api.unit("photos-server@1.service")).states[0].mainPid;
+    const before = await pid();
+    await act(page, "Restart", "photos", { step: "Restart photos-server-1" });
+    expect(await pid()).not.toBe(before);
+    await page.getByRole("link", { name: "Logs of wiki" }).click();
+    await page.getByRole("log").getByText("booting").first().waitFor();
+
+    await visit(page, "projects/media");
+    expect(await page.getByRole("table").count()).toBe(1);
+    expect(await page.locator("main .primary").allInnerTexts()).toEqual(["Update"]);
+    await page.getByRole("link", { name: "Shell of player" }).click();
+    await page.getByRole("button", { name: "Open a shell in jellyfin" }).waitFor();
+  });
+
+  it("hides a dismissed warning until it changes, and never an error", async () => {
+    const page = await openPage(browser, dashboard.url);
+    const warning = {
+      severity: "warning",
+      code: "disk-full",
+      where: "n1",
+      what: "9% free",
+      hint: "",
+    };
+    const error = { ...warning, severity: "error", code: "no-engine", what: "no engine" };
+    const report = async (...findings) => {
+      const json = { findings, machinesChecked: 1 };
+      await page.route(/\/doctor$/, (route) => route.fulfill({ json }));
+      await page.reload();
+      await page.getByText("no engine").waitFor();
+      return page.getByText(/% free/).count();
+    };
+    const dismiss = page.getByRole("button", { name: "Dismiss until it changes" });
+
+    expect(await report(warning, error)).toBe(1);
+    expect(await dismiss.count()).toBe(1);
+    await dismiss.click();
+    expect(await report(warning, error)).toBe(0);
+    await page.getByRole("button", { name: "Show 1 dismissed warning" }).click();
+    await dismiss.click();
+    expect(await report({ ...warning, what: "5% free" }, error)).toBe(1);
+
+    // A warning that has gone and returns is news too.
+    await dismiss.click();
+    await report(error);
+    expect(await report({ ...warning, what: "5% free" }, error)).toBe(1);
   });
 
   it("shows the Compose file and its changes, and other files only on request", async () => {
@@ -178,14 +245,18 @@ describe.runIf(canRun)("the dashboard of a home server", { timeout: 300_000 }, (
   });
 
   it("speaks neither of a cluster nor of units", async () => {
+    await cluster.ok("dashboard", "expose", "flotilla.test", "--tls", "internal");
     const page = await openPage(browser, dashboard.url);
+    await visit(page, "units");
+    await page.getByRole("link", { name: "Ingress proxy", exact: true }).waitFor();
     const [{ name }] = await cluster.api.machines();
     const lists = ["", "projects", "units", "machines", "images", "volumes", "secrets", "backups"];
     const details = ["projects/media", "units/media-vpn@1.service", `machines/${name}`, "events"];
     const texts = {};
     for (const path of [...lists, ...details]) {
       await visit(page, path);
-      texts[path] = await page.locator("main").innerText();
+      // The command in a hint must name what it acts on.
+      texts[path] = (await page.locator("body").innerText()).replaceAll(/^Hint: .*/gm, "");
       expect.soft(await defectsOf(page, `home ${path}`)).toEqual([]);
       expect.soft(texts[path], path).not.toMatch(CLUSTER_WORDS);
       expect.soft(texts[path], path).not.toMatch(UNIT_WORDS);
@@ -206,12 +277,12 @@ describe.runIf(canRun)("the dashboard of a home server", { timeout: 300_000 }, (
     const page = await openPage(browser, dashboard.url);
     await page
       .getByRole("table", { name: "Projects" })
-      .getByRole("link", { name: "notes" })
+      .getByRole("link", { name: "notes", exact: true })
       .click();
     await page.getByText("Folder of units").waitFor();
     await page
       .getByRole("table", { name: "Services" })
-      .getByRole("link", { name: "indexer" })
+      .getByRole("link", { name: "indexer", exact: true })
       .waitFor();
     await visit(page, "projects/notes/logs");
     await page.getByText("indexing").waitFor();

@@ -12,7 +12,7 @@ import { shellProject } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
 import { type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
 import { canRunStandby, SLOWLY } from "../standby/support.js";
-import { act, defectsOf, openPage, visit } from "./pages.js";
+import { act, actionsOf, defectsOf, openPage, visit } from "./pages.js";
 
 const MARKUP = "<img src=x onerror=alert(1)>";
 const MINUTE_MS = 60_000;
@@ -230,6 +230,42 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
       .waitFor();
   });
 
+  it("keeps the links of earlier releases", async () => {
+    const { name, id } = (await cluster.api.machines())[0];
+    const tabs = (path, title, labels) =>
+      labels.map((label) => [`${path}/${label.toLowerCase()}`, title, label]);
+    const common = ["Summary", "Logs", "Revisions", "Events"];
+    const released = [
+      ["", "Overview"],
+      ["projects", "Projects"],
+      ["applications", "Projects"],
+      ["updates", "Updates"],
+      ["units", "Containers"],
+      [`units?machine=${id}`, `Containers on ${name}`],
+      ["machines", "Machines"],
+      [`machines/${id}`, name],
+      [`machines/${name}?range=7d`, name],
+      ["images", "Images"],
+      ["volumes", "Volumes"],
+      ["backups", "Backups"],
+      ["secrets", "Secrets"],
+      ["alerts", "Alerts"],
+      ["events", "Events"],
+      ["audit", "Audit trail"],
+      ["applications/shop/logs", "shop", "Logs"],
+      ...tabs("projects/shop", "shop", [...common, "Files", "Deployments", "Audit"]),
+      ...tabs("units/shop-web@1.service", "shop-web-1", [...common, "Shell", "File"]),
+    ];
+    const page = await open("admin", "");
+    for (const [path, title, tab] of released) {
+      await visit(page, path);
+      expect(await page.getByRole("heading", { level: 1 }).innerText(), path).toBe(title);
+      expect(await page.locator(".tabs [aria-current]").allInnerTexts(), path).toEqual(
+        tab ? [tab] : [],
+      );
+    }
+  });
+
   it("counts each restart once", async () => {
     const query = { project: "blog", service: "crasher" };
     const counted = async () =>
@@ -309,7 +345,7 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
       row(page, "shop_data").getByText("its backups are on the same machine"),
     );
     await row(page, "shop_data").getByText("everything").waitFor();
-    expect(await (await open("reader", "backups")).locator("main button").count()).toBe(0);
+    expect(await actionsOf(await open("reader", "backups"))).toEqual([]);
   });
 
   it("shows receivers and their last delivery, to all but limited users", async () => {
@@ -348,7 +384,7 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
       await open("reader", "projects/shop"),
     ];
     await step(reader, "web").getByText("waiting").waitFor();
-    expect(await reader.locator("main button").count()).toBe(0);
+    expect(await actionsOf(reader)).toEqual([]);
     await act(page, "Cancel deployment", "of shop", { step: "Skip web" });
     await step(reader, "web").getByText("skipped").waitFor();
     expect((await up).code).not.toBe(0);

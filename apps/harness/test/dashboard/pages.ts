@@ -34,6 +34,11 @@ export async function visit(page, path) {
   await page.getByText("Loading…").first().waitFor({ state: "detached" });
 }
 
+/** The labels of the page's buttons, without those that only hide a warning in this browser. */
+export function actionsOf(page) {
+  return page.locator("main button:not(.problems *)").allTextContents();
+}
+
 /** Clicks an action, waits for a step of its plan, and confirms. */
 export async function act(page, verb, subject, { step, amount }) {
   await page.getByRole("button", { name: `${verb} ${subject}`, exact: true }).click();

@@ -1,6 +1,6 @@
 import type { BackupStatus } from "@flotilla/client";
 import { ApiError, call, callForLines } from "../api/http.js";
-import { nameOf } from "../state/cluster.js";
+import { explained, nameOf } from "../state/cluster.js";
 import { qualified } from "../state/names.js";
 import type { Action } from "./action.js";
 
@@ -23,7 +23,9 @@ export function backupAction({ items }: BackupStatus): Action {
           stopped.map((unit) => `Stop ${qualified(nameOf(unit))} while its data is saved`),
         ),
         ...saved.map(({ type, name, machineName }) =>
-          type === "cluster" ? "Save the cluster's state" : `Save ${name} on ${machineName}`,
+          type === "cluster"
+            ? "Save the cluster's state"
+            : `Save ${explained(name)} on ${machineName}`,
         ),
       ],
       async apply() {

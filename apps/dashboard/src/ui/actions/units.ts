@@ -1,8 +1,10 @@
 import type { DesiredState } from "@flotilla/client";
+import { composeServiceOf } from "@flotilla/client/status";
 import { call, ifNotFound } from "../api/http.js";
-import { nameOf } from "../state/cluster.js";
-import type { Unit } from "../state/model.js";
+import { units as allUnits, nameOf, standsForService } from "../state/cluster.js";
+import { awaitsTrigger, isTemplate, type Unit } from "../state/model.js";
 import type { Action } from "./action.js";
+import { isScheduled, projectActions } from "./deployments.js";
 
 const INSTANCES_MAX = 1_000;
 const POLL_MS = 500;
@@ -21,6 +23,31 @@ function desire(names: readonly string[], desired: DesiredState): Action["prepar
   });
 }
 
+/** Start, restart and stop of a whole project. A service that waits for its trigger is no reason to offer Start. */
+export function wholeProjectActions(project: string, members: readonly Unit[]): Action[] {
+  return projectActions(
+    project,
+    members.filter((unit) => !awaitsTrigger(unit, members)),
+  );
+}
+
+/**
+ * Start, restart and stop of the unit or template `name`. `unit` is that, or one of its `instances`.
+ * A Compose service starts and stops as a whole, and so does each part of a scheduled job.
+ */
+export function unitActions(name: string, unit: Unit, instances: readonly Unit[]): Action[] {
+  const { text } = nameOf(name);
+  const own = composeServiceOf(unit);
+  if (own === undefined) return lifecycleActions(text, instances);
+  const { project, service } = own;
+  const members = (allUnits.value ?? []).filter(
+    ({ compose, name }) =>
+      compose?.project === project && compose.service === service && !isTemplate(name),
+  );
+  const isWhole = standsForService(name, service) || isScheduled(unit, members);
+  return isWhole ? projectActions(project, members, service) : lifecycleActions(text, instances);
+}
+
 /** Start, restart and stop, as far as they apply to the units. */
 export function lifecycleActions(subject: string, units: readonly Unit[]): Action[] {
   const stopped = units.filter(({ desired }) => desired !== "launched").map(({ name }) => name);
@@ -35,7 +62,7 @@ export function lifecycleActions(subject: string, units: readonly Unit[]): Actio
   const start: Action = {
     ...common,
     verb: "Start",
-    explanation: "Stopped units are started.",
+    explanation: "Everything that is stopped is started.",
     prepare: desire(stopped, "launched"),
   };
   const restart: Action = {
@@ -52,7 +79,7 @@ export function lifecycleActions(subject: string, units: readonly Unit[]): Actio
   const stop: Action = {
     ...common,
     verb: "Stop",
-    explanation: "The units are stopped. They keep their machines and their data.",
+    explanation: "It stops, and keeps its machines and its data.",
     isDisruptive: true,
     prepare: desire(started, "loaded"),
   };
@@ -94,7 +121,7 @@ async function restartUnit(name: string): Promise<void> {
     // The unit's own timeouts apply.
     timeoutMs: 200_000,
   });
-  if (result !== "done") throw new Error(`Restarting ${name} ended with "${result}".`);
+  if (result !== "done") throw new Error(`Restarting ${nameOf(name).text} ended with "${result}".`);
 }
 
 /** As `flotilla scale`: instances 1 to the amount run, and none with a higher number remains. */

@@ -1,9 +1,11 @@
 import type { AuditEntry, AuditOutcome } from "@flotilla/client";
+import { projectOfStoredFile } from "@flotilla/internal/compose";
 import type { VNode } from "preact";
 import { call } from "../api/http.js";
 import { count } from "../format.js";
 import { explained } from "../state/cluster.js";
 import type { Tone } from "../state/model.js";
+import { secretName } from "../state/resource-names.js";
 import { useQuery } from "../state/use-query.js";
 import { Ago, Badge, Loaded, ProjectLink } from "./basics.js";
 import { Table } from "./table.js";
@@ -18,7 +20,9 @@ const TONES: Readonly<Record<AuditOutcome, Tone>> = {
 };
 
 function targetOf({ target, project }: AuditEntry): string {
-  return explained(target, project);
+  const owner = projectOfStoredFile(target);
+  if (owner === undefined) return explained(target, project);
+  return secretName(target)?.text ?? `settings of ${owner}`;
 }
 
 function textOf(entry: AuditEntry): string {
@@ -55,7 +59,8 @@ export function AuditTable({ project }: { readonly project?: string }): VNode {
               Action: ({ action, route }) => <span title={route}>{action}</span>,
               Target: (entry) => (
                 <>
-                  {targetOf(entry) || "–"} <span class="muted">{entry.details}</span>
+                  {targetOf(entry) || "–"}{" "}
+                  <span class="muted">{explained(entry.details ?? "", entry.project)}</span>
                 </>
               ),
               Outcome: ({ outcome, error, count: times }) => (

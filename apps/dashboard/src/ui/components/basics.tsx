@@ -1,3 +1,12 @@
+import {
+  ChevronLeft,
+  CircleAlert,
+  CircleCheck,
+  CircleMinus,
+  CircleX,
+  type IconNode,
+  Inbox,
+} from "lucide";
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { ApiError } from "../api/http.js";
@@ -8,9 +17,23 @@ import { type Condition, compareNames, type Tone } from "../state/model.js";
 import { qualified } from "../state/names.js";
 import { href } from "../state/route.js";
 import type { Query } from "../state/use-query.js";
+import { Icon } from "./icon.js";
+
+/** Each tone has its own shape, so that it does not depend on colour. */
+const MARKS: Readonly<Record<Tone, IconNode>> = {
+  good: CircleCheck,
+  busy: CircleAlert,
+  bad: CircleX,
+  idle: CircleMinus,
+};
 
 export function Badge({ tone, label }: Pick<Condition, "tone" | "label">): VNode {
-  return <span class={`badge ${tone}`}>{label}</span>;
+  return (
+    <span class={`badge ${tone}`}>
+      <Icon of={MARKS[tone]} />
+      {label}
+    </span>
+  );
 }
 
 /** Names the project too, unless the link is shown `within` it. */
@@ -74,13 +97,22 @@ export function Few({ items }: { readonly items: readonly ComponentChildren[] })
   );
 }
 
-export function Empty({ children }: { readonly children: ComponentChildren }): VNode {
-  return <p class="empty">{children}</p>;
+/** Stands in for missing content. A leading `strong` element becomes its title. */
+export function Empty(props: {
+  readonly icon?: IconNode | undefined;
+  readonly children: ComponentChildren;
+}): VNode {
+  return (
+    <div class="card empty">
+      <Icon of={props.icon ?? Inbox} />
+      <p>{props.children}</p>
+    </div>
+  );
 }
 
 export function Loading(): VNode {
   return (
-    <p class="empty" role="status">
+    <p class="loading" role="status">
       Loading…
     </p>
   );
@@ -128,7 +160,11 @@ export function Section(props: {
 export function PageHead(props: {
   readonly title: string;
   readonly condition?: Condition;
+  /** Follows the title, in place of a condition. */
+  readonly status?: ComponentChildren;
   readonly subtitle?: ComponentChildren;
+  /** The page above this one. */
+  readonly parent?: { readonly label: string; readonly href: string } | undefined;
   /** Buttons. */
   readonly children?: ComponentChildren;
 }): VNode {
@@ -137,10 +173,18 @@ export function PageHead(props: {
   }, [props.title]);
   return (
     <div class="page-head">
+      {props.parent && (
+        <div class="parent">
+          <a href={props.parent.href}>
+            <Icon of={ChevronLeft} />
+            {props.parent.label}
+          </a>
+        </div>
+      )}
       <div>
         <div class="title">
           <h1>{props.title}</h1>
-          {props.condition && <Badge {...props.condition} />}
+          {props.condition ? <Badge {...props.condition} /> : props.status}
         </div>
         {props.subtitle && <p class="muted">{props.subtitle}</p>}
       </div>
@@ -149,20 +193,18 @@ export function PageHead(props: {
   );
 }
 
-export function Meter(props: {
-  readonly label: string;
+interface BarProps {
   readonly fraction: number;
-  readonly text: string;
-}): VNode {
-  const { label, fraction, text } = props;
+  /** By default, a bar that is nearly full is a warning. */
+  readonly isFullGood?: boolean | undefined;
+}
+
+export function Bar({ fraction, isFullGood }: BarProps): VNode {
+  const tone = isFullGood ? "good" : fraction > 0.9 ? "busy" : "";
   return (
-    <div class="meter">
-      <span class="muted">{label}</span>
-      <span class={fraction > 0.9 ? "bar full" : "bar"}>
-        <span style={{ width: `${Math.min(100, 100 * fraction)}%` }} />
-      </span>
-      <span>{text}</span>
-    </div>
+    <span class={`bar ${tone}`}>
+      <span style={{ width: `${Math.min(100, 100 * fraction)}%` }} />
+    </span>
   );
 }
 
@@ -172,12 +214,16 @@ export interface Figure {
   readonly tone?: Tone | undefined;
 }
 
-export function Tile({ label, value, note, tone }: Figure & { readonly label: string }): VNode {
+/** A figure on a card. With a `fraction`, it has a bar. */
+export function Tile(props: Figure & Partial<BarProps> & { readonly label: string }): VNode {
+  const { label, value, note, tone, fraction, isFullGood } = props;
   return (
     <div class={`card tile ${tone ?? ""}`}>
-      <div class="muted">{label}</div>
-      <strong>{value}</strong>
-      <div class="muted">{note}</div>
+      <div class="muted small">{label}</div>
+      <div class={fraction === undefined ? "figure" : "figure inline"}>
+        <strong>{value}</strong> <span class="muted small">{note}</span>
+      </div>
+      {fraction !== undefined && <Bar fraction={fraction} isFullGood={isFullGood} />}
     </div>
   );
 }

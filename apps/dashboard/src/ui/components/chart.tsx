@@ -141,7 +141,7 @@ function optionsOf(
   const colour = (name: string): string => getComputedStyle(element).getPropertyValue(name);
   const axis = {
     stroke: colour("--muted"),
-    font: "11px system-ui, sans-serif",
+    font: `11px ${getComputedStyle(element).fontFamily}`,
     grid: { stroke: colour("--line"), width: 1 },
     ticks: { show: false },
   };
@@ -219,7 +219,7 @@ function drawMarks(plot: uPlot, marks: readonly Mark[], colour: (name: string) =
   ctx.save();
   ctx.setLineDash([3 * scale, 3 * scale]);
   Object.assign(ctx, { lineWidth: scale, textAlign: "center", textBaseline: "bottom" });
-  ctx.font = `${11 * scale}px system-ui, sans-serif`;
+  ctx.font = `${11 * scale}px ${getComputedStyle(plot.root).fontFamily}`;
   // If labels would overlap, the newer one is drawn.
   for (const { at, label, hasFailed } of marks.toReversed()) {
     const exact = plot.valToPos(at / 1_000, "x", true);

@@ -1,8 +1,12 @@
+import { Activity } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
-import { explained, machineName, nameOf, type ShownEvent } from "../state/cluster.js";
+import { explained, machineName, nameOf, type ShownEvent, shownEvents } from "../state/cluster.js";
 import { qualified } from "../state/names.js";
-import { Ago, MachineLink, ProjectLink, UnitLink } from "./basics.js";
+import { href } from "../state/route.js";
+import { Ago, MachineLink, ProjectLink, Section, UnitLink } from "./basics.js";
 import { Table } from "./table.js";
+
+const RECENT_MAX = 8;
 
 function projectOf(event: ShownEvent): string | undefined {
   return "unit" in event ? nameOf(event.unit).project : undefined;
@@ -10,7 +14,7 @@ function projectOf(event: ShownEvent): string | undefined {
 
 function subjectText(event: ShownEvent): string {
   if ("unit" in event) return qualified(nameOf(event.unit));
-  if (event.type === "volume") return `Volume ${event.volume}`;
+  if (event.type === "volume") return `Volume ${explained(event.volume)}`;
   if (event.type === "pool") return `Pool ${event.pool}`;
   return "machine" in event && event.machine ? machineName(event.machine) : "The scheduler";
 }
@@ -38,6 +42,8 @@ export function EventTable(props: {
       label="Events"
       rows={props.events}
       keyOf={({ id }) => id}
+      isCompact
+      emptyIcon={Activity}
       empty="No recent events."
       {...(props.filter && { textOf })}
       columns={{
@@ -46,11 +52,24 @@ export function EventTable(props: {
             {subjectOf(event)} {phraseOf(event)}
           </p>
         ),
+        Time: ({ time }) => (
+          <span class="muted">
+            <Ago time={time} />
+          </span>
+        ),
         ...(props.events.some(projectOf) && {
           Project: (event: ShownEvent) => <ProjectLink name={projectOf(event)} />,
         }),
-        Time: ({ time }) => <Ago time={time} />,
       }}
     />
+  );
+}
+
+/** The newest few events, with a link to all. */
+export function RecentEvents(): VNode {
+  return (
+    <Section title="Recent events" aside={<a href={href("events")}>All events</a>}>
+      <EventTable events={shownEvents.value.slice(0, RECENT_MAX)} />
+    </Section>
   );
 }

@@ -53,7 +53,7 @@ export function FaultLink({ condition }: { readonly condition: Condition }): VNo
   const { unit, reason } = condition.fault;
   const { text, project } = nameOf(unit);
   return (
-    <a class="reason" href={href("units", unit)}>
+    <a class="reason detail" href={href("units", unit)}>
       {text} {explained(reason, project)}
     </a>
   );

@@ -1,4 +1,5 @@
 import type { History, HistoryQuery, HistorySeries } from "@flotilla/client";
+import { ChartLine } from "lucide";
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { call, ifNotFound } from "../api/http.js";
@@ -166,7 +167,7 @@ function Charts({ history, pasts, of }: ChartsProps): VNode {
           its own, and must be up to show it.
         </p>
       )}
-      {groups.length === 0 && <Empty>Nothing was recorded in this range.</Empty>}
+      {groups.length === 0 && <Empty icon={ChartLine}>Nothing was recorded in this range.</Empty>}
       {groups.map((charts, i) => (
         <>
           {i > 0 && <h3>By service</h3>}

@@ -1,10 +1,13 @@
+import { ArrowUpRight } from "lucide";
 import type { VNode } from "preact";
 import { call, ifNotFound } from "../api/http.js";
 import { isSingleServer, machines } from "../state/cluster.js";
 import { type Addresses, isLoopback, type Link, linksOf } from "../state/links.js";
 import type { Unit } from "../state/model.js";
 import { type Query, useQuery } from "../state/use-query.js";
-import { Few } from "./basics.js";
+import { Icon } from "./icon.js";
+
+const LINKS_MAX = 3;
 
 /** Loads the routes of ingress and the published ports. */
 export function useAddresses(): Query<Addresses> {
@@ -25,10 +28,11 @@ function hostOf(machine: string): string {
 
 /** Opens an application in a new tab. */
 export function ExternalLink({ text, href }: Link): VNode {
-  if (href === undefined) return <>{text}</>;
+  if (href === undefined) return <span>{text}</span>;
   return (
-    <a href={href} target="_blank" rel="noreferrer">
-      {text}
+    <a class="external" href={href} target="_blank" rel="noreferrer">
+      <span>{text.replace(/^https:\/\//, "")}</span>
+      <Icon of={ArrowUpRight} />
     </a>
   );
 }
@@ -39,5 +43,12 @@ export function Links(props: {
   readonly units: readonly Unit[];
 }): VNode {
   const links = props.addresses ? linksOf(props.units, props.addresses) : [];
-  return <Few items={links.map((link) => <ExternalLink key={link.text} {...link} />)} />;
+  return (
+    <div class="links">
+      {links.slice(0, LINKS_MAX).map((link) => (
+        <ExternalLink key={link.text} {...link} />
+      ))}
+      {links.length > LINKS_MAX && <span class="muted">and {links.length - LINKS_MAX} more</span>}
+    </div>
+  );
 }

@@ -1,4 +1,5 @@
 import { sleep } from "@flotilla/internal";
+import { ScrollText } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { callForLines, ifNotFound } from "../api/http.js";
@@ -82,7 +83,7 @@ function NewestLines(props: {
             </p>
           )}
           {lines.length === 0 ? (
-            <Empty>No output yet.</Empty>
+            <Empty icon={ScrollText}>No output yet.</Empty>
           ) : (
             <LogLines lines={lines} showUnit={names.length > 1} />
           )}

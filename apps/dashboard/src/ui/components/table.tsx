@@ -1,9 +1,13 @@
+import { type IconNode, Search, SearchX } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
 import { route, setQuery } from "../state/route.js";
 import { Empty } from "./basics.js";
+import { Icon } from "./icon.js";
 
 const PAGE_ROWS = 100;
+/** These columns explain themselves, so only screen readers get their headings. */
+const UNTITLED = ["Actions", "Shortcuts"];
 
 export interface TableProps<T> {
   readonly label: string;
@@ -12,9 +16,10 @@ export interface TableProps<T> {
   /** Cell renderers by heading. */
   readonly columns: Readonly<Record<string, (row: T) => ComponentChildren>>;
   readonly empty: ComponentChildren;
+  readonly emptyIcon?: IconNode;
   /** The text that the filter searches. Without it there is no filter. */
   readonly textOf?: (row: T) => string;
-  /** On a phone, a row has only its first two cells and its links, so that many fit on the screen. */
+  /** On a phone, a row has only its first two cells, its links and its shortcuts, so that many fit on the screen. */
   readonly isCompact?: boolean;
 }
 
@@ -22,7 +27,7 @@ export interface TableProps<T> {
 export function Table<T>(props: TableProps<T>): VNode {
   const { label, rows, keyOf, columns, empty, textOf, isCompact } = props;
   const [wantedPage, setPage] = useState(0);
-  if (rows.length === 0) return <Empty>{empty}</Empty>;
+  if (rows.length === 0) return <Empty icon={props.emptyIcon}>{empty}</Empty>;
   const filter = textOf ? searchText() : "";
   const found = filter ? rows.filter((row) => textOf?.(row).toLowerCase().includes(filter)) : rows;
   const page = Math.min(wantedPage, Math.max(0, Math.ceil(found.length / PAGE_ROWS) - 1));
@@ -31,7 +36,7 @@ export function Table<T>(props: TableProps<T>): VNode {
     <>
       {textOf && <SearchBox label={`Filter ${label.toLowerCase()}`} />}
       {found.length === 0 ? (
-        <Empty>Nothing matches the filter.</Empty>
+        <Empty icon={SearchX}>Nothing matches the filter.</Empty>
       ) : (
         <div class={isCompact ? "card table compact" : "card table"}>
           <table aria-label={label}>
@@ -39,7 +44,7 @@ export function Table<T>(props: TableProps<T>): VNode {
               <tr>
                 {Object.keys(columns).map((heading) => (
                   <th key={heading} scope="col">
-                    {heading}
+                    <span class={UNTITLED.includes(heading) ? "unseen" : undefined}>{heading}</span>
                   </th>
                 ))}
               </tr>
@@ -82,13 +87,17 @@ export function searchText(): string {
 
 export function SearchBox({ label }: { readonly label: string }): VNode {
   return (
-    <input
-      type="search"
-      aria-label={label}
-      aria-keyshortcuts="/"
-      placeholder={`${label} ( / )`}
-      value={route.value.query.get("q") ?? ""}
-      onInput={({ currentTarget }) => setQuery("q", currentTarget.value)}
-    />
+    <div class="search">
+      <Icon of={Search} />
+      <input
+        type="search"
+        aria-label={label}
+        aria-keyshortcuts="/"
+        placeholder={label}
+        value={route.value.query.get("q") ?? ""}
+        onInput={({ currentTarget }) => setQuery("q", currentTarget.value)}
+      />
+      <kbd>/</kbd>
+    </div>
   );
 }

@@ -1,5 +1,6 @@
 import type { ComponentChildren, VNode } from "preact";
 import { href, route } from "../state/route.js";
+import { LinkRow } from "./link-row.js";
 
 /** The views of a page, by label. A label in lower case is the last part of its address. */
 export function Tabs(props: { readonly tabs: Readonly<Record<string, ComponentChildren>> }): VNode {
@@ -9,7 +10,7 @@ export function Tabs(props: { readonly tabs: Readonly<Record<string, ComponentCh
   const current = labels.find((label) => label.toLowerCase() === wanted) ?? "Summary";
   return (
     <>
-      <nav class="tabs" aria-label="Views">
+      <LinkRow class="tabs" label="Views" current={current}>
         {labels.map((label) => (
           <a
             key={label}
@@ -19,7 +20,7 @@ export function Tabs(props: { readonly tabs: Readonly<Record<string, ComponentCh
             {label}
           </a>
         ))}
-      </nav>
+      </LinkRow>
       <div key={current} class="stack">
         {tabs[current]}
       </div>

@@ -1,9 +1,12 @@
 import { composeServiceOf } from "@flotilla/client/status";
+import { Container } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
+import { unitActions } from "../actions/units.js";
 import { explained, isSingleServer, machineName, nameOf } from "../state/cluster.js";
 import type { Unit } from "../state/model.js";
 import { qualified } from "../state/names.js";
-import { Ago, Badge, MachineLinks, UnitLink } from "./basics.js";
+import { Ago, Badge, ImageName, MachineLinks, UnitLink } from "./basics.js";
+import { Shortcuts } from "./shortcuts.js";
 import { Table } from "./table.js";
 
 export function machinesOf(unit: Unit): string[] {
@@ -39,24 +42,52 @@ export function UnitTable(props: {
       label={props.label}
       rows={props.units}
       keyOf={({ name }) => name}
+      isCompact
+      emptyIcon={Container}
       empty={props.empty}
       {...(props.filter && { textOf })}
       columns={{
-        Name: ({ name }) => <UnitLink name={name} within={props.within} />,
+        Name: (unit) => <Name unit={unit} within={props.within} />,
         Status: ({ condition }) => <Badge {...condition} />,
         ...machineColumn(machinesOf, "Machine"),
         Restarts: ({ states }) => states.reduce((sum, { restarts }) => sum + restarts, 0),
         Changed: ({ states }) => <Ago time={states[0]?.changedAt || undefined} />,
-        Details: ({ condition: { detail }, compose, folder, description }) =>
-          detail ? (
-            explained(detail, compose?.project)
-          ) : (
-            // The description of a Compose unit only repeats its name.
-            <span class="muted">
-              {(!composeServiceOf({ compose, folder }) && description) || "–"}
-            </span>
-          ),
+        Shortcuts: (unit) => (
+          <Shortcuts
+            subject={nameOf(unit.name).text}
+            path={["units", unit.name]}
+            units={[unit]}
+            actions={unitActions(unit.name, unit, [unit])}
+          />
+        ),
       }}
     />
+  );
+}
+
+function Name(props: { readonly unit: Unit; readonly within: string | undefined }): VNode {
+  const { name, condition, compose } = props.unit;
+  return (
+    <>
+      <span class="name">
+        <UnitLink name={name} within={props.within} />
+      </span>
+      {condition.detail ? (
+        <div class="detail small">{explained(condition.detail, compose?.project)}</div>
+      ) : (
+        <UnitCaption unit={props.unit} />
+      )}
+    </>
+  );
+}
+
+/** The line below a unit's name: its image, or else its description if that says more than the name. */
+export function UnitCaption({ unit }: { readonly unit: Unit }): VNode {
+  const { name, image, description } = unit;
+  const isInformative = !composeServiceOf(unit) && description !== name;
+  return (
+    <div class="muted small">
+      {image ? <ImageName name={image} /> : isInformative && description}
+    </div>
   );
 }

@@ -1,14 +1,15 @@
 import type { AlertReceiver } from "@flotilla/client";
+import { Bell } from "lucide";
 import type { VNode } from "preact";
 import { ActionButtons } from "../actions/dialog.js";
 import { alertTestAction } from "../actions/operations.js";
 import { call } from "../api/http.js";
 import { Ago, Badge, Empty, Loaded, PageHead, Section } from "../components/basics.js";
+import { Problems, useDiagnosis } from "../components/problems.js";
 import { Table } from "../components/table.js";
 import { count, duration } from "../format.js";
 import { hasRole, isLimited } from "../state/cluster.js";
 import { useQuery } from "../state/use-query.js";
-import { Problems, useDiagnosis } from "./overview/problems.js";
 
 export function AlertsPage(): VNode {
   const diagnosis = useDiagnosis();
@@ -38,9 +39,11 @@ function Receivers(): VNode {
           label="Receivers"
           rows={receivers}
           keyOf={({ name }) => name}
+          emptyIcon={Bell}
           empty={
             <>
-              Nobody is notified of problems. <code>flotilla alert add</code> adds a receiver.
+              <strong>Nobody is notified of problems.</strong> <code>flotilla alert add</code> adds
+              a receiver.
             </>
           }
           columns={{

@@ -1,17 +1,19 @@
 import type { BackupStatus, VolumeInfo } from "@flotilla/client";
+import { Archive } from "lucide";
 import type { VNode } from "preact";
-import { ActionButtons } from "../actions/dialog.js";
 import { backupAction } from "../actions/operations.js";
 import { call } from "../api/http.js";
+import { ActionBar } from "../components/action-bar.js";
 import { Ago, Badge, Facts, Loaded, PageHead, Section, Tile } from "../components/basics.js";
 import { Standby } from "../components/standby.js";
 import { Table } from "../components/table.js";
 import { bytes, count, dateAndTime, duration } from "../format.js";
 import { now } from "../state/browser.js";
-import { isLimited, nameOf } from "../state/cluster.js";
+import { explained, isLimited, isSingleServer, nameOf } from "../state/cluster.js";
 import { type Exposure, exposuresOf } from "../state/exposure.js";
 import { qualified } from "../state/names.js";
 import { volumeName } from "../state/resource-names.js";
+import { scheduleText } from "../state/schedule-text.js";
 import { useQuery } from "../state/use-query.js";
 
 const METHODS = {
@@ -33,8 +35,11 @@ export function BackupsPage(): VNode {
   const canRun = status?.settings?.paused === false && !isLimited();
   return (
     <>
-      <PageHead title="Backups" subtitle="The writes that you would lose if a machine failed now">
-        {canRun && <ActionButtons actions={[backupAction(status)]} />}
+      <PageHead
+        title="Backups"
+        subtitle={`The writes that you would lose if ${isSingleServer.value ? "the server" : "a machine"} failed now`}
+      >
+        {canRun && <ActionBar actions={[backupAction(status)]} />}
       </PageHead>
       <Loaded query={query}>
         {([status, volumes]) => <Backups status={status} volumes={volumes} />}
@@ -81,17 +86,25 @@ function Backups(props: { readonly status: BackupStatus; readonly volumes: Volum
         rows={all}
         keyOf={({ item }) => `${item.machineName} ${item.name}`}
         textOf={({ item }) => [item.name, item.machineName, ...item.units].join(" ")}
-        empty="No volume has data yet."
+        emptyIcon={Archive}
+        empty={
+          <>
+            <strong>No data yet.</strong> The volumes and bind mounts of your projects will appear
+            here.
+          </>
+        }
         columns={{
           Data: Name,
           "Would lose": Loss,
           "Last good backup": LastGood,
-          Standby: ({ volume }) =>
-            volume?.standby ? (
-              <Standby standby={volume.standby} />
-            ) : (
-              <span class="muted">none</span>
-            ),
+          ...(!isSingleServer.value && {
+            Standby: ({ volume }: Exposure) =>
+              volume?.standby ? (
+                <Standby standby={volume.standby} />
+              ) : (
+                <span class="muted">none</span>
+              ),
+          }),
         }}
       />
       {settings && !isLimited() && (
@@ -102,7 +115,7 @@ function Backups(props: { readonly status: BackupStatus; readonly volumes: Volum
               Keeps: Object.entries(settings.keep)
                 .map(([rule, kept]) => (rule === "last" ? `the last ${kept}` : `${kept} ${rule}`))
                 .join(", "),
-              "Cluster's state saved": <AgoOrNever time={cluster?.lastBackupAt} />,
+              "Settings saved": <AgoOrNever time={cluster?.lastBackupAt} />,
               "Last verified": <AgoOrNever time={verification.lastVerifiedAt} />,
             }}
           />
@@ -137,7 +150,11 @@ function Summary({ all, status }: { readonly all: Exposure[]; readonly status: B
         value={
           !isScheduled ? "None" : next > now.value ? `in ${duration(next - now.value)}` : "Due"
         }
-        note={isScheduled ? `${dateAndTime(next)}; ${status.settings?.schedule}` : "Not scheduled"}
+        note={
+          isScheduled
+            ? `${dateAndTime(next)}; ${scheduleText(status.settings?.schedule ?? "")}`
+            : "Not scheduled"
+        }
       />
     </div>
   );
@@ -147,11 +164,15 @@ function Name({ item: { name, machineName, units }, volume }: Exposure): VNode {
   const owner = volume?.anonymous && qualified(nameOf(units[0] ?? ""));
   return (
     <>
-      {owner ? `${volume.destination} of ${owner}` : volumeName(volume ?? { name }).text}
-      <div class="muted">
-        on {machineName || "every machine"}{" "}
-        {volume?.machineUp === false && <Badge tone="bad" label="down" />}
-      </div>
+      <span class="name">
+        {owner ? `${volume.destination} of ${owner}` : volumeName(volume ?? { name }).text}
+      </span>
+      {!isSingleServer.value && (
+        <div class="muted small">
+          on {machineName || "every machine"}{" "}
+          {volume?.machineUp === false && <Badge tone="bad" label="down" />}
+        </div>
+      )}
     </>
   );
 }
@@ -160,7 +181,7 @@ function Loss({ source, lossMs, tone, item }: Exposure): VNode {
   return (
     <>
       <Badge tone={tone} label={source ? `the last ${duration(lossMs)}` : "everything"} />
-      <div class="muted">
+      <div class="muted small">
         {source === "backup" && "after a restore"}
         {source === "standby" && "after a failover"}
         {source === "standby" && item.lastBackupAt === undefined && "; everything if it is deleted"}
@@ -180,8 +201,12 @@ function LastGood({ item, isOverdue }: Exposure): VNode {
       {(error !== undefined || isOverdue) && (
         <Badge tone="bad" label={error === undefined ? "overdue" : "last attempt failed"} />
       )}
-      <div class="muted">
-        {error ?? (method === "none" ? `excluded: ${reason}` : lastBackupAt && METHODS[method])}
+      <div class="muted small">
+        {error
+          ? explained(error)
+          : method === "none"
+            ? `excluded: ${reason}`
+            : lastBackupAt && METHODS[method]}
       </div>
     </>
   );

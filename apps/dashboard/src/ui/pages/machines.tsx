@@ -8,7 +8,7 @@ import { Table } from "../components/table.js";
 import { machinesOf } from "../components/unit-table.js";
 import { UpdateProgress } from "../components/update-progress.js";
 import { count } from "../format.js";
-import { hasRole, isLimited, isSingleServer, listedUnits, unitNoun } from "../state/cluster.js";
+import { hasRole, isLimited, listedUnits, unitNoun } from "../state/cluster.js";
 import { capacityOf, type Machine, metadataOf, useMachines } from "../state/machines.js";
 import { groupBy } from "../state/model.js";
 
@@ -31,8 +31,7 @@ export function MachinesPage(): VNode {
           Name: ({ id }) => <MachineLink id={id} />,
           Status: ({ condition }) => <Badge {...condition} />,
           Address: ({ ip }) => ip,
-          ...(!isLimited() &&
-            !isSingleServer.value && { Role: ({ member }: Machine) => member?.role ?? "–" }),
+          ...(!isLimited() && { Role: ({ member }: Machine) => member?.role ?? "–" }),
           Version: ({ info }) => (info ? `${info.version} ${info.architecture ?? ""}` : "–"),
           Capacity: (machine) => capacityOf(machine) || "–",
           [`${unitNoun.value}s`]: ({ id }: Machine) => placed.get(id)?.length ?? 0,

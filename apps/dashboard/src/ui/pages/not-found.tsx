@@ -1,3 +1,4 @@
+import { SearchX } from "lucide";
 import type { VNode } from "preact";
 import { Empty, PageHead } from "../components/basics.js";
 import { href } from "../state/route.js";
@@ -6,8 +7,8 @@ export function NotFound({ what }: { readonly what: string }): VNode {
   return (
     <>
       <PageHead title="Not found" />
-      <Empty>
-        {what} does not exist. <a href={href()}>Go to the overview</a>.
+      <Empty icon={SearchX}>
+        <strong>{what} does not exist.</strong> <a href={href("projects")}>Go to the projects</a>
       </Empty>
     </>
   );

@@ -1,4 +1,5 @@
 import type { SecretInfo, VolumeInfo } from "@flotilla/client";
+import { HardDrive, KeyRound, Layers } from "lucide";
 import type { VNode } from "preact";
 import { call } from "../api/http.js";
 import { Ago, Badge, Few, Loaded, PageHead, ProjectLink, UnitLink } from "../components/basics.js";
@@ -27,7 +28,7 @@ export function ImagesPage(): VNode {
   const query = useQuery((signal) => call("GET /flotilla/v1/images", { signal }));
   return (
     <>
-      <PageHead title="Images" subtitle="Container images that the cluster holds" />
+      <PageHead title="Images" subtitle="The container images that are stored here" />
       <Loaded query={query}>
         {(images) => (
           <Table
@@ -35,14 +36,20 @@ export function ImagesPage(): VNode {
             rows={images}
             keyOf={({ digest }) => digest}
             textOf={({ tags, digest }) => [...tags, digest].join(" ")}
+            emptyIcon={Layers}
             empty={
               <>
-                No images. <code>flotilla image build</code> or <code>flotilla image pull</code>{" "}
-                adds one.
+                <strong>No images.</strong> <code>flotilla compose up</code> pulls or builds those
+                that a project needs.
               </>
             }
             columns={{
-              Name: ({ tags }) => tags.join(", ") || <span class="muted">untagged</span>,
+              Name: ({ tags }) =>
+                tags.length > 0 ? (
+                  <span class="name">{tags.join(", ")}</span>
+                ) : (
+                  <span class="muted">untagged</span>
+                ),
               Digest: ({ digest }) => <code>{shortDigest(digest)}</code>,
               Size: ({ size }) => bytes(size),
               Built: ({ createdAt }) => <Ago time={createdAt || undefined} />,
@@ -60,7 +67,7 @@ export function VolumesPage(): VNode {
   const query = useQuery((signal) => call("GET /flotilla/v1/volumes", { signal }));
   return (
     <>
-      <PageHead title="Volumes" subtitle="Each volume is written on one machine" />
+      <PageHead title="Volumes" subtitle="The data that outlasts containers" />
       <Loaded query={query}>{(volumes) => <VolumeTable volumes={volumes} filter />}</Loaded>
     </>
   );
@@ -80,14 +87,18 @@ export function VolumeTable(props: {
       rows={volumes}
       keyOf={({ name, id }) => `${name}/${id}`}
       {...(filter && { textOf })}
+      emptyIcon={HardDrive}
       empty={
         <>
-          No volumes. Compose's <code>volumes</code> create them, and so does <code>Volume=</code>{" "}
-          in a unit file.
+          <strong>No volumes.</strong> The key <code>volumes</code> of a Compose file creates them.
         </>
       }
       columns={{
-        Name: (volume) => <span title={volume.name}>{volumeName(volume).text}</span>,
+        Name: (volume) => (
+          <span class="name" title={volume.name}>
+            {volumeName(volume).text}
+          </span>
+        ),
         Status: (volume) => <Badge {...volumeCondition(volume)} />,
         Type: (volume) => volumeName(volume).type,
         ...(!isSingleServer.value && {
@@ -140,13 +151,18 @@ export function SecretsPage(): VNode {
             rows={secrets}
             keyOf={({ type, name }) => `${type}/${name}`}
             textOf={({ text, project }) => `${text} ${project ?? ""}`}
+            emptyIcon={KeyRound}
             empty={
               <>
-                No secrets. <code>flotilla secret set NAME</code> adds one.
+                <strong>No secrets.</strong> <code>flotilla secret set NAME</code> adds one.
               </>
             }
             columns={{
-              Name: ({ name, text }) => <span title={name}>{text}</span>,
+              Name: ({ name, text }) => (
+                <span class="name" title={name}>
+                  {text}
+                </span>
+              ),
               Project: ({ project }) => <ProjectLink name={project} />,
               Type: ({ type }) => type,
               Version: ({ version }) => version,

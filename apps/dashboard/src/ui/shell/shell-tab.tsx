@@ -1,7 +1,9 @@
 import "./shell.css";
+import { SquareTerminal } from "lucide";
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Empty } from "../components/basics.js";
+import { Icon } from "../components/icon.js";
 import { hasRole, machineName, nameOf } from "../state/cluster.js";
 import type { Unit } from "../state/model.js";
 import type { Ending } from "./connection.js";
@@ -20,17 +22,21 @@ const KEYS = [
 /** Opens a shell in one of these units. It starts only on a click, so that no link can start one. */
 export function ShellTab({ units }: { readonly units: readonly Unit[] }): VNode {
   const [opened, setOpened] = useState<{ readonly target: ShellTarget; readonly serial: number }>();
-  if (!hasRole("deploy")) return <Empty>A shell needs the role deploy.</Empty>;
+  if (!hasRole("deploy"))
+    return <Empty icon={SquareTerminal}>A shell needs the role deploy.</Empty>;
 
   const targets = runningTargets(units);
   const open = (target: ShellTarget): void =>
     setOpened({ target, serial: (opened?.serial ?? 0) + 1 });
   return (
     <>
-      {targets.length === 0 && <Empty>A shell needs a running container.</Empty>}
+      {targets.length === 0 && (
+        <Empty icon={SquareTerminal}>A shell needs a running container.</Empty>
+      )}
       <div class="shell-buttons">
         {targets.map((target) => (
           <button key={target.unit + target.machine} type="button" onClick={() => open(target)}>
+            <Icon of={SquareTerminal} />
             Open a shell in {labelOf(target, targets)}
           </button>
         ))}

@@ -19,6 +19,7 @@ import {
   groupApplications,
   isHelper,
   isListed,
+  isOwn,
   joinUnits,
   type Unit,
 } from "./model.js";
@@ -27,9 +28,11 @@ import {
   type DisplayName,
   displayName,
   guessComposeUnit,
+  withComposeCommands,
   withDisplayNames,
 } from "./names.js";
 import { refresher } from "./refresher.js";
+import { withVolumeNames } from "./resource-names.js";
 
 const EVENTS_MAX = 500;
 /** Many revisions of the store have no event, or none that this user may see. */
@@ -74,7 +77,7 @@ export const listedUnits: ReadonlySignal<readonly Unit[]> = computed(
 /** Someone who runs only containers need not know about units. */
 export const unitNoun: ReadonlySignal<"Container" | "Unit"> = computed(() =>
   listedUnits.value.every(
-    (unit) => isServiceContainer(unit) || composeServiceOf(unit) || unit.oneOff,
+    (unit) => isServiceContainer(unit) || composeServiceOf(unit) || unit.oneOff || isOwn(unit),
   )
     ? "Container"
     : "Unit",
@@ -121,18 +124,30 @@ export function nameOf(unit: string): DisplayName {
   return displayName(unit, composeUnits.value);
 }
 
+/** Tells whether a unit is shown as this service. A `container_name` may equal it, so the text does not decide. */
+export function standsForService(unit: string, service: string): boolean {
+  const { text, isContainer } = nameOf(unit);
+  return text === service && !isContainer;
+}
+
 /** Returns a function that puts the logs of Compose's containers in Docker's words. It needs each log in order. */
 export function plainWords(): Reword {
   const plain = new PlainLog();
   return (line) => (nameOf(line.unit).project === undefined ? line : plain.next(line));
 }
 
-/** A message of the cluster, with Compose's names for units, and names for short machine IDs. */
+/** A message of the cluster, with Compose's names for units and volumes, and names for short machine IDs. */
 export function explained(message: string, within?: string): string {
-  return withDisplayNames(message, composeUnits.value, within).replaceAll(
+  const named = withVolumeNames(withDisplayNames(message, composeUnits.value, within));
+  return named.replaceAll(
     /\b[0-9a-f]{8}\b/g,
     (short) => [...knownNames.value].find(([id]) => id.startsWith(short))?.[1] ?? short,
   );
+}
+
+/** A hint of the cluster, with Compose's commands where they do the same. */
+export function hintText(hint: string): string {
+  return withComposeCommands(hint, composeUnits.value);
 }
 
 /** Whether the user is limited to a project. Routes about the whole cluster then refuse requests. */

@@ -1,6 +1,9 @@
 import { describe, expect, it } from "vitest";
+import { fingerprintOf } from "./fingerprint.js";
 import { linksOf, portLink } from "./links.js";
-import { secretName, settingName, volumeName } from "./resource-names.js";
+import { withComposeCommands } from "./names.js";
+import { secretName, settingName, volumeName, withVolumeNames } from "./resource-names.js";
+import { scheduleText } from "./schedule-text.js";
 import { changedFiles, filesOf } from "./sources.js";
 
 describe("links", () => {
@@ -63,6 +66,39 @@ it.each([
   ["Service.Nice", "Service.Nice"],
 ])("names the setting %s", (key, name) => {
   expect(settingName(key)).toBe(name);
+});
+
+it("names the volumes in a message, and leaves paths alone", () => {
+  expect(withVolumeNames("notes.bind.app.py is missing at /v/notes.bind.app.py.")).toBe(
+    "app.py of notes is missing at /v/notes.bind.app.py.",
+  );
+});
+
+it.each([
+  ["daily", "daily"],
+  ["*-*-* 3:00:00", "daily at 03:00"],
+  ["Mon..Fri *-*-* 5:0 Europe/Berlin", "on Mon to Fri at 05:00 Europe/Berlin"],
+  ["*-*-* *:*", "every minute"],
+  ["*:0/15", "every 15 min"],
+  ["*:30", "hourly"],
+  ["0/6:00", "every 6 h"],
+  ["*-*-01 04:00", "on a custom schedule"],
+])("puts the schedule %s into words", (expression, text) => {
+  expect(scheduleText(expression)).toBe(text);
+});
+
+it("takes a warning for the same while only its ages and sizes drift", () => {
+  const of = (what) => fingerprintOf({ severity: "warning", code: "a", where: "b", what });
+  expect(of("9% (2.1 GiB) free for 3 min")).toBe(of("9% (2 GiB) free for 1 h"));
+  expect(of("9% (2.1 GiB) free for 3 min")).not.toBe(of("8% (2.1 GiB) free for 3 min"));
+});
+
+it("gives Compose's commands in a hint about a service", () => {
+  const known = new Map([["a-web@1.service", { compose: { project: "a", service: "web" } }]]);
+  const hint = "flotilla journal a-web@1.service; flotilla status b.service";
+  expect(withComposeCommands(hint, known)).toBe(
+    "flotilla compose -p a logs web; flotilla status b.service",
+  );
 });
 
 describe("sources", () => {

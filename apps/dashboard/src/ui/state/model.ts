@@ -40,8 +40,8 @@ export interface Application {
   readonly kind: "project" | "template" | "unit";
   readonly units: readonly Unit[];
   readonly condition: Condition;
-  /** It is a project that was taken down, or has never been started. */
-  readonly isDown: boolean;
+  /** False for a project after `compose down`, and before its first `up`. */
+  readonly isDeployed: boolean;
 }
 
 /** A service of a Compose project, or a folder's unit with its instances. */
@@ -86,10 +86,25 @@ export function isHelper(unit: UnitInfo): boolean {
   return !isServiceContainer(unit);
 }
 
+const PROXY = "flotilla-ingress.service";
+const DASHBOARD_ROUTE = "flotilla-ingress-dashboard.service";
+const GUARD_ROUTES = "flotilla-ingress-guard.service";
 /** These units only carry routes of Flotilla's own, and never run. */
-const ROUTE_HOLDERS = ["flotilla-ingress-dashboard.service", "flotilla-ingress-guard.service"];
+const ROUTE_HOLDERS = [DASHBOARD_ROUTE, GUARD_ROUTES];
 
-/** Tells whether a unit is listed and counted: it is no template, and Flotilla has not added it for itself. */
+/** The units that Flotilla adds for itself, with the names under which they are shown. */
+export const OWN_UNITS: ReadonlyMap<string, string> = new Map([
+  [PROXY, "Ingress proxy"],
+  [DASHBOARD_ROUTE, "Dashboard route"],
+  [GUARD_ROUTES, "Protected routes"],
+]);
+
+/** Tells whether Flotilla has added a unit for itself. */
+export function isOwn({ name }: UnitInfo): boolean {
+  return OWN_UNITS.has(name);
+}
+
+/** Tells whether a unit is listed and counted: it is no template, helper or holder of routes. */
 export function isListed(unit: UnitInfo): boolean {
   return !isTemplate(unit.name) && !isHelper(unit) && !ROUTE_HOLDERS.includes(unit.name);
 }
@@ -143,7 +158,10 @@ function verdictCondition({ unit, state, status, reason }: ContainerVerdict): Co
 
 /** For units that have no verdict, such as timers, sockets and one-off containers. */
 function stateCondition(state: UnitStateInfo, unit: UnitInfo): Condition {
-  const label = state.active === "inactive" ? containerStatus(unit, state) : runStatus(state);
+  // A container that ignores its stop signal is killed, and its machine reports that as a failure.
+  const wasKilled = state.active === "failed" && unit.run?.type === "stopped";
+  const hasEnded = state.active === "inactive" || wasKilled;
+  const label = hasEnded ? containerStatus(unit, state) : runStatus(state);
   const detail = detailOf(state, label);
   return { tone: TONES[label], label, ...(detail && { detail }) };
 }
@@ -202,13 +220,22 @@ export function joinUnits(
     .sort(byCondition);
 }
 
+/** Tells whether a folder's service is stopped because it waits for a timer, socket or path of its name. */
+export function awaitsTrigger(unit: Unit, members: readonly Unit[]): boolean {
+  if (unit.folder === undefined || unit.condition.tone !== "idle") return false;
+  const triggers = ["timer", "socket", "path"].map((type) => `${shortName(unit.name)}.${type}`);
+  return members.some(({ name }) => triggers.includes(name));
+}
+
 /**
- * Sums up units as "2/3 running". Completed units and Compose's schedules do not count, and stopped
+ * Sums up units as "2/3 running". Completed units, schedules and their jobs do not count, and stopped
  * units are added. It is red if a service is down, and yellow if one is only degraded.
  */
 export function summarize(all: readonly Unit[]): Condition {
   const isSchedule = ({ name, compose }: Unit): boolean => !!compose && name.endsWith(".timer");
-  const units = all.filter((unit) => isListed(unit) && !isSchedule(unit));
+  const units = all.filter(
+    (unit) => isListed(unit) && !isSchedule(unit) && !awaitsTrigger(unit, all),
+  );
   const active = units.filter(({ condition }) => condition.tone !== "idle");
   if (active.length === 0) {
     const isScheduled = all.some((unit) => isSchedule(unit) && unit.desired === "launched");
@@ -230,9 +257,9 @@ export function summarize(all: readonly Unit[]): Condition {
   return { tone, label, ...(fault && { fault }) };
 }
 
-/** Like {@link summarize}, for all units of a project, which has none once it is down. */
+/** Like {@link summarize}, for all units of a project, which has none after `compose down`. */
 export function summarizeProject(members: readonly Unit[]): Condition {
-  return members.length === 0 ? { tone: "idle", label: "down" } : summarize(members);
+  return members.length === 0 ? { tone: "idle", label: "not deployed" } : summarize(members);
 }
 
 /** Groups units by project, or else by template. `projects` are listed even if they have no unit. */
@@ -240,8 +267,8 @@ export function groupApplications(
   units: readonly Unit[],
   projects: readonly string[] = [],
 ): Application[] {
-  const own = units.filter(({ name }) => !ROUTE_HOLDERS.includes(name));
-  const groups = groupBy(own, ({ compose, template, name }) =>
+  const ofUsers = units.filter((unit) => !isOwn(unit));
+  const groups = groupBy(ofUsers, ({ compose, template, name }) =>
     compose ? `/${compose.project}` : (template ?? name),
   );
   for (const name of projects) if (!groups.has(`/${name}`)) groups.set(`/${name}`, []);
@@ -250,8 +277,8 @@ export function groupApplications(
       const kind = key.startsWith("/") ? "project" : isTemplate(key) ? "template" : "unit";
       const name = kind === "project" ? key.slice(1) : key;
       const condition = kind === "unit" ? members[0]!.condition : summarizeProject(members);
-      const isDown = members.length === 0;
-      return { name, kind, units: members.filter(isListed), condition, isDown };
+      const isDeployed = members.length > 0;
+      return { name, kind, units: members.filter(isListed), condition, isDeployed };
     })
     .sort(byCondition);
 }

@@ -1,7 +1,7 @@
 import type { UnitInfo } from "@flotilla/client";
-import { composeNameOf, containerName } from "@flotilla/client/status";
+import { composeNameOf, composeServiceOf, containerName } from "@flotilla/client/status";
 import { serviceOfUnitName, unitPrefix } from "@flotilla/internal/compose";
-import { isHelper, isTemplate, shortName, templateOf } from "./model.js";
+import { isHelper, isTemplate, OWN_UNITS, shortName, templateOf } from "./model.js";
 
 /** The units of projects and of the `run` commands, by name. */
 export type ComposeUnits = ReadonlyMap<string, UnitInfo>;
@@ -16,13 +16,14 @@ export interface DisplayName {
 
 /** A unit's name within a sentence of the scheduler or of doctor. */
 const UNIT_NAME = /[\w.@\\-]+\.(?:service|timer)\b/g;
+const INSPECTION = /flotilla (status|journal) ([\w.@-]+\.service)\b/g;
 
 /** Returns the name that Compose would show. Other units keep theirs. */
 export function displayName(name: string, known: ComposeUnits): DisplayName {
   // A replica or one-off container that is gone is recognized by its service's template.
   const template = templateOf(name) ?? name.replace(/-run-[0-9a-f]+\.service$/, "@.service");
   const relative = known.get(name) ?? known.get(template);
-  if (relative === undefined) return { text: shortName(name) };
+  if (relative === undefined) return { text: OWN_UNITS.get(name) ?? shortName(name) };
 
   if (relative.folder !== undefined) return { project: relative.folder, text: shortName(name) };
 
@@ -65,6 +66,17 @@ export function withDisplayNames(message: string, known: ComposeUnits, within?: 
   return message.replaceAll(UNIT_NAME, (unit) => {
     if (known.get(unit)?.folder !== undefined) return unit;
     const name = displayName(unit, known);
-    return name.project === undefined && !name.isContainer ? unit : qualified(name, within);
+    return name.project === undefined && !name.isContainer && !OWN_UNITS.has(unit)
+      ? unit
+      : qualified(name, within);
+  });
+}
+
+/** Replaces a hint's commands that inspect a Compose unit with those for its service. Others must stay as they are to work. */
+export function withComposeCommands(hint: string, known: ComposeUnits): string {
+  return hint.replaceAll(INSPECTION, (command, verb: string, name: string) => {
+    const own = composeServiceOf(known.get(name) ?? {});
+    if (own === undefined) return command;
+    return `flotilla compose -p ${own.project} ${verb === "status" ? "ps" : "logs"} ${own.service}`;
   });
 }

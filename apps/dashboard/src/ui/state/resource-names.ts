@@ -14,6 +14,8 @@ import {
 const GENERATED_LABEL = /^(?:env|post_start|pre_stop|volume|file|archive\d+)\./;
 /** The label of an upload with a long path has lost its start, and ends in a hash. */
 const SHORTENED_LABEL = /^.{35,}-[0-9a-f]{6}$/;
+/** A generated volume's name within a sentence. One after a slash is part of a path. */
+const BIND_VOLUME = /(?<![/\w.-])[\w-]+\.bind\.[\w.-]*\w/g;
 
 /** A volume as its user has declared it. */
 export interface VolumeName {
@@ -35,6 +37,11 @@ export function volumeName(
   const stem = isSharedUploadVolume(project, name) ? withoutUploadVersion(name) : name;
   const label = withoutCheckout(stem).slice(bindVolumePrefix(project).length);
   return { text: `${label} of ${project}`, type: "Copy of a local path" };
+}
+
+/** Replaces the generated names of volumes in a message. */
+export function withVolumeNames(message: string): string {
+  return message.replaceAll(BIND_VOLUME, (name) => volumeName({ name }).text);
 }
 
 /** A secret or config file as its user has declared it. */

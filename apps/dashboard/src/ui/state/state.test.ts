@@ -155,9 +155,31 @@ describe("Compose", () => {
       ],
     );
     expect(groupApplications(units, ["old"])).toMatchObject([
-      { isDown: false, condition: { tone: "bad", fault: { unit: "shop-db@1.service" } } },
-      { name: "old", isDown: true, condition: { label: "down" } },
+      { isDeployed: true, condition: { tone: "bad", fault: { unit: "shop-db@1.service" } } },
+      { name: "old", isDeployed: false, condition: { label: "not deployed" } },
     ]);
+  });
+
+  it("does not take a container that was killed by its stop for a failed one", () => {
+    const stopped = { desired: "loaded", run: { type: "stopped", by: "user" } };
+    const [{ condition }] = joinUnits(
+      [unit("a.service", stopped)],
+      [state("a.service", { active: "failed", sub: "failed" })],
+    );
+    expect(condition).toEqual({ tone: "idle", label: "stopped" });
+  });
+
+  it("does not count a folder's job between the runs of its timer as stopped", () => {
+    const of = (service) => ({ folder: "notes", compose: { project: "notes", service } });
+    const units = joinUnits(
+      [
+        unit("web.service", of("web")),
+        unit("dump.timer", of("dump.timer")),
+        unit("dump.service", { ...of("dump"), desired: "loaded" }),
+      ],
+      [state("web.service"), state("dump.timer")],
+    );
+    expect(groupApplications(units)[0].condition.label).toBe("1/1 running");
   });
 
   it("links to the proxy's port, and not to a wildcard", () => {

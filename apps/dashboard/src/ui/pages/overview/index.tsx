@@ -1,35 +1,24 @@
 import type { ClusterInfo } from "@flotilla/client";
 import type { VNode } from "preact";
 import { call } from "../../api/http.js";
-import { OtherUnitTable, ProjectTable } from "../../components/application-table.js";
 import { type Figure, PageHead, Section, Tile } from "../../components/basics.js";
-import { EventTable } from "../../components/event-table.js";
+import { RecentEvents } from "../../components/event-table.js";
+import { Problems, useDiagnosis } from "../../components/problems.js";
+import { OtherUnitTable, ProjectTable } from "../../components/project-table.js";
 import { machinesOf } from "../../components/unit-table.js";
 import { count } from "../../format.js";
-import {
-  applications,
-  isLimited,
-  isSingleServer,
-  listedUnits,
-  shownEvents,
-} from "../../state/cluster.js";
+import { applications, isLimited, listedUnits } from "../../state/cluster.js";
 import { type Machine, useMachines } from "../../state/machines.js";
 import { byCondition, summarize, type Unit } from "../../state/model.js";
 import { href } from "../../state/route.js";
 import { useQuery } from "../../state/use-query.js";
 import { MachineCard } from "./machine-card.js";
-import { Problems, useDiagnosis } from "./problems.js";
-import { ServerOverview } from "./server.js";
 
 const MACHINES_MAX = 24;
 const ROWS_MAX = 8;
 
-/** The first page. */
-export function Overview(): VNode {
-  return isSingleServer.value ? <ServerOverview /> : <ClusterOverview />;
-}
-
-function ClusterOverview(): VNode {
+/** The first page of a cluster of several machines. */
+export function ClusterOverview(): VNode {
   const diagnosis = useDiagnosis();
   const cluster = useQuery((signal) => call("GET /flotilla/v1/cluster", { signal })).data;
   const machines = useMachines();
@@ -66,7 +55,7 @@ function ClusterOverview(): VNode {
           value={instances.length === 0 ? "None" : running.label}
           tone={running.tone === "good" ? undefined : running.tone}
           note={
-            count(projects.filter(({ isDown }) => !isDown).length, "project") +
+            count(projects.filter(({ isDeployed }) => isDeployed).length, "project") +
             (others.length > 0 ? `, ${count(others.length, "other unit")}` : "")
           }
         />
@@ -90,9 +79,7 @@ function ClusterOverview(): VNode {
           <OtherUnitTable applications={others.slice(0, ROWS_MAX)} />
         </Section>
       )}
-      <Section title="Recent events" aside={<a href={href("events")}>All events</a>}>
-        <EventTable events={shownEvents.value.slice(0, ROWS_MAX)} />
-      </Section>
+      <RecentEvents />
     </>
   );
 }

@@ -13,8 +13,7 @@ const CHIPS_MAX = 18;
 
 export function MachineCard(props: {
   readonly machine: Machine;
-  /** Absent if the page lists them elsewhere. */
-  readonly units?: readonly Unit[];
+  readonly units: readonly Unit[];
 }): VNode {
   const { id, name, ip, condition, info, down, report, member } = props.machine;
   const { units } = props;
@@ -36,17 +35,13 @@ export function MachineCard(props: {
         </p>
       )}
       {report && <MachineMeters report={report} />}
-      {units && (
-        <div class="chips">
-          {units.slice(0, CHIPS_MAX).map((unit) => (
-            <Chip key={unit.name} unit={unit} machine={id} />
-          ))}
-          {units.length > CHIPS_MAX && (
-            <span class="muted">and {units.length - CHIPS_MAX} more</span>
-          )}
-          {units.length === 0 && <span class="muted">No units</span>}
-        </div>
-      )}
+      <div class="chips">
+        {units.slice(0, CHIPS_MAX).map((unit) => (
+          <Chip key={unit.name} unit={unit} machine={id} />
+        ))}
+        {units.length > CHIPS_MAX && <span class="muted">and {units.length - CHIPS_MAX} more</span>}
+        {units.length === 0 && <span class="muted">Nothing is placed here.</span>}
+      </div>
       <div class="buttons">{info && <ActionButtons actions={machineActions(info)} />}</div>
     </article>
   );

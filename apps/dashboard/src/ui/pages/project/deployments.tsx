@@ -9,6 +9,7 @@ import { count } from "../../format.js";
 import {
   deployCommand,
   explained,
+  hintText,
   isSingleServer,
   nameOf,
   unitsByName,
@@ -182,7 +183,7 @@ function Failure(props: { readonly failure: DeploymentFailure; readonly project:
       {[message, ...details].map((text) => (
         <p key={text}>{explained(text, props.project)}</p>
       ))}
-      {hint && <p class="muted">Hint: {hint}</p>}
+      {hint && <p class="muted">Hint: {hintText(hint)}</p>}
       {unit && unitsByName.value.has(unit) && (
         <p>
           <a href={href("units", unit, "logs")}>Logs of {nameOf(unit).text}</a>

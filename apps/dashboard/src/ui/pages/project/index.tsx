@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
-import { projectActions } from "../../actions/deployments.js";
-import { ActionButtons } from "../../actions/dialog.js";
 import { updateAction } from "../../actions/image-updates.js";
+import { wholeProjectActions } from "../../actions/units.js";
+import { ActionBar } from "../../components/action-bar.js";
 import { AuditTable } from "../../components/audit-table.js";
 import { PageHead, Section } from "../../components/basics.js";
 import { EventTable } from "../../components/event-table.js";
@@ -9,12 +9,12 @@ import { Fault } from "../../components/fault.js";
 import { ResourceUse } from "../../components/history.js";
 import { Logs } from "../../components/logs.js";
 import { Tabs } from "../../components/tabs.js";
-import { UnitTable } from "../../components/unit-table.js";
+import { ShellTab } from "../../shell/shell-tab.js";
 import { isFolder, nameOf, projects, shownEvents, units } from "../../state/cluster.js";
 import { isListed, isTemplate, summarizeProject } from "../../state/model.js";
+import { href } from "../../state/route.js";
 import { NotFound } from "../not-found.js";
 import { AutoscaleNote } from "../workload/autoscale.js";
-import { Endpoints } from "../workload/endpoints.js";
 import { CurrentDeployment, Deployments, useDeployments } from "./deployments.js";
 import { ProjectFiles } from "./files.js";
 import { ProjectRevisions } from "./revisions.js";
@@ -36,20 +36,24 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
   const events = shownEvents.value.filter(
     (event) => "unit" in event && nameOf(event.unit).project === name,
   );
-  const [kind, noun] = isFolder(name)
-    ? ["Folder of units", "Units"]
-    : ["Compose project", "Containers"];
+  const kind = isFolder(name) ? "Folder of units" : "Compose project";
+  const hasImages = containers.some(({ image }) => image !== undefined);
   // The page of a folder's unit has its file.
   const hasFiles = !isFolder(name) || record?.source !== undefined;
   return (
     <>
       <PageHead
         title={name}
+        parent={{ label: "Projects", href: href("projects") }}
         condition={summarizeProject(members)}
         subtitle={`${kind}${record?.revision ? ` · revision ${record.revision}` : ""}`}
       >
-        {containers.length > 0 && <ActionButtons actions={[updateAction(name)]} />}
-        <ActionButtons actions={projectActions(name, containers)} />
+        <ActionBar
+          actions={[
+            ...(hasImages ? [updateAction(name)] : []),
+            ...wholeProjectActions(name, containers),
+          ]}
+        />
       </PageHead>
       <AutoscaleNote templates={members.map((unit) => unit.name).filter(isTemplate)} />
       <Tabs
@@ -64,17 +68,10 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
                 <ServiceTable project={name} members={members} />
               </Section>
               <ResourceUse of={{ project: name }} live={containers} />
-              {containers.length > 0 && (
-                <>
-                  <Section title={noun}>
-                    <UnitTable label={noun} units={containers} within={name} empty="" />
-                  </Section>
-                  <Endpoints units={containers} />
-                </>
-              )}
             </>
           ),
           Logs: <Logs name={name} units={containers} />,
+          Shell: <ShellTab units={containers} />,
           ...(hasFiles && { Files: <ProjectFiles project={name} /> }),
           Deployments: <Deployments project={name} query={deployments} />,
           Revisions: <ProjectRevisions project={name} />,

@@ -1,10 +1,8 @@
 import { composeServiceOf } from "@flotilla/client/status";
 import type { VNode } from "preact";
-import type { Action } from "../../actions/action.js";
-import { isScheduled, projectActions } from "../../actions/deployments.js";
-import { ActionButtons } from "../../actions/dialog.js";
 import { rolloutActions } from "../../actions/rollouts.js";
-import { contentOf, lifecycleActions, scaleAction } from "../../actions/units.js";
+import { contentOf, scaleAction, unitActions } from "../../actions/units.js";
+import { ActionBar } from "../../components/action-bar.js";
 import {
   ImageName,
   Loaded,
@@ -21,8 +19,17 @@ import { Tabs } from "../../components/tabs.js";
 import { UnitFile } from "../../components/unit-file.js";
 import { UnitTable } from "../../components/unit-table.js";
 import { ShellTab } from "../../shell/shell-tab.js";
-import { isSingleServer, nameOf, shownEvents, units, unitsByName } from "../../state/cluster.js";
+import {
+  isSingleServer,
+  nameOf,
+  shownEvents,
+  standsForService,
+  unitNoun,
+  units,
+  unitsByName,
+} from "../../state/cluster.js";
 import { isTemplate, summarize, templateOf, type Unit } from "../../state/model.js";
+import { href } from "../../state/route.js";
 import { useQuery } from "../../state/use-query.js";
 import { NotFound } from "../not-found.js";
 import { FileCard, ProjectFiles } from "../project/files.js";
@@ -42,7 +49,7 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
   );
   const rollout = useRollout(name);
   const example = own ?? instances[0];
-  if (example === undefined) return <NotFound what={`The unit ${name}`} />;
+  if (example === undefined) return <NotFound what={nameOf(name).text} />;
   const { compose } = example;
   const isOfComposeFile = composeServiceOf(example) !== undefined;
   const isService = compose && isOfComposeFile && standsForService(name, compose.service);
@@ -55,16 +62,21 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
   const actions = [
     ...(isGroup ? [scaleAction(name, instances)] : []),
     ...(rollout.data?.info ? rolloutActions(rollout.data.info, rollout.data.history) : []),
-    ...startAndStop(name, example, instances),
+    ...unitActions(name, example, instances),
   ];
   return (
     <>
       <PageHead
         title={nameOf(name).text}
+        parent={
+          compose
+            ? { label: compose.project, href: href("projects", compose.project) }
+            : { label: `${unitNoun.value}s`, href: href("units") }
+        }
         condition={isGroup ? summarize(instances) : example.condition}
         subtitle={<Subtitle name={name} unit={example} />}
       >
-        <ActionButtons actions={actions} />
+        <ActionBar actions={actions} />
       </PageHead>
       {rollout.data?.info && <RolloutNote info={rollout.data.info} />}
       {isGroup && <AutoscaleNote templates={[name]} />}
@@ -97,7 +109,7 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
             compose && isOfComposeFile ? (
               <>
                 <ProjectFiles project={compose.project} />
-                <FileCard title="The unit file that Flotilla has generated" isOpen={false}>
+                <FileCard title="The file that Flotilla has generated" isOpen={false}>
                   {file}
                 </FileCard>
               </>
@@ -110,33 +122,13 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
   );
 }
 
-/** A `container_name` may be that of its service, so the text alone does not decide. */
-function standsForService(unit: string, service: string): boolean {
-  const { text, isContainer } = nameOf(unit);
-  return text === service && !isContainer;
-}
-
-/** A Compose service starts and stops as a whole, and so does each part of a scheduled job. */
-function startAndStop(name: string, unit: Unit, instances: readonly Unit[]): Action[] {
-  const { text } = nameOf(name);
-  const own = composeServiceOf(unit);
-  if (own === undefined) return lifecycleActions(text, instances);
-  const { project, service } = own;
-  const members = (units.value ?? []).filter(
-    ({ compose, name }) =>
-      compose?.project === project && compose.service === service && !isTemplate(name),
-  );
-  const isWhole = standsForService(name, service) || isScheduled(unit, members);
-  return isWhole ? projectActions(project, members, service) : lifecycleActions(text, instances);
-}
-
 function Subtitle({ name, unit }: { readonly name: string; readonly unit: Unit }): VNode {
   const template = templateOf(name);
   const compose = composeServiceOf(unit);
   if (compose === undefined) {
     return (
       <>
-        {unit.description || name}
+        {unit.description || nameOf(name).text}
         {template && (
           <>
             {" "}
@@ -175,7 +167,7 @@ function Instances(props: {
   readonly project: string | undefined;
 }): VNode {
   const { instances, project } = props;
-  const title = project === undefined ? "Instances" : "Replicas";
+  const title = project === undefined ? "Instances" : "Containers";
   return (
     <>
       <Section title={title}>

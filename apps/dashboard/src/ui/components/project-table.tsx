@@ -1,11 +1,14 @@
+import { Boxes } from "lucide";
 import type { VNode } from "preact";
+import { lifecycleActions, wholeProjectActions } from "../actions/units.js";
 import { count } from "../format.js";
-import { projects } from "../state/cluster.js";
+import { nameOf, projects } from "../state/cluster.js";
 import { type Application, isTemplate } from "../state/model.js";
 import { href } from "../state/route.js";
 import { Badge, Few, ProjectLink, UnitLink } from "./basics.js";
 import { FaultLink } from "./fault.js";
 import { Links, useAddresses } from "./links.js";
+import { Shortcuts } from "./shortcuts.js";
 import { searchText, Table } from "./table.js";
 import { machineColumn, machinesOf } from "./unit-table.js";
 
@@ -23,12 +26,12 @@ function machinesOfAll({ units }: Application): string[] {
   return units.flatMap(machinesOf);
 }
 
-/** Compose projects. Those that are down are folded away below the others. */
+/** Projects. Those that are not deployed are folded away below the others. */
 export function ProjectTable(props: Props & { readonly rowsMax?: number }): VNode {
   const { applications, filter, rowsMax } = props;
   const addresses = useAddresses().data;
-  const deployed = applications.filter(({ isDown }) => !isDown);
-  const down = applications.filter(({ isDown }) => isDown);
+  const deployed = applications.filter(({ isDeployed }) => isDeployed);
+  const undeployed = applications.filter(({ isDeployed }) => !isDeployed);
   const shown = deployed.slice(0, rowsMax);
   const textOf = (project: Application): string => [project.name, ...servicesOf(project)].join(" ");
   return (
@@ -38,40 +41,65 @@ export function ProjectTable(props: Props & { readonly rowsMax?: number }): VNod
         rows={shown}
         keyOf={({ name }) => name}
         isCompact
+        emptyIcon={Boxes}
         empty={
           <>
-            No project is deployed. Run <code>flotilla compose up</code> in a folder with a{" "}
-            <code>compose.yaml</code>.
+            <strong>No project is deployed.</strong> Run <code>flotilla compose up</code> in a
+            folder with a <code>compose.yaml</code>.
           </>
         }
         {...(filter && { textOf })}
         columns={{
-          Project: ({ name, condition }) => (
-            <>
-              <ProjectLink name={name} /> <FaultLink condition={condition} />
-            </>
-          ),
+          Project: (project) => <Name {...project} />,
           Status: ({ condition }) => <Badge {...condition} />,
           Links: ({ units }) => <Links addresses={addresses} units={units} />,
-          Services: (project) => <Few items={servicesOf(project)} />,
           ...machineColumn(machinesOfAll),
+          Shortcuts: ({ name, units }) => (
+            <Shortcuts
+              subject={name}
+              path={["projects", name]}
+              units={units}
+              actions={wholeProjectActions(name, units)}
+            />
+          ),
         }}
       />
       {deployed.length > shown.length && (
         <a href={href("projects")}>{count(deployed.length - shown.length, "more project")}</a>
       )}
-      {down.length > 0 && <DownProjects names={down.map(({ name }) => name)} />}
+      {undeployed.length > 0 && <Undeployed names={undeployed.map(({ name }) => name)} />}
     </>
   );
 }
 
-function DownProjects({ names }: { readonly names: readonly string[] }): VNode {
+function Name(project: Application): VNode {
+  const { name, condition } = project;
+  return (
+    <div class="project">
+      <span class={`initial ${condition.tone}`} data-letter={name[0]} aria-hidden="true" />
+      <div>
+        <a class="name" href={href("projects", name)}>
+          {name}
+        </a>
+        {condition.fault ? (
+          <FaultLink condition={condition} />
+        ) : (
+          <div class="muted small">
+            <Few items={servicesOf(project)} />
+          </div>
+        )}
+      </div>
+    </div>
+  );
+}
+
+function Undeployed({ names }: { readonly names: readonly string[] }): VNode {
   const filter = searchText();
   const found = names.filter((name) => name.includes(filter));
   return (
-    <details class="down" open={filter !== "" && found.length > 0}>
+    <details class="undeployed" open={filter !== "" && found.length > 0}>
       <summary>
-        {count(names.length, "project")} {names.length === 1 ? "is" : "are"} down
+        {count(names.length, "project")} {names.length === 1 ? "is" : "are"} not deployed
       </summary>
       <ul>
         {found.map((name) => (
@@ -91,6 +119,7 @@ export function OtherUnitTable({ applications, filter }: Props): VNode {
       label="Other units"
       rows={applications}
       keyOf={({ name }) => name}
+      isCompact
       empty="No other units."
       {...(filter && { textOf: ({ name }: Application) => name })}
       columns={{
@@ -99,6 +128,14 @@ export function OtherUnitTable({ applications, filter }: Props): VNode {
         Type: ({ name, units }) =>
           isTemplate(name) ? `Template, ${count(units.length, "instance")}` : "Single unit",
         ...machineColumn(machinesOfAll),
+        Shortcuts: ({ name, units }) => (
+          <Shortcuts
+            subject={nameOf(name).text}
+            path={["units", name]}
+            units={units}
+            actions={lifecycleActions(nameOf(name).text, units)}
+          />
+        ),
       }}
     />
   );
