@@ -68,11 +68,11 @@ export async function loadImage(
   }
 }
 
-/** Loads an image of BusyBox alone into a cluster. */
-export function loadBusybox(api: Client, reference: string): Promise<void> {
+/** Loads an image of BusyBox alone into a cluster. `config` adds to its configuration. */
+export function loadBusybox(api: Client, reference: string, config: object = {}): Promise<void> {
   return loadImage(api, reference, async (root) => {
     await exec("sh", ["-ec", BUSYBOX_ROOT], { cwd: root });
-    return { Env: [DEFAULT_PATH] };
+    return { Env: [DEFAULT_PATH], ...config };
   });
 }
 
