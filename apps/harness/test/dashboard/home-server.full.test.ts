@@ -205,7 +205,7 @@ describe.runIf(canRun)("the dashboard of a home server", { timeout: 300_000 }, (
     const error = { ...warning, severity: "error", code: "no-engine", what: "no engine" };
     const report = async (...findings) => {
       const json = { findings, machinesChecked: 1 };
-      await page.route(/\/doctor$/, (route) => route.fulfill({ json }));
+      await page.route(/\/v1\/doctor\b/, (route) => route.fulfill({ json }));
       await page.reload();
       await page.getByText("no engine").waitFor();
       return page.getByText(/% free/).count();

@@ -81,7 +81,7 @@ async function linkTo({ root, machines }: NetworkCluster): Promise<string> {
 async function saveManualPicture(url: string): Promise<void> {
   const page = await openPage(browser, url, { viewport: { width: 1200, height: 740 } });
   // The real load is that of the host, which this script keeps busy.
-  await page.route(/\/v1\/reports$/, async (route) => {
+  await page.route(/\/v1\/reports\b/, async (route) => {
     const json = await (await route.fetch()).json();
     await route.fulfill({ json: { ...json, reports: [{ ...json.reports[0], load: 0.3 }] } });
   });
