@@ -20,7 +20,7 @@ export class DashboardClient {
     return call(this.#connection, "GET /flotilla/v1/dashboard", options);
   }
 
-  /** Serves the dashboard through ingress. It does not wait for the proxies or the certificate. */
+  /** Serves the dashboard through ingress or the user's own proxy. It does not wait for the proxies or the certificate. */
   expose(body: PutDashboard, options: CallOptions = {}): Promise<PutDashboardResult> {
     return call(this.#connection, "PUT /flotilla/v1/dashboard", { ...options, body });
   }

@@ -39,6 +39,8 @@ export const CAPABILITIES = {
   "context-cache": "nothing",
   /** Serves the dashboard under its host name. */
   "dashboard-access": "records",
+  /** As a manager, serves the dashboard to the user's own proxy. */
+  "dashboard-proxy": "records",
   /** Knows the data requests `check` and `quiesce`, and the fields `restore`, `spared` and `subpath`. */
   "data-layer": "records",
   /** Reports the places of data, and saves and restores a part of a volume by itself. */

@@ -22,7 +22,14 @@ export { probePacketSize, probePeer } from "./host/probe.js";
 export { withoutRelay } from "./host/relays.js";
 export { removeNetwork } from "./host/remove-network.js";
 export { detectWireguard, generateWireguardKey, wireguardPublicKey } from "./host/wireguard.js";
-export { DNS_OVERFLOW_PORT, DNS_PORT, STORE_PORT, TUNNEL_PORTS, vethName } from "./names.js";
+export {
+  DASHBOARD_PORT,
+  DNS_OVERFLOW_PORT,
+  DNS_PORT,
+  STORE_PORT,
+  TUNNEL_PORTS,
+  vethName,
+} from "./names.js";
 export type { ConnectOptions } from "./plan/connect.js";
 export { planFirewall } from "./plan/firewall.js";
 export { planStaleFlows } from "./plan/flows.js";

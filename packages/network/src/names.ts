@@ -33,6 +33,9 @@ export const DNS_OVERFLOW_PORT = 552;
 /** The port of the gateway at which containers reach their keys in the store. */
 export const STORE_PORT = 579;
 
+/** The port of the gateway at which the container of the user's own proxy reaches the dashboard. */
+export const DASHBOARD_PORT = 580;
+
 /** The directory in which `ip netns` mounts network namespaces. */
 export const NAMESPACES = "/run/netns";
 

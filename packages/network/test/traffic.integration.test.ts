@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { removeForwarding } from "../src/host/other-firewalls.js";
 import {
   commandRunner,
+  DASHBOARD_PORT,
   DNS_OVERFLOW_PORT,
   DNS_PORT,
   HostNetwork,
@@ -489,7 +490,17 @@ print $heard`;
       expect(await ask(db, "10.210.1.1:53")).toBe("names 10.210.1.2");
       expect(await ask(db, "10.210.1.1:7000", SILENT)).toBe("silence");
       expect(await ask(site.client, `${n2.host.ip}:${DNS_PORT}`, SILENT)).toBe("silence");
-      expect((await rules()).match(/flotillav/g)).toHaveLength(3);
+      expect((await rules()).match(/flotillav/g)).toHaveLength(4);
+
+      // Release 0.6.0 has left only three of those rules.
+      const rule = `INPUT -i flotillav+ -p tcp -m tcp --dport ${DASHBOARD_PORT} -j ACCEPT`;
+      const listing = isNft ? await n2.run(["nft", "-a", "list table inet own"]) : "";
+      const [, handle] = new RegExp(`dport ${DASHBOARD_PORT} .*(handle \\d+)`).exec(listing) ?? [];
+      await n2.run(
+        isNft ? ["nft", `delete rule inet own in ${handle}`] : [program, "-D", ...rule.split(" ")],
+      );
+      await site.apply({ repair: true }, [n2]);
+      expect((await rules()).match(/flotillav/g)).toHaveLength(4);
       await policy("accept");
       await removeForwarding(n2.run);
       expect(await rules()).toBe(before);

@@ -7,21 +7,22 @@ import { relayShell } from "./shell-relay.js";
 /**
  * Handles a server's `upgrade` event for the WebSocket of the dashboard's shell. It accepts only
  * pages of the same origin, and grants nothing itself: `openExec` gets the page's token to check.
- * The shell ends when the socket is destroyed.
+ * The shell ends when the socket is destroyed. `publicOrigin` is the server's origin behind a proxy,
+ * which may change the `Host` header.
  */
 export async function serveShell(
   request: IncomingMessage,
   socket: Duplex,
   head: Buffer,
   openExec: OpenExec,
+  publicOrigin?: string,
 ): Promise<void> {
   // The HTTP server no longer handles this socket's errors.
   socket.on("error", () => socket.destroy());
   const { origin, host } = request.headers;
   if (request.url !== SHELL_PATH) return refuse(socket, "404 Not Found");
-  if (origin !== `https://${host}` && origin !== `http://${host}`) {
-    return refuse(socket, "403 Forbidden");
-  }
+  const ownOrigins = [`https://${host}`, `http://${host}`, publicOrigin];
+  if (origin === undefined || !ownOrigins.includes(origin)) return refuse(socket, "403 Forbidden");
 
   const { WebSocketServer } = await import("ws");
   const server = new WebSocketServer({ noServer: true, maxPayload: SHELL_MESSAGE_BYTES_MAX });

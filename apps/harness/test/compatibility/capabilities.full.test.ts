@@ -6,7 +6,7 @@ import { LONG_LEASES, temporaryDirectory, untilFinished } from "../support.js";
 import { hasRelease, releasedBuild } from "./release.js";
 
 /** Capabilities that releases after 0.6.0 have added. */
-const ADDED = ["shared-data"];
+const ADDED = ["dashboard-proxy", "shared-data"];
 
 /** Returns the capabilities that a daemon advertises on this machine, without devices and interfaces. */
 async function advertisedBy(executable: string): Promise<string[]> {

@@ -68,6 +68,8 @@ export class ApiServer implements AsyncDisposable {
   /** The requests in progress that a client cannot safely repeat. */
   readonly #changes = new Set<ServerResponse>();
   readonly #shells: BrowserShells;
+  readonly #createListener: (tls: ApiTls | undefined) => TcpServer;
+  #publicOrigin: () => string | undefined = () => undefined;
   #recheck: NodeJS.Timeout | undefined;
   #tls: ApiTls | undefined;
   #address: Address;
@@ -98,27 +100,30 @@ export class ApiServer implements AsyncDisposable {
       }
     };
     const overTcp = (request: IncomingMessage, response: ServerResponse): void => {
+      // Otherwise nginx holds back events, logs and progress until its buffer is full.
+      response.setHeader("x-accel-buffering", "no");
       void handle(request, response, (needed) => {
-        refusePages(request);
+        refusePages(request, this.#publicOrigin());
         const caller = authenticator.check(request, needed);
         if (needed === "read") restrictResponse(response, caller);
         this.#keepChecking(response, () => authenticator.check(request, needed));
         return caller;
       });
     };
-    const tcpServer = (): TcpServer => {
+    this.#createListener = (tls) => {
       const settings = { ...TIMES, IncomingMessage: ShellAwareRequest };
       const server: TcpServer =
         tls === undefined
           ? createServer(settings, overTcp)
           : createTlsServer({ ...settings, ...secure(tls) }, overTcp);
       server.on("upgrade", (request, socket, head) => {
-        this.#shells.accept(request, socket, head).catch((error: unknown) => {
+        this.#shells.accept(request, socket, head, this.#publicOrigin()).catch((error: unknown) => {
           options.log.error({ reason: messageOf(error) }, "cannot open a shell for the dashboard");
           socket.destroy();
         });
       });
       server.prependListener("connection", () => this.renew(options.currentTls?.()));
+      limitConnections(server, CONNECTION_LIMIT, options.log);
       return server;
     };
     const local = createServer(TIMES, (request, response) => {
@@ -126,8 +131,9 @@ export class ApiServer implements AsyncDisposable {
     });
     this.#shells = new BrowserShells(createServer(TIMES, overTcp));
     this.#tls = tls;
-    this.#servers = [tcpServer(), local, ...(options.alsoOnLoopback ? [tcpServer()] : [])];
-    for (const server of this.#servers) limitConnections(server, CONNECTION_LIMIT, options.log);
+    const loopback = options.alsoOnLoopback ? [this.#createListener(tls)] : [];
+    this.#servers = [this.#createListener(tls), local, ...loopback];
+    limitConnections(local, CONNECTION_LIMIT, options.log);
     this.#options = options;
     this.#address = options.address;
   }
@@ -159,6 +165,16 @@ export class ApiServer implements AsyncDisposable {
 
   get scheme(): "http" | "https" {
     return this.#options.tls === undefined ? "http" : "https";
+  }
+
+  /** Returns a further server without TLS, with the authorization of the TCP address. The caller binds and closes it. */
+  createPlainListener(): NetServer {
+    return this.#createListener(undefined);
+  }
+
+  /** Takes the pages of one more origin for this server's own. A proxy in front of it may change `Host`. */
+  usePublicOrigin(current: () => string | undefined): void {
+    this.#publicOrigin = current;
   }
 
   /** Uses this certificate for new connections. A plain HTTP listener is left unchanged. */
@@ -257,9 +273,10 @@ function secure(tls: ApiTls): ServerOptions {
  * requests pass: they have this server's origin and a token. A browser adds its user's certificate
  * by itself but never a token, so DNS rebinding gains nothing.
  */
-function refusePages({ headers: { origin, host, authorization = "" } }: IncomingMessage): void {
+function refusePages({ headers }: IncomingMessage, publicOrigin: string | undefined): void {
+  const { origin, host, authorization = "" } = headers;
   if (origin === undefined) return;
-  const isOwnPage = origin === `https://${host}` || origin === `http://${host}`;
+  const isOwnPage = [`https://${host}`, `http://${host}`, publicOrigin].includes(origin);
   if (isOwnPage && /^Bearer \S+$/i.test(authorization)) return;
   throw new NodeError("forbidden-origin", `requests from a page of ${origin} are refused`, {
     hint: "call the API from a program, without the Origin header",

@@ -37,14 +37,25 @@ export class BrowserShells {
     this.#api = api;
   }
 
-  /** Handles a listener's `upgrade` event. */
-  async accept(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
+  /** Handles a listener's `upgrade` event. See `serveShell` for `publicOrigin`. */
+  async accept(
+    request: IncomingMessage,
+    socket: Duplex,
+    head: Buffer,
+    publicOrigin?: string,
+  ): Promise<void> {
     this.#sockets.add(socket);
     socket.once("close", () => this.#sockets.delete(socket));
     socket.on("error", () => socket.destroy());
     const { remoteAddress } = request.socket;
     const { serveShell } = await import("@flotilla/dashboard");
-    await serveShell(request, socket, head, (call) => this.#exec(call, remoteAddress));
+    await serveShell(
+      request,
+      socket,
+      head,
+      (call) => this.#exec(call, remoteAddress),
+      publicOrigin,
+    );
   }
 
   /** Ends all shells. */

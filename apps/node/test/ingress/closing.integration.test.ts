@@ -13,6 +13,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { ClusterRoutes } from "../../src/features/ingress/cluster-routes.js";
 import { loginController } from "../../src/features/ingress/controller/login-controller.js";
 import { revocationController } from "../../src/features/ingress/controller/revocation-controller.js";
+import { PortOwners } from "../../src/features/ingress/ports/port-owners.js";
 import { routeFolder, routeId } from "../../src/features/ingress/proxy/backend-files.js";
 import { proxyPaths } from "../../src/features/ingress/proxy/caddy-unit.js";
 import { MachineProxy } from "../../src/features/ingress/proxy/machine-proxy.js";
@@ -288,31 +289,48 @@ it.runIf(canWriteToRun)(
   },
 );
 
-it.runIf(canWriteToRun)("reports once that a container publishes Caddy's port", async () => {
+const publisher = (...ports: string[]) => ({
+  content: `[Container]\nImage=localhost/a\n${ports.map((one) => `PublishPort=${one}\n`).join("")}`,
+  hash: "p",
+});
+
+it.runIf(canWriteToRun)(
+  "keeps serving applications on a unit's port, and reports it once",
+  async () => {
+    const state = await cluster();
+    await state.put("unit", "a.service", { content: file("a.test 1"), hash: "a" });
+    const { port, record, config } = await startProxy(state);
+    await waitFor("the routes", () => record()?.routes);
+    await state.put("unit", "other.service", publisher(`${port}:80/udp`, `127.0.0.2:${port}:80`));
+    await state.put("unit", "proxy.service", publisher(`${port}:80`));
+    expect(await waitFor("the problem", () => record().problem)).toMatchObject({
+      code: "ingress-port-taken",
+      hint: expect.stringMatching(/^proxy.service publishes it/),
+    });
+    expect(config()).toContain("a.test");
+
+    // The proxy looks for the owner in each pass, and writes its record only if that has changed.
+    const { revision } = state.view;
+    const find = vi.spyOn(PortOwners.prototype, "find");
+    onTestFinished(() => find.mockRestore());
+    await waitFor("another pass", () => find.mock.calls.length > 1);
+    expect(state.view.revision).toBe(revision);
+    await state.put("unit", "proxy.service", publisher());
+    await waitFor("the end of the problem", () => record().problem === undefined);
+  },
+);
+
+it.runIf(canWriteToRun)("does not begin to listen on the port of a stopped unit", async () => {
   const state = await cluster();
+  const [port] = await freePorts(1);
   await state.put("unit", "a.service", { content: file("a.test 1"), hash: "a" });
-  let ports = [];
-  const local = vi.fn(() => [{ unit: "old-nginx@1.service", ports }]);
-  const network = { unreachable: new Set(), onChange: () => () => undefined, local };
-  const { port, record } = await startProxy(state, { network });
-  const mapping = { host: port, container: 80, count: 1, protocol: "tcp" };
-  ports = [
-    { ...mapping, protocol: "udp" },
-    { ...mapping, ip: "127.0.0.2" },
-  ];
-  expect((await waitFor("the proxy's record", record)).problem).toBeUndefined();
-  ports = [mapping];
-  expect(await waitFor("the problem", () => record().problem)).toMatchObject({
-    code: "ingress-port-taken",
-    hint: expect.stringContaining("old-nginx@1.service"),
-  });
-  // The proxy reads the ports in each pass, and writes its record only if that has changed.
-  const { revision } = state.view;
-  local.mockClear();
-  await waitFor("another pass", () => local.mock.calls.length > 1);
-  expect(state.view.revision).toBe(revision);
-  ports = [];
-  await waitFor("the end of the problem", () => record().problem === undefined);
+  await state.put("unit", "proxy.service", publisher(`${port}:80`));
+  const { record, config } = await startProxy(state, { http: `127.0.0.1:${port}` });
+  expect((await waitFor("the problem", () => record()?.problem)).code).toBe("ingress-port-taken");
+  expect(config()).toBe("null");
+
+  await state.put("schedule", "proxy.service", { machine: "another", reason: "" });
+  await waitFor("the routes", () => config().includes("a.test"));
 });
 
 it.runIf(canWriteToRun)(

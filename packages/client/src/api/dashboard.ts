@@ -2,27 +2,38 @@ import type { NewToken } from "./tokens.js";
 
 /** Where other devices reach the dashboard. */
 export interface DashboardInfo {
-  /** The host name under which ingress serves it. Absent unless an admin has exposed it. */
+  /** Its host name, with the port of the user's own proxy unless that is 443. Absent unless an admin has exposed it. */
   readonly host?: string;
   /**
    * The address of its page: under `host`, or else on the API port of the machine that answers.
    * Absent if that port is on loopback or has no TLS.
    */
   readonly url?: string;
+  /** The reason why `host` is not served now. Links to it do not work meanwhile. */
+  readonly problem?: string;
 }
 
-/** A request to serve the dashboard through ingress. */
+/** A request to serve the dashboard through ingress, or through the user's own proxy. */
 export interface PutDashboard {
-  /** A host name that no other route uses. */
+  /** A host name that no other route uses. With `via`, it may end in `:PORT`. */
   readonly host: string;
   /** The source of its certificate, as for other routes. Default: `auto`. */
   readonly tls?: "auto" | "acme" | "internal";
+  /**
+   * The user's own proxy, which serves `host` over HTTPS instead of ingress: `PROJECT/SERVICE`, a unit,
+   * or `external` for one that Flotilla does not run. It excludes `tls`.
+   */
+  readonly via?: string;
 }
 
 /** The result of exposing the dashboard. */
 export interface PutDashboardResult {
   readonly host: string;
   readonly warnings: readonly string[];
+  /** With `via`: the URL to which that proxy must forward. */
+  readonly upstream?: string;
+  /** For an `upstream` with TLS: the file on its machine with the CA of its certificate. */
+  readonly caFile?: string;
 }
 
 /** A link that logs in to the dashboard once. */
@@ -41,7 +52,10 @@ export interface LoginLink {
 export interface DashboardRoutes {
   /** Returns the address at which other devices reach the dashboard. */
   "GET /flotilla/v1/dashboard": { role: "read"; gives: DashboardInfo };
-  /** Serves the dashboard and this API through ingress, in place of any earlier host name. A change of name revokes all links and logins. */
+  /**
+   * Serves the dashboard and this API through ingress or the user's own proxy, in place of any earlier host
+   * name. A change of name revokes all links and logins. It is refused if no machine has the ports for ingress free.
+   */
   "PUT /flotilla/v1/dashboard": { role: "admin"; takes: PutDashboard; gives: PutDashboardResult };
   /** Removes the dashboard's host name, if it has one, and then also revokes all links and logins. */
   "DELETE /flotilla/v1/dashboard": { role: "admin"; gives: null };

@@ -118,7 +118,7 @@ export const FINDING_CODES = {
     "ingress-route-closed": "A route is closed, because its protection cannot be applied.",
     "ingress-no-caddy": "No machine can run the proxy.",
     "ingress-proxy-down": "A machine's proxy does not run.",
-    "ingress-port-taken": "Another program has one of the proxy's ports.",
+    "ingress-port-taken": "A project or another program has one of the proxy's ports.",
     "ingress-config-failed": "A machine could not configure its proxy.",
     "ingress-key-missing": "A machine lacks the key of the certificates.",
     "ingress-headers-differ": "The machines' versions of Caddy pass different request headers.",

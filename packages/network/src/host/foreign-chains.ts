@@ -22,7 +22,10 @@ export interface AcceptRule {
 export interface ClosedChain {
   /** Such as `ip filter`. Absent for iptables-legacy. */
   readonly table?: string;
-  /** Whether a rule that packets can reach names these links. It may be the administrator's. */
+  /**
+   * Whether a rule that packets can reach names these links. It may be the administrator's. A rule that
+   * only accepts another port does not count, because an earlier release may have needed fewer ports.
+   */
   hasRuleFor(links: AcceptRule): boolean;
   /** Adds rules before all others, or as the last that packets reach. Unreachable copies are deleted. */
   add(rules: readonly AcceptRule[], place: "first" | "last"): Promise<void>;
@@ -162,10 +165,10 @@ async function readIptables(
   if (final === -1 && !lines.includes(`-P ${name} DROP`)) return undefined;
   const reachable = final === -1 ? rules : rules.slice(0, final);
   return {
-    hasRuleFor: ({ direction, prefix }) =>
-      reachable.some(
-        (rule) => rule.includes(`-${direction} ${prefix}+ `) && !rule.endsWith(DOCKER_USER),
-      ),
+    hasRuleFor: (wanted) =>
+      reachable
+        .filter((rule) => rule.includes(`-${wanted.direction} ${wanted.prefix}+ `))
+        .some((rule) => standsFor(rule, wanted, iptablesRule)),
     async add(added, place) {
       const start = place === "first" ? 1 : reachable.length + 1;
       const commands = added.map(iptablesRule).flatMap((rule, i) => {
@@ -175,6 +178,19 @@ async function readIptables(
       await runScript(run, commands);
     },
   };
+}
+
+/** Tells whether a listed rule for the links of `wanted` makes that unnecessary. */
+function standsFor(
+  text: string,
+  wanted: AcceptRule,
+  format: (rule: AcceptRule) => string,
+): boolean {
+  if (text.endsWith(DOCKER_USER)) return false;
+  const [, protocol, number] = /\b(tcp|udp) (?:--)?dport (\d+)/.exec(text) ?? [];
+  if (wanted.port === undefined || (protocol !== "tcp" && protocol !== "udp")) return true;
+  const acceptsOnePort = text === format({ ...wanted, port: { protocol, number: Number(number) } });
+  return !acceptsOnePort || text === format(wanted);
 }
 
 function nftLinks({ direction, prefix }: AcceptRule): string {
@@ -224,8 +240,10 @@ async function readNft(run: Run, info: ChainInfo): Promise<ClosedChain | undefin
   const reachable = final === -1 ? rules : rules.slice(0, final);
   const chain = `${info.family} ${info.table} ${info.name}`;
   return {
-    hasRuleFor: (links) =>
-      reachable.some(({ text }) => text.includes(nftLinks(links)) && !text.endsWith(DOCKER_USER)),
+    hasRuleFor: (wanted) =>
+      reachable
+        .filter(({ text }) => text.includes(nftLinks(wanted)))
+        .some(({ text }) => standsFor(text, wanted, nftRule)),
     async add(added, place) {
       const texts = added.map(nftRule);
       const next = rules[place === "first" ? 0 : reachable.length];

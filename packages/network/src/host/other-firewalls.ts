@@ -1,4 +1,4 @@
-import { DNS_PORT, PREFIX, STORE_PORT, VETH_PREFIX } from "../names.js";
+import { DASHBOARD_PORT, DNS_PORT, PREFIX, STORE_PORT, VETH_PREFIX } from "../names.js";
 import { type Run, runScript, succeeds } from "./commands.js";
 import { jumpToDockerUser, removeDockerUserJumps } from "./docker-user.js";
 import {
@@ -27,6 +27,7 @@ const INPUT_RULES: readonly AcceptRule[] = [
   { direction: "i", prefix: VETH_PREFIX, port: { protocol: "udp", number: DNS_PORT } },
   { direction: "i", prefix: VETH_PREFIX, port: { protocol: "tcp", number: DNS_PORT } },
   { direction: "i", prefix: VETH_PREFIX, port: { protocol: "tcp", number: STORE_PORT } },
+  { direction: "i", prefix: VETH_PREFIX, port: { protocol: "tcp", number: DASHBOARD_PORT } },
 ];
 
 /**

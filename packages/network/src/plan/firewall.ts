@@ -1,5 +1,6 @@
 import { gatewayAddress } from "../addresses.js";
 import {
+  DASHBOARD_PORT,
   DNS_OVERFLOW_PORT,
   DNS_PORT,
   PREFIX,
@@ -253,11 +254,13 @@ function natChains(facts: Facts): Entry[] {
       TO_PAUSES,
       toServices,
       `${dns} dnat ip to ${gateway}:${DNS_PORT}`,
+      // A container that publishes this port must not get the dashboard's tokens.
+      `ip daddr ${gateway} tcp dport ${DASHBOARD_PORT} accept`,
       `iifname != ${TUNNEL} ip daddr != 127.0.0.0/8 ${toPublished}`,
     ]),
     baseChain("nat_input", "nat hook input priority 90", [
-      // The name server and the store identify a container by its address in the range.
-      `ip daddr ${gateway} tcp dport { ${DNS_PORT}, ${STORE_PORT} } accept`,
+      // The name server, the store and the dashboard identify a container by its address in the range.
+      `ip daddr ${gateway} tcp dport { ${DNS_PORT}, ${STORE_PORT}, ${DASHBOARD_PORT} } accept`,
       // A socket that is bound to all addresses would answer from the subnet's gateway instead.
       `ip daddr ${gateway} meta l4proto udp accept`,
       `iifname ${VETH} ip saddr vmap @host_sources`,

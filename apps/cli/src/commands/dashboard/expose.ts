@@ -5,6 +5,11 @@ import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { formatOption } from "../../output/format-option.js";
 import { linkLines, reachable } from "./login-link.js";
+import { exposeViaProxy } from "./own-proxy.js";
+
+interface Options extends Required<Pick<PutDashboard, "tls">> {
+  readonly via?: string;
+}
 
 /** The longest wait for the proxies and the certificate, in milliseconds. */
 const READY_MS = 90_000;
@@ -18,19 +23,27 @@ export function addExposure(dashboard: Command, context: ContextOf): void {
   });
   dashboard
     .command("expose <host>")
-    .description("serve the dashboard under a host name through ingress, and print a login link")
+    .description("serve the dashboard under a host name, through ingress or your own proxy")
     .addOption(
       new Option("--tls <source>", "source of the certificate, as for other routes")
         .choices(["auto", "acme", "internal"])
         .default("auto"),
     )
+    .addOption(
+      new Option(
+        "--via <proxy>",
+        "use your own proxy: PROJECT/SERVICE, a unit, or external if Flotilla does not run it; the host may then end in :PORT",
+      ).conflicts("tls"),
+    )
     .addOption(formatOption())
-    .action((host: string, { tls }: Required<Pick<PutDashboard, "tls">>, command: Command) =>
-      expose(context(command), { host, tls }),
+    .action((host: string, { tls, via }: Options, command: Command) =>
+      via === undefined
+        ? expose(context(command), { host, tls })
+        : exposeViaProxy(context(command), { host, via }),
     );
   dashboard
     .command("unexpose")
-    .description("stop serving the dashboard through ingress")
+    .description("stop serving the dashboard under its host name")
     .addOption(formatOption())
     .action((_: unknown, command: Command) => unexpose(context(command)));
 }

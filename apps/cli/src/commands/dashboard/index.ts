@@ -74,8 +74,11 @@ async function run(context: Context, options: Options, environment: Environment)
 async function offerLink({ api }: Context): Promise<Offer> {
   const signal = AbortSignal.timeout(LINK_TIMEOUT_MS);
   try {
-    const { host, url } = await api.dashboard.info({ signal });
+    const { host, url, problem } = await api.dashboard.info({ signal });
     if (url === undefined) return { advice: [`Other devices cannot reach it. ${EXPOSE_ADVICE}`] };
+    if (problem !== undefined) {
+      return { advice: [`Other devices cannot reach ${host}: ${problem}; see flotilla doctor.`] };
+    }
 
     const link = reachable(await api.dashboard.createLink({ signal }));
     const advice = host ? [] : [`Browsers warn about the API's certificate. ${EXPOSE_ADVICE}`];

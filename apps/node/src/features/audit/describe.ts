@@ -21,7 +21,7 @@ const DETAIL_FIELDS = [
   "trustedProxies proxyProtocol accessLog dns.provider dns.domains dns.resolvers eab.keyId",
   "deployment services request.units request.revertProtection keepProtection",
   "schedule verifySchedule use unit mounts subnet gateway ipRange reserved driver parent mode",
-  "request.profiles request.images to prefer service right tls",
+  "request.profiles request.images to prefer service right tls via",
   "request.resume entry owner.unit owner.destination moved skipDamaged addresses",
 ].flatMap((line) => line.split(" "));
 /** The lengths to which lists are shortened, until all details fit. */

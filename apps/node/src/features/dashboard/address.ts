@@ -2,23 +2,39 @@ import type { DashboardInfo } from "@flotilla/client";
 import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { claimsIn, isDashboardUnit } from "../ingress/index.js";
+import { ownProxyOf } from "./records.js";
 
 const LOOPBACK = /^(localhost|127\.[\d.]+|\[::1\])$/;
 
 /** Returns the dashboard's host name, and the address of its page for other devices. */
 export function dashboardInfo(view: ClusterView, machineId: string): DashboardInfo {
   const host = dashboardHost(view);
-  if (host !== undefined) return { host, url: pageAt(`https://${host}:${httpsPort(view)}`) };
+  if (host !== undefined) {
+    return { host, url: pageAt(ownProxyOrigin(view) ?? `https://${host}:${httpsPort(view)}`) };
+  }
 
   const api = view.machines.get(machineId)?.value.api;
   if (api === undefined) return {};
   // Without TLS, a login would cross the network as plain text.
   const { protocol, hostname } = new URL(api);
-  return protocol === "https:" && !LOOPBACK.test(hostname) ? { url: pageAt(api) } : {};
+  return protocol === "https:" && !isLoopback(hostname) ? { url: pageAt(api) } : {};
 }
 
-/** Returns the host name under which ingress serves the dashboard. */
+/** Tells whether the host name of a URL is one of the machine's loopback addresses. */
+export function isLoopback(hostname: string): boolean {
+  return LOOPBACK.test(hostname);
+}
+
+/** Returns the origin of the dashboard's page behind the user's own proxy. */
+export function ownProxyOrigin(view: ClusterView): string | undefined {
+  const host = ownProxyOf(view)?.host;
+  return host === undefined ? undefined : `https://${host}`;
+}
+
+/** Returns the host name under which ingress or the user's own proxy serves the dashboard. */
 export function dashboardHost(view: ClusterView): string | undefined {
+  const own = ownProxyOf(view);
+  if (own !== undefined) return own.host;
   if (!isDashboardUnit(view, DASHBOARD_UNIT)) return undefined;
   const content = view.units.get(DASHBOARD_UNIT)?.value.content ?? "";
   return claimsIn(DASHBOARD_UNIT, content)[0]?.rule.host;

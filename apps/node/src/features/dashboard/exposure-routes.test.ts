@@ -28,13 +28,22 @@ const CONTENT = dashboardUnit({ host: "other.test", tls: "auto", scheme: "https"
 async function startExposed() {
   const state = await startImageState("m1");
   const { view, models, put } = state;
-  const capabilities = ["ingress", "dashboard-access"];
+  const capabilities = ["ingress", "dashboard-access", "dashboard-proxy", "network"];
   const api = "https://127.0.0.1:1";
   await put("machine", "m1", { ...view.machines.get("m1").value, api, capabilities });
   const routes = new ClusterRoutes(view, models);
   const resolvers = [ingressResolver(view, routes)];
   const reader = { info: () => ({}) };
-  const parts = { ...state, registry: new Registry(state), resolvers, reader, scheme: "https" };
+  const ingress = { findPortObstacle: vi.fn(async () => undefined) };
+  const own = { ingress, config: {} };
+  const parts = {
+    ...state,
+    ...own,
+    registry: new Registry(state),
+    resolvers,
+    reader,
+    scheme: "https",
+  };
   const router = new Router();
   for (const add of [exposureRoutes, loginRoutes, tokenRoutes, unitRoutes, rolloutRoutes]) {
     add(router, parts);
@@ -49,12 +58,13 @@ async function startExposed() {
   await admin.createToken({ name: "ci", role: "deploy" });
   await admin.dashboard.expose({ host: "a.test" });
   const kinds = () => [...view.tokens.values()].map(({ value }) => value.login?.stage ?? "token");
-  return { ...state, routes, url, admin, kinds };
+  return { ...state, routes, ingress, url, admin, kinds };
 }
 
 describe.each([
   ["removing", ({ dashboard }) => dashboard.unexpose()],
   ["changing", ({ dashboard }) => dashboard.expose({ host: "b.test" })],
+  ["moving to a proxy", ({ dashboard }) => dashboard.expose({ host: "b.test", via: "external" })],
 ])("%s the dashboard's host name", (_, leave) => {
   it("revokes links and logins in the same transaction", async () => {
     const { admin, view, kinds } = await startExposed();
@@ -110,6 +120,73 @@ it("keeps logins unless a host name is given up, and reports it otherwise", asyn
   await put("token", "phone", LOGIN);
   await dashboard.unexpose();
   expect(kinds()).toEqual(["token", "session"]);
+});
+
+it("changes nothing if ingress has no ports, and offers no address that is not served", async () => {
+  const { admin, view, ingress, put } = await startExposed();
+  const owner = { address: ":80", description: "proxy.service", via: "proxy.service" };
+  ingress.findPortObstacle.mockResolvedValue({ owner });
+  const { revision } = view;
+  await expect(admin.dashboard.expose({ host: "b.test" })).rejects.toMatchObject({
+    hint: expect.stringContaining("flotilla dashboard expose b.test --via proxy.service"),
+  });
+  await view.refresh();
+  expect(view.revision).toBe(revision);
+
+  const problemWith = async (more: object) => {
+    await put("ingressProxy", "m1", { http: ":80", https: ":443", ...more });
+    return (await admin.dashboard.info()).problem;
+  };
+  expect((await admin.dashboard.info()).problem).toBe("no machine runs Caddy");
+  const problem = { code: "ingress-port-taken", message: "taken", hint: "" };
+  expect(await problemWith({ problem })).toBe("taken");
+  expect(await problemWith({})).toBe("it has no certificate yet");
+});
+
+describe("the user's own proxy", () => {
+  const PROXY = "[Container]\nImage=localhost/a\nNetwork=web\n";
+
+  it("replaces the route of ingress and the reverse, and keeps the logins of that name", async () => {
+    const { admin, view, put, kinds } = await startExposed();
+    await put("unit", "proxy.service", { content: PROXY, hash: "p" });
+    await put("subnet", "m1", { subnet: "10.210.3.0/24" });
+    expect(await admin.dashboard.expose({ host: "A.test:443", via: "proxy.service" })).toEqual({
+      host: "a.test",
+      upstream: "http://10.210.3.1:580",
+      warnings: [],
+    });
+    expect(view.units.has(DASHBOARD_UNIT)).toBe(false);
+    expect((await admin.dashboard.info()).problem).toBe("its proxy is not running");
+
+    await admin.dashboard.expose({ host: "a.test" });
+    expect(view.records.dashboardProxy.size).toBe(0);
+    expect(kinds()).toEqual(["session", "link", "token"]);
+  });
+
+  it("stores nothing for a proxy that could not work", async () => {
+    const { admin, view, put } = await startExposed();
+    const confined = withPins(PROXY, { [CONFINED_PIN]: "required" });
+    await put("unit", "tenant.service", { content: confined, hash: "t" });
+    await put("unit", "new.service", { content: PROXY, hash: "n" });
+    const { revision } = view;
+    for (const [request, message] of [
+      [{ via: "proxy/traefik" }, "no such service or unit exists"],
+      [{ via: "http://proxy" }, "must be PROJECT/SERVICE"],
+      [{ via: "tenant.service" }, "a limited credential has deployed it"],
+      [{ via: "new.service" }, "it has no network address yet"],
+      [{ via: "external", tls: "acme" }, "tls cannot be combined with via"],
+      [{ via: "external", host: "b.test:65536" }, "must be a valid host name and port"],
+      [{ host: "b.test:8443" }, "without a port"],
+    ]) {
+      await expect(admin.dashboard.expose({ host: "b.test", ...request })).rejects.toThrow(message);
+    }
+    expect(view.revision).toBe(revision);
+
+    await put("machine", "m2", { ...view.machines.get("m1").value, id: "m2", capabilities: [] });
+    await expect(admin.dashboard.expose({ host: "b.test", via: "external" })).rejects.toThrow(
+      "runs an older release",
+    );
+  });
 });
 
 it("removes a damaged unit", async () => {

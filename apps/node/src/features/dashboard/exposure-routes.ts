@@ -12,13 +12,16 @@ import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import { fenceFor, resolveUnit, type UnitResolver } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureContext } from "../feature.js";
-import { dashboardUnit } from "../ingress/index.js";
+import { dashboardUnit, type Ingress, type PortObstacle } from "../ingress/index.js";
 import { dashboardInfo } from "./address.js";
-import { putExposure, removeExposure } from "./exposure-writes.js";
+import { putOwnProxy, putRoute, removeExposure } from "./exposure-writes.js";
+import { EXTERNAL } from "./own-proxy/units.js";
+import { findUpstream, type UpstreamOptions } from "./own-proxy/upstream.js";
+import { servingProblem } from "./problem.js";
 
 /** The parts of the daemon that {@link exposureRoutes} uses. */
-export interface ExposureOptions
-  extends Pick<FeatureContext, "store" | "keys" | "view" | "machineId"> {
+export interface ExposureOptions extends Pick<FeatureContext, "store" | "keys">, UpstreamOptions {
+  readonly ingress: Pick<Ingress, "findPortObstacle">;
   readonly resolvers: readonly UnitResolver[];
   /** The protocol of this machine's API. */
   readonly scheme: "http" | "https";
@@ -29,12 +32,22 @@ const ExposureSchema = v.strictObject({
     v.string(),
     v.maxLength(253),
     v.regex(
-      /^[a-z\d-]+(\.[a-z\d-]+)*$/i,
-      "must be one host name without a scheme, port or path, such as flotilla.example.com",
+      /^[a-z\d-]+(\.[a-z\d-]+)*(:[1-9]\d*)?$/i,
+      "must be one host name without a scheme or path, such as flotilla.example.com",
     ),
+    v.check((host) => URL.canParse(`https://${host}`), "must be a valid host name and port"),
     v.toLowerCase(),
   ),
   tls: v.exactOptional(v.picklist(["auto", "acme", "internal"])),
+  via: v.exactOptional(
+    v.pipe(
+      v.string(),
+      v.regex(
+        /^[\w.@:-]{1,255}(\/[\w.@:-]{1,255})?$/,
+        `must be PROJECT/SERVICE, a unit or ${EXTERNAL}`,
+      ),
+    ),
+  ),
 });
 
 /** Registers the routes that show, set and remove the dashboard's host name. */
@@ -43,12 +56,19 @@ export function exposureRoutes(router: Router, options: ExposureOptions): void {
   router
     .on(
       "GET /flotilla/v1/dashboard",
-      ({ response }) => sendJson(response, 200, dashboardInfo(view, machineId)),
+      ({ response }) => {
+        const problem = servingProblem(options);
+        sendJson(response, 200, { ...dashboardInfo(view, machineId), ...(problem && { problem }) });
+      },
       { manager: true },
     )
     .on("PUT /flotilla/v1/dashboard", async ({ request, response }) => {
-      const exposure = checked(ExposureSchema, await readJson(request));
-      sendJson(response, 200, await expose(exposure, options));
+      const { via, ...exposure } = checked(ExposureSchema, await readJson(request));
+      const result =
+        via === undefined
+          ? await exposeThroughIngress(exposure, options)
+          : await exposeThroughProxy(exposure, via, options);
+      sendJson(response, 200, result);
     })
     .on("DELETE /flotilla/v1/dashboard", async ({ response }) => {
       await removeExposure(options);
@@ -57,27 +77,69 @@ export function exposureRoutes(router: Router, options: ExposureOptions): void {
 }
 
 /** The same checks and fences guard the route as any other unit's. */
-async function expose(
+async function exposeThroughIngress(
   { host, tls = "auto" }: PutDashboard,
   options: ExposureOptions,
 ): Promise<PutDashboardResult> {
-  const { view, resolvers, scheme } = options;
+  const { view, ingress, resolvers, scheme } = options;
+  if (host.includes(":")) {
+    throw new NodeError("bad-request", "host: must be one host name without a port", {
+      hint: "flotillad's --ingress-https sets the port of ingress; only --via takes one here",
+    });
+  }
   const content = dashboardUnit({ host, tls, scheme });
   const { warnings } = checkFile(parseUnitName(DASHBOARD_UNIT), content);
   warnings.push(...checkProxies(view));
+  const obstacle = await ingress.findPortObstacle();
+  if (obstacle !== undefined) throw portRefusal(obstacle, host);
 
   const pinned = await resolveUnit(resolvers, DASHBOARD_UNIT, content, (line) => {
     warnings.push(line);
   });
   const fencing = fenceFor(resolvers, [{ name: DASHBOARD_UNIT, content: pinned }]);
-  const replaced = await putExposure({ host, content: pinned, fencing }, options);
-  if (replaced !== undefined) {
-    warnings.push(
-      `Removed ${replaced}, and revoked all login links and logins. ` +
-        "Also revoke each token that was entered on its login page; see flotilla token list.",
-    );
+  const replaced = await putRoute({ host, content: pinned, fencing }, options);
+  return { host, warnings: [...warnings, ...revocationWarnings(replaced)] };
+}
+
+async function exposeThroughProxy(
+  exposure: PutDashboard,
+  via: string,
+  options: ExposureOptions,
+): Promise<PutDashboardResult> {
+  if (exposure.tls !== undefined) {
+    throw new NodeError("bad-request", "tls cannot be combined with via", {
+      hint: "leave out tls; your proxy supplies the certificate",
+    });
   }
-  return { host, warnings };
+  // A browser leaves the port 443 out of its origin.
+  const { host } = new URL(`https://${exposure.host}`);
+  await options.view.refresh();
+  const { warnings, ...upstream } = findUpstream(via, options);
+  const replaced = await putOwnProxy({ host, via }, options);
+  return { host, ...upstream, warnings: [...warnings, ...revocationWarnings(replaced)] };
+}
+
+function revocationWarnings(replacedHost: string | undefined): string[] {
+  if (replacedHost === undefined) return [];
+  return [
+    `Removed ${replacedHost}, and revoked all login links and logins. ` +
+      "Also revoke each token that was entered on its login page; see flotilla token list.",
+  ];
+}
+
+function portRefusal(obstacle: PortObstacle, host: string): NodeError {
+  const command = `flotilla dashboard expose ${host} --via`;
+  if ("problem" in obstacle) {
+    const { message, hint } = obstacle.problem;
+    return new NodeError("bad-request", `cannot expose the dashboard: ${message}`, {
+      hint: `if your own proxy has that port, run ${command} ${EXTERNAL}; otherwise ${hint}`,
+    });
+  }
+  const { address, description, via } = obstacle.owner;
+  const cause = `ingress needs ${address}, which ${description} publishes`;
+  return new NodeError("bad-request", `cannot expose the dashboard: ${cause}`, {
+    hint: `if that is your proxy, run ${command} ${via}; otherwise give it another port`,
+  });
 }
 
 /** Throws if no machine can run Caddy. Returns a warning for each one that cannot serve the dashboard. */
@@ -85,7 +147,7 @@ function checkProxies(view: ClusterView): string[] {
   const proxies = upMachinesWith(view, "ingress");
   if (proxies.length === 0) {
     throw new NodeError("bad-request", "cannot expose the dashboard: no machine can run Caddy", {
-      hint: "install Caddy, then restart flotillad as root without --ingress=false",
+      hint: "install Caddy, then restart flotillad as root without --ingress=false; or name your own proxy with --via",
     });
   }
   return proxies

@@ -1,26 +1,46 @@
 import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
-import { ingressFeature } from "../ingress/index.js";
+import { type Ingress, ingressFeature } from "../ingress/index.js";
+import { type Network, networkFeature } from "../network/index.js";
+import { ownProxyOrigin } from "./address.js";
 import { exposureRoutes } from "./exposure-routes.js";
 import { loginRoutes } from "./login-routes.js";
+import { ProxyListener } from "./own-proxy/listener.js";
+import { DASHBOARD_KINDS, ownProxyOf } from "./records.js";
 
-/** The ways into the dashboard from other devices: a host name through ingress, and login links. */
-export const dashboardFeature: FeatureDefinition = {
+interface Needs {
+  readonly ingress: Ingress;
+  readonly network: Network;
+}
+
+/** The ways into the dashboard from other devices: a host name through ingress or the user's own proxy, and login links. */
+export const dashboardFeature: FeatureDefinition<Feature, Needs> = {
   name: "dashboard",
-  needs: { ingress: ingressFeature },
+  kinds: DASHBOARD_KINDS,
+  needs: { ingress: ingressFeature, network: networkFeature },
   capabilityUsers: {
     "dashboard-access": ({ units }) =>
       units.has(DASHBOARD_UNIT) ? ["the dashboard's host name"] : [],
+    "dashboard-proxy": (view) => (ownProxyOf(view) ? ["the dashboard's proxy"] : []),
   },
   open: openDashboard,
 };
 
-async function openDashboard(context: FeatureContext): Promise<Feature> {
+async function openDashboard(
+  context: FeatureContext,
+  { ingress, network }: Needs,
+): Promise<Feature> {
+  const listener = network.machine && new ProxyListener(context, network.machine);
   return {
-    capabilities: ["dashboard-access"],
+    capabilities: ["dashboard-access", "dashboard-proxy"],
     start({ router, api, resolvers }) {
-      exposureRoutes(router, { ...context, resolvers, scheme: api.scheme });
+      exposureRoutes(router, { ...context, ingress, resolvers, scheme: api.scheme });
       loginRoutes(router, context);
+      api.usePublicOrigin(() => ownProxyOrigin(context.view));
+      listener?.start(api);
+    },
+    async close() {
+      await listener?.close();
     },
   };
 }

@@ -13,12 +13,13 @@ import { Registry } from "../../state/writes/registry.js";
 import { dashboardInfo } from "./address.js";
 import { loginRoutes } from "./login-routes.js";
 import { linkOf, loginOf } from "./logins.js";
+import { DASHBOARD_KINDS } from "./records.js";
 
 const DAY_MS = 86_400_000;
 
 /** Starts two managers' APIs on one store. */
 async function startManagers() {
-  const keys = registryKeys("/flotilla/");
+  const keys = registryKeys("/flotilla/", DASHBOARD_KINDS);
   const started = await startStore();
   onTestFinished(() => started.stop());
   const store = started.local;
@@ -177,6 +178,7 @@ it.each([
   ["https://127.0.0.2:49153", undefined],
   ["https://[::1]:49153", undefined],
 ])("offers other devices the API at %s as %s", (api, url) => {
-  const view = { units: new Map(), machines: new Map([["m1", { value: { api } }]]) };
+  const machines = new Map([["m1", { value: { api } }]]);
+  const view = { units: new Map(), records: { dashboardProxy: new Map() }, machines };
   expect(dashboardInfo(view, "m1").url).toBe(url);
 });

@@ -37,6 +37,7 @@ import { ingressFindings } from "./findings.js";
 import { INGRESS_FOLLOWERS, PROXY_TOPIC } from "./followers.js";
 import { RequestMetrics } from "./logs/metrics.js";
 import { logRoutes } from "./logs/routes.js";
+import { findClusterObstacle, obstacleRoute, type PortObstacle } from "./ports/cluster-check.js";
 import { loginIdOf } from "./proxy/logins.js";
 import { MachineProxy } from "./proxy/machine-proxy.js";
 import { INGRESS_KINDS } from "./records.js";
@@ -48,6 +49,7 @@ import { areRoutesTakenOver } from "./served-routes.js";
 export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
 export { dashboardUnit, isDashboardUnit } from "./dashboard-route.js";
 export { withoutSuperseded } from "./idle-templates.js";
+export type { PortObstacle } from "./ports/cluster-check.js";
 export { hostsOverlap, isProtected, protectionOf, stricter } from "./protection.js";
 export { proxyPaths } from "./proxy/caddy-unit.js";
 export { compareRoutes, newProtectedRules, riskyChanges, rulesToHold } from "./route-changes.js";
@@ -67,6 +69,12 @@ export { ClusterRoutes };
 /** The routes that no unit has yet, and that no other may take. */
 export const RESERVED_ROUTES: ExtensionPoint<() => readonly Claim[]> = new ExtensionPoint();
 
+/** The services that ingress offers to other features. */
+export interface Ingress extends Feature {
+  /** Returns one machine's obstacle if no machine has the ports for ingress free. */
+  findPortObstacle(): Promise<PortObstacle | undefined>;
+}
+
 interface Needs {
   readonly secrets: Secrets;
   readonly network: Network;
@@ -74,7 +82,7 @@ interface Needs {
 }
 
 /** HTTP and HTTPS routes to containers, their certificates, and floating addresses. */
-export const ingressFeature: FeatureDefinition<Feature, Needs> = {
+export const ingressFeature: FeatureDefinition<Ingress, Needs> = {
   name: "ingress",
   kinds: { ...INGRESS_KINDS, ...ADDRESS_KINDS },
   followers: INGRESS_FOLLOWERS,
@@ -87,13 +95,13 @@ async function openIngress(
   context: FeatureContext,
   needs: Needs,
   contributed: Contributed,
-): Promise<Feature> {
+): Promise<Ingress> {
   const {
     secrets,
     network,
     projects: { ownership, confinement },
   } = needs;
-  const { config, store, keys, view, models, peers, machineId } = context;
+  const { config, store, keys, view, models, planner, peers, machineId } = context;
   const log = context.log.child({ part: "ingress" });
   const routes = new ClusterRoutes(view, models);
   const projectOf = (unit: string): string | undefined => ownership.ownerOf("unit", unit);
@@ -133,6 +141,8 @@ async function openIngress(
           store,
           keys,
           view,
+          models,
+          planner,
           machineId,
           routes,
           log,
@@ -157,6 +167,7 @@ async function openIngress(
   });
 
   return {
+    findPortObstacle: () => findClusterObstacle(context, proxy),
     contributions: [proxySecrets, keepAcmeSecrets],
     capabilities: ["ingress-options", "route-holds", ...(proxy ? (["ingress"] as const) : [])],
     metrics: metrics && (() => metrics.render()),
@@ -184,6 +195,7 @@ async function openIngress(
         ownedSince: (...id) => ownership.since(...id),
       });
       addressRoutes(router, context);
+      obstacleRoute(router, proxy);
       units.serving.checkRoutesWith((unit) => areRoutesTakenOver(routes, unit));
       if (proxy !== undefined) {
         const lease = (): bigint | undefined => presence.lease;

@@ -13,6 +13,7 @@ import type { ClusterRoutes } from "./cluster-routes.js";
 import { readHtpasswd } from "./htpasswd.js";
 import { olderMachines, requireCurrentManagers, UPGRADE_HINT } from "./older-machines.js";
 import { changedProtection, openedPaths } from "./opened-paths.js";
+import { checkPublishedPorts } from "./ports/resolver.js";
 import { isProtected, isReadableByOlder } from "./protection.js";
 import { conflictError, rivalsOf } from "./route-fence.js";
 import { buildRoutes, routeName } from "./route-table.js";
@@ -23,7 +24,7 @@ const OPTIONS_PIN = "ingress:options";
 /** Decrypts a stored value. */
 type ReadValue = (id: string) => Promise<Uint8Array>;
 
-/** Refuses a unit whose `Ingress=` lines cannot work or contradict another unit's. */
+/** Refuses a unit whose `Ingress=` lines cannot work or contradict another unit's, or that needs Caddy's ports. */
 export function ingressResolver(
   view: ClusterView,
   routes: ClusterRoutes,
@@ -32,6 +33,7 @@ export function ingressResolver(
   const resolve: UnitResolver = async (request) => {
     // A deployment's plan compares the routes of all its files.
     if (request.alongside === undefined) warnOfOpenedPaths(view, routes, request);
+    checkPublishedPorts(view, routes, request);
     const { name, model, copyOf, alongside = new Map<string, undefined>() } = request;
     const rules = model.flotilla.ingress;
     if (rules === undefined) return {};

@@ -33,6 +33,7 @@ export {
   type NetworkView,
 } from "./attachments.js";
 export { releaseHost } from "./availability.js";
+export { declaredPorts } from "./declared-ports.js";
 export type { MachineNetwork } from "./machine-network.js";
 export { reachableResolvers } from "./resolvers.js";
 export { networkSettings } from "./settings.js";

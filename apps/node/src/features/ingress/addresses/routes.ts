@@ -5,6 +5,8 @@ import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
+import { upMachinesWith } from "../../../state/capabilities/queries.js";
+import { downMachines } from "../../../state/membership/roster.js";
 import { encodeRecord } from "../../../state/records.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { FeatureContext } from "../../feature.js";
@@ -44,6 +46,7 @@ export function addressRoutes(router: Router, context: FeatureContext): void {
         const settings = checked(Settings, await readJson(request));
         checkAddress(address, settings);
         await view.refresh();
+        await checkPlace(context, address, settings);
         if (!view.records.ingressAddress.has(address)) await checkFree(view, address, settings);
         const record = encodeRecord("ingressAddress", settings);
         await view.reaches((await store.put(keys.of("ingressAddress", address), record)).revision);
@@ -83,6 +86,20 @@ export function checkAddress(address: string, settings: IngressAddressSettings):
     const hint = "give a --command that points the name at $FLOTILLA_MACHINE_IP";
     throw refusal(address, "a DNS name needs a command, and takes no interface", hint);
   }
+}
+
+/** Throws if this is the only machine with ingress, and none of its interfaces suits the address. */
+async function checkPlace(
+  { view, machineId }: FeatureContext,
+  address: string,
+  settings: IngressAddressSettings,
+): Promise<void> {
+  const candidates = [...upMachinesWith(view, "ingress"), ...downMachines(view)];
+  if (candidates.length !== 1 || candidates[0]?.id !== machineId) return;
+  const placement = placeAddress(address, settings, await readLinks());
+  if (!("problem" in placement)) return;
+  const hint = "use an address of the machine's network, or correct --interface";
+  throw refusal(address, placement.problem, hint);
 }
 
 async function checkFree(

@@ -1,6 +1,4 @@
-import { once } from "node:events";
 import { chmod, rm, symlink, writeFile } from "node:fs/promises";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { INGRESS_UNIT } from "@flotilla/client";
@@ -10,12 +8,15 @@ import type { PreparationHook, Supervisor } from "@flotilla/supervisor";
 import type { Logger } from "pino";
 import { limited } from "../../../limited.js";
 import { PassLoop } from "../../../pass-loop.js";
+import { Serial } from "../../../serial.js";
 import type { RegistryKeys } from "../../../state/keys.js";
-import { encodeRecord, type Records } from "../../../state/records.js";
-import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { encodeRecord } from "../../../state/records.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { ACCESS_LOG } from "../logs/log-files.js";
 import { loggerNames } from "../logs/serving-projects.js";
+import type { PortObstacle } from "../ports/cluster-check.js";
+import { bindProblem, type ProxyProblem } from "../ports/listen-address.js";
+import { ownerProblem, PortOwners, type PortOwnersOptions } from "../ports/port-owners.js";
 import { isProtected } from "../protection.js";
 import { PROXY_SETTINGS } from "../records.js";
 import { servedRule } from "../revoked-routes.js";
@@ -37,16 +38,13 @@ import { drainCaddy } from "./drain-caddy.js";
 import { KeyCache } from "./key-cache.js";
 import { LoginCache, loginIdOf, withCheckedUsers } from "./logins.js";
 import { OutgoingBackends } from "./outgoing-backends.js";
-import { type Publisher, publishedPortProblem } from "./published-ports.js";
 import { RequestGates } from "./request-gates.js";
 
 /** The parts of the daemon that {@link MachineProxy} uses. */
-export interface MachineProxyOptions {
+export interface MachineProxyOptions extends PortOwnersOptions {
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
-  readonly view: ClusterView;
   readonly routes: ClusterRoutes;
-  readonly machineId: string;
   /** The path of Caddy. */
   readonly program: string;
   /** Listen addresses, `[IP]:PORT`. */
@@ -67,11 +65,8 @@ export interface MachineProxyOptions {
 export interface ProxyNetwork {
   /** The machines that do not answer this one. */
   readonly unreachable: ReadonlySet<string>;
-  local(): readonly Publisher[];
   onChange(listener: () => void): () => void;
 }
-
-type Problem = NonNullable<Records["ingressProxy"]["problem"]>;
 
 /** The state of one Caddy process. */
 interface Session extends CaddyTraits {
@@ -117,16 +112,21 @@ export class MachineProxy {
   readonly #outgoing = new OutgoingBackends();
   readonly #keyCache: KeyCache;
   readonly #logins: LoginCache;
+  readonly #owners: PortOwners;
+  /** A test of a port must not coincide with another one, or with Caddy's binding of it. */
+  readonly #bindings = new Serial();
   readonly #closing = new AbortController();
   #loops: PassLoop[] = [];
   /** Caddy's process ID while its unit is active, otherwise 0. */
   #pid = 0;
+  /** Caddy's unit is starting, running or stopping. */
+  #hasProcess = false;
   /** The ID of the last Caddy process whose backends were written. */
   #suppliedPid = 0;
   /** The revision of the view that the written backends agree with. */
   #writtenRevision = 0;
   #session: Session | undefined;
-  #problem: Problem | undefined;
+  #problem: ProxyProblem | undefined;
   #retryAt = 0;
   /** The ID of a Caddy process that is about to stop, and must not be configured again. */
   #drainedPid: number | undefined;
@@ -136,6 +136,7 @@ export class MachineProxy {
     this.#paths = proxyPaths(options.machineId);
     const offset = Number.parseInt(options.machineId.slice(0, 6), 16) || 0;
     this.#files = new BackendFiles(this.#paths.backends, offset);
+    this.#owners = new PortOwners(options);
     this.#gates = new RequestGates(this.#paths.gates);
     this.#keyCache = new KeyCache((id) => options.fetchKey(id, this.#closing.signal));
     this.#logins = new LoginCache((id) => options.fetchKey(id, this.#closing.signal));
@@ -162,6 +163,7 @@ export class MachineProxy {
     const follow = (status: ReturnType<Supervisor["list"]>[number]): void => {
       if (status.name !== INGRESS_UNIT) return;
       this.#pid = status.active === "active" || status.active === "reloading" ? status.mainPid : 0;
+      this.#hasProcess = status.active !== "inactive" && status.active !== "failed";
       wake();
     };
     const stops = [view.onChange(wake), supervisor.onChange(follow), network?.onChange(wake)];
@@ -181,6 +183,21 @@ export class MachineProxy {
   get logDirectory(): string {
     const content = this.#options.view.units.get(INGRESS_UNIT)?.value.content;
     return content?.includes("\nLogsDirectory=") === false ? this.#paths.home : this.#paths.logs;
+  }
+
+  /** Returns what keeps Caddy from serving HTTP and HTTPS on this machine, whether or not it runs. */
+  async findObstacle(): Promise<PortObstacle | undefined> {
+    const { http, https } = this.#options;
+    const owner = this.#owners.find([http, https]);
+    if (owner !== undefined) return { owner };
+
+    const problem = await this.#bindings.run(async () => {
+      const session = this.#session?.pid === this.#pid ? this.#session : undefined;
+      // The ports may be those of a Caddy that is being adopted, or is stopping.
+      if (this.#hasProcess && session === undefined) return undefined;
+      return await bindProblem([http, https].filter((one) => !session?.listening.includes(one)));
+    });
+    return problem && { problem };
   }
 
   /** Resolves once Caddy finds a leaving unit of this machine among no backends, or `signal` aborts. */
@@ -290,14 +307,15 @@ export class MachineProxy {
     await this.#publish(pid, lease());
   }
 
-  async #load(pid: number): Promise<Problem | undefined> {
-    const { view, routes, network, http, https, trustedCa } = this.#options;
+  async #load(pid: number): Promise<ProxyProblem | undefined> {
+    const { view, routes, http, https, trustedCa } = this.#options;
     const served = this.#session?.served;
     const all = routes.table().routes.map((route) => withCheckedUsers(view, route, served));
     // Caddy's unit is about to be removed.
     if (all.length === 0) return undefined;
     this.#session ??= await this.#openSession(pid);
     const session = this.#session;
+    await this.#returnPorts(session);
     const digest = routesDigest(view, all);
     const secure = [...rulesByHost(all)].filter(([, { tls }]) => tls !== "off");
     const { pairs, error } = await this.#keyCache.resolve(
@@ -346,15 +364,11 @@ export class MachineProxy {
     });
     const json = JSON.stringify(config);
     if (json !== session.loaded) {
-      const listening = addressesOf(config);
-      for (const address of listening.filter((one) => !session.listening.includes(one))) {
-        const problem = await checkPort(address);
-        if (problem !== undefined) return problem;
-      }
-      // Without container networks, the daemon leaves the host's network settings alone.
-      if (network !== undefined) await enableListenerHandover();
-      await loadConfig(this.#paths.adminSocket, json, this.#closing.signal);
-      Object.assign(session, { loaded: json, listening, thumbprint });
+      const problem = await this.#bindings.run(() =>
+        this.#apply(session, json, addressesOf(config)),
+      );
+      if (problem !== undefined) return problem;
+      session.thumbprint = thumbprint;
       if (hasGates) session.gatedSinceMs = Math.min(session.gatedSinceMs, performance.now());
 
       // A waiting request keeps its configuration, and would reach the successor without the new check.
@@ -367,6 +381,48 @@ export class MachineProxy {
     if (message === undefined) return undefined;
     const hint = "check that a manager with the cluster key is reachable";
     return { code: "ingress-key-missing", message, hint };
+  }
+
+  /** Loads a configuration, unless one of its new addresses is not free. */
+  async #apply(
+    session: Session,
+    json: string,
+    listening: readonly string[],
+  ): Promise<ProxyProblem | undefined> {
+    const added = listening.filter((address) => !session.listening.includes(address));
+    // Caddy 2.6 keeps the other listeners of a load that fails to bind one.
+    const problem = this.#ownerProblem(added) ?? (await bindProblem(added));
+    if (problem !== undefined) return problem;
+
+    // Without container networks, the daemon leaves the host's network settings alone.
+    if (this.#options.network !== undefined) await enableListenerHandover();
+    await loadConfig(this.#paths.adminSocket, json, this.#closing.signal);
+    Object.assign(session, { loaded: json, listening });
+    return undefined;
+  }
+
+  /**
+   * Closes Caddy's listeners if it has a unit's port only for the dashboard, as after a failed `expose`
+   * of 0.6.0. A Caddy that serves applications keeps its ports until it stops, and reports the conflict.
+   */
+  async #returnPorts(session: Session): Promise<void> {
+    if (this.#onlyDashboardHost() === undefined) return;
+    if (this.#owners.find(session.listening) === undefined) return;
+    const json = JSON.stringify(bootstrapConfig(this.#paths));
+    await this.#bindings.run(() => this.#apply(session, json, []));
+    Object.assign(session, { routes: undefined, served: undefined, thumbprint: undefined });
+  }
+
+  #ownerProblem(addresses: readonly string[]): ProxyProblem | undefined {
+    const owner = this.#owners.find(addresses);
+    return owner && ownerProblem(owner, this.#onlyDashboardHost());
+  }
+
+  /** Returns the dashboard's host name if that is the only route. */
+  #onlyDashboardHost(): string | undefined {
+    const { routes } = this.#options;
+    const [first, ...others] = routes.table().routes;
+    return first && others.length === 0 && routes.isDashboard(first) ? first.rule.host : undefined;
   }
 
   /** An adopted Caddy already has a configuration, and its keys may not be available elsewhere. */
@@ -391,7 +447,7 @@ export class MachineProxy {
   }
 
   async #publish(pid: number, lease: bigint | undefined): Promise<void> {
-    const { store, keys, view, network, machineId, http, https } = this.#options;
+    const { store, keys, view, machineId, http, https } = this.#options;
     const known = view.records.ingressProxy.get(machineId)?.value;
     if (lease === undefined || !view.connected) return;
     const key = keys.of("ingressProxy", machineId);
@@ -400,8 +456,7 @@ export class MachineProxy {
       return;
     }
     const thumbprint = this.#session?.thumbprint;
-    const problem =
-      this.#problem ?? publishedPortProblem(this.#session?.listening ?? [], network?.local() ?? []);
+    const problem = this.#problem ?? this.#ownerProblem(this.#session?.listening ?? []);
     const record = {
       http,
       https,
@@ -426,27 +481,4 @@ export class MachineProxy {
 
 function addressesOf({ apps }: ReturnType<typeof caddyConfig>): string[] {
   return Object.values(apps?.http?.servers ?? {}).flatMap(({ listen }) => listen);
-}
-
-/** Runs before a load, because Caddy 2.6 keeps the other listeners of a load that fails to bind one. */
-async function checkPort(address: string): Promise<Problem | undefined> {
-  const colon = address.lastIndexOf(":");
-  const host = address.slice(0, colon).replace(/^\[|\]$/g, "");
-  const server = createServer((socket) => socket.destroy());
-  try {
-    server.listen({ port: Number(address.slice(colon + 1)), ...(host && { host }) });
-    await once(server, "listening");
-    await once(server.close(), "close");
-    return undefined;
-  } catch (error) {
-    const isTaken = (error as NodeJS.ErrnoException).code === "EADDRINUSE";
-    const options = "set flotillad's --ingress-http and --ingress-https, or --ingress=false";
-    return {
-      code: isTaken ? "ingress-port-taken" : "ingress-config-failed",
-      message: `ingress cannot listen on ${address}: ${isTaken ? "the port is in use" : messageOf(error)}`,
-      hint: isTaken
-        ? `stop the other server (for Caddy's own service: systemctl disable --now caddy), or ${options}`
-        : options,
-    };
-  }
 }
