@@ -560,7 +560,7 @@ print $heard`;
     expect(await ask(db, "10.210.1.1:53")).toBe("names 10.210.1.2");
     expect(await ask(db, "10.210.1.1:7000", SILENT)).not.toMatch(/^host/);
     expect(await ask(db, `${site.client.host.ip}:7000`, SILENT)).toBe("silence");
-    expect((await rules()).match(/flotilla/g)).toHaveLength(5);
+    expect((await rules()).match(/flotilla/g)).toHaveLength(6);
     await removeForwarding(n2.run);
     expect((await rules()).replace(/.*8473.*\n/, "")).toBe(before);
   });
