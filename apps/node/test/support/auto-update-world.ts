@@ -21,25 +21,27 @@ export function app(name: string, setting?: string, more = {}) {
   return { ...one, content: one.content.replace("localhost/base", `${TAG}\nPull=missing`) + line };
 }
 
-/** `registry.digest` is the registry's tag. `registry.contents` has the digests whose images are another's, and `registry.lacks` is one that only the cluster has. */
+/** `registry.digest` is the registry's tag, unless `registry.tags` has a digest or an error for it. `registry.contents` has the digests whose images are another's, and `registry.lacks` is one that only the cluster has. */
 export async function startWatching(services, more = {}) {
   const world = await withImages(await startCheckpointWorld());
   await world.pushImage(TAG, IMAGE);
   await world.up(services, more);
   world.write("one");
   const meanwhile = async () => {};
-  const registry = { digest: IMAGE, checks: 0, error: undefined, contents: {}, meanwhile };
+  const registry = { digest: IMAGE, tags: {}, checks: 0, error: undefined, contents: {}, meanwhile };
   const tags = imageTags({
     view: world.view,
     writer: world.images,
     imagesOf: () => undefined,
     holdersOf: () => [],
-    async askRegistry(_reference, _signal, _own, credentials) {
+    async askRegistry(reference, _signal, _own, credentials) {
       registry.checks++;
       registry.credentials = credentials;
       await registry.meanwhile();
       if (registry.error) throw registry.error;
-      return { digest: registry.digest };
+      const own = registry.tags[reference];
+      if (own instanceof Error) throw own;
+      return { digest: own ?? registry.digest };
     },
     async manifestsOf({ digest, skipsStore }) {
       if (skipsStore && registry.lacks === digest) throw new Error("manifest unknown");

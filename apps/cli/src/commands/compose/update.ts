@@ -13,6 +13,7 @@ import { TransferProgress } from "../../output/transfer-progress.js";
 import { checkpointText, dataRows, pauseWarning } from "../../projects/checkpoints.js";
 import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { deploy } from "../../projects/deployment/submit.js";
+import { undoCommand } from "../../projects/deployment/undo-command.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 
 /** Options of `flotilla compose update`. */
@@ -141,11 +142,10 @@ function restartsText({ services, updates = [] }: DeploymentPlan): string {
   return names.length === 0 ? "" : `Also restarts: ${printable(names.join(", "))}\n`;
 }
 
-function doneText({ project, checkpointOf, revision }: DeploymentInfo): string {
-  const done = `Project ${project} is updated.\n`;
-  if (revision === undefined) return done;
-  const target = checkpointOf === undefined ? revision - 1 : `--data ${checkpointOf}`;
-  return `${done}To undo it: flotilla compose -p ${project} rollback ${target}\n`;
+function doneText(deployment: DeploymentInfo): string {
+  const done = `Project ${deployment.project} is updated.\n`;
+  const undo = undoCommand(deployment);
+  return undo === undefined ? done : `${done}To undo it: ${undo}\n`;
 }
 
 function shortDigest(digest: string): string {

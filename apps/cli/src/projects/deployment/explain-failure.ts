@@ -4,6 +4,7 @@ import type { Context } from "../../command-context.js";
 import { CliError, errorText } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { lastLines } from "./last-lines.js";
+import { undoCommand } from "./undo-command.js";
 import { versionLines } from "./version-lines.js";
 
 /** The exit code of timeout(1). */
@@ -51,7 +52,7 @@ function withEditedPaths(
 
 /** Prints the skipped services, the versions that run now, and the way back to a checkpoint. */
 function printOutcome({ warn }: Context, deployment: DeploymentInfo): void {
-  const { project, action, services, data, checkpointOf } = deployment;
+  const { action, services, data, checkpointOf, lastWorked } = deployment;
   const skipped = services
     .filter((progress) => progress.state === "skipped" && progress.action !== "none")
     .filter((progress) => progress.action !== "remove" || action !== "up")
@@ -63,8 +64,10 @@ function printOutcome({ warn }: Context, deployment: DeploymentInfo): void {
 
   for (const line of versionLines(deployment)) warn(line);
 
-  if (data === "done" && checkpointOf) {
-    const command = `flotilla compose -p ${project} rollback --data ${checkpointOf}`;
+  const command = undoCommand(deployment);
+  if (lastWorked && data !== "failed") {
+    warn(`To return to the last revision that worked: ${command}`);
+  } else if (data === "done" && checkpointOf) {
     warn(`To return to the services and the data from before this ${action}: ${command}`);
   }
 }

@@ -1,4 +1,5 @@
 import type { DeploymentInfo, ImageCheck, RollbackRequest, UpdateRequest } from "@flotilla/client";
+import { undoOf } from "@flotilla/internal/compose";
 import { ApiError } from "../api/http.js";
 import { count, dateAndTime } from "../format.js";
 import { checkProject, forgetChecks } from "../state/image-checks.js";
@@ -64,18 +65,18 @@ export function updateAllAction(checks: ReadonlyMap<string, readonly ImageCheck[
 
 /** As the rollback that `flotilla compose update` prints. Undefined if the update has changed nothing. */
 export function undoAction(update: DeploymentInfo): Action | undefined {
-  const { project, checkpointOf, revision, data, at } = update;
-  if (revision === undefined || data === "failed") return undefined;
+  const { project, lastWorked, at } = update;
+  const undo = update.data === "failed" ? undefined : undoOf(update);
+  if (undo === undefined) return undefined;
 
-  const request: RollbackRequest =
-    checkpointOf === undefined
-      ? { action: "rollback", revision: revision - 1 }
-      : { action: "rollback", revision: checkpointOf, data: true };
-  const explanation =
-    checkpointOf === undefined
-      ? "The project returns to its previous images. The update took no checkpoint, so no data is rolled back."
-      : "The project returns to its previous images and data, and all of its containers stop meanwhile. " +
-        `Writes to that data since ${dateAndTime(at)} are discarded. The replaced data is kept as a checkpoint.`;
+  const { revision, data } = undo;
+  const request: RollbackRequest = { action: "rollback", revision, ...(data && { data }) };
+  const target = lastWorked ? "the last images that worked" : "its previous images";
+  const since = lastWorked ? "then" : dateAndTime(at);
+  const explanation = data
+    ? `The project returns to ${target} and their data, and all of its containers stop meanwhile. ` +
+      `Writes to that data since ${since} are discarded. The replaced data is kept as a checkpoint.`
+    : `The project returns to ${target}. They have no checkpoint, so no data is rolled back.`;
   return {
     verb: "Undo",
     subject: `the update of ${project}`,

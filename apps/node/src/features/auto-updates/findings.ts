@@ -1,9 +1,9 @@
-import { type DeploymentInfo, isActiveDeployment, type KnownFinding } from "@flotilla/client";
+import { type DeploymentInfo, isActiveDeployment, type KnownFinding, type LastWorked } from "@flotilla/client";
 import { shellWord } from "../../shell-word.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { updateStopOf } from "../deployments/index.js";
 import { revisionBefore, type Verdict } from "./decisions.js";
-import type { Attempt, ImageRecord } from "./records.js";
+import { type Attempt, type ImageRecord, imagesOf } from "./records.js";
 import type { Watch } from "./watches.js";
 
 type Notice = NonNullable<ImageRecord["notice"]>;
@@ -74,6 +74,12 @@ export function availableNotice(
   return { code: "image-update-available", digest, pinned, what, hint };
 }
 
+/** Says why a project whose failed version is still deployed gets no automatic update. */
+export function pauseReason(project: string, { revision, hasCheckpoint }: LastWorked): string {
+  const rollback = `flotilla compose -p ${project} rollback ${hasCheckpoint ? "--data " : ""}${revision}`;
+  return `the images of a failed deployment are still in place, until an up or update succeeds, or you run ${rollback}`;
+}
+
 /** Returns the ways to update a project without the data that its checkpoint cannot take. */
 export function leaveOutHint(project: string, names: readonly string[]): string {
   const options = names.map((name) => `--leave-out ${shellWord(name)}`).join(" ");
@@ -97,7 +103,7 @@ export function failedNotice(
   facts: UpdateFacts,
   verdict: Extract<Verdict, { cause: string }>,
 ): Notice {
-  const { project, reference, digest, pinned, attempt, update, undo } = facts;
+  const { project, digest, pinned, attempt, update, undo } = facts;
   const failed = update?.services.find(({ failure }) => failure)?.service;
   const logs = `flotilla compose -p ${project} logs${failed ? ` ${failed}` : ""} shows why it failed`;
   const hasData = undo?.checkpointOf !== undefined;
@@ -114,7 +120,8 @@ export function failedNotice(
           `the previous version${hasData ? " and its data were" : " was"} restored`,
           `nothing needs doing; ${logs}${replaced}`,
         ];
-  const what = `the update to ${reference} (${short(digest)}) failed, and ${result}: ${verdict.cause}`;
+  const images = imagesOf(attempt).map((image) => `${image.reference} (${short(image.digest)})`);
+  const what = `the update to ${images.join(", ")} failed, and ${result}: ${verdict.cause}`;
   return {
     code: "auto-update-failed",
     digest,

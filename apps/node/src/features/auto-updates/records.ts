@@ -8,8 +8,10 @@ const ImageSchema = fields({
   checkedAt: v.number(),
   /** The last check that has failed since then. */
   failedAt: v.exactOptional(v.number()),
-  /** The digests and contents that were deployed already, oldest first. None is deployed twice. */
+  /** The digests and contents that were deployed already, oldest first. Only a `companion` is deployed twice. */
   tried: v.array(v.string()),
+  /** This digest was in an update that failed with other tags. It is deployed again with their next images. */
+  companion: v.exactOptional(fields({ digest: v.string(), of: v.array(v.string()) })),
   /** The contents of the digests of the last check, so that the next one needs only a HEAD request. */
   contents: v.exactOptional(v.record(v.string(), v.string())),
   /** It is reported while the services have the digest `pinned`. */
@@ -30,11 +32,17 @@ const RecourseSchema: v.GenericSchema<Recourse> = v.union([
   fields({ type: v.literal("none"), why: v.string() }),
 ]);
 
-const AttemptSchema = fields({
+const NewImageSchema = fields({
   reference: v.string(),
   /** The new digest, and the one that it replaces. */
   digest: v.string(),
   previous: v.string(),
+});
+
+const AttemptSchema = fields({
+  // Earlier releases have updated one image at a time, and require these fields. They have the first.
+  ...NewImageSchema.entries,
+  others: v.exactOptional(v.array(NewImageSchema)),
   /** The ID of the deployment. That of its rollback ends in `-undo`. */
   id: v.string(),
   /** The revision before it. */
@@ -42,7 +50,7 @@ const AttemptSchema = fields({
   isConfined: v.boolean(),
   /** When it began, in milliseconds since the epoch. */
   at: v.exactOptional(v.number()),
-  /** The services that get the new image, and how their failure can be undone. */
+  /** The services that get the new images, and how their failure can be undone. */
   updated: v.exactOptional(v.array(fields({ unit: v.string(), overlaps: v.boolean() }))),
   recourse: v.exactOptional(RecourseSchema),
 });
@@ -59,10 +67,24 @@ const SettingsSchema = fields({ schedule: v.exactOptional(v.string()) });
 
 /** The checks of one image tag. */
 export type ImageRecord = v.InferOutput<typeof ImageSchema>;
+/** An image that an update deploys. */
+export type NewImage = v.InferOutput<typeof NewImageSchema>;
 /** An update that has not ended yet. A project has at most one. */
 export type Attempt = v.InferOutput<typeof AttemptSchema>;
 /** The automatic updates of one project. */
 export type AutoUpdateRecord = v.InferOutput<typeof AutoUpdateSchema>;
+
+const TRIED_MAX = 40;
+
+/** Adds digests or contents to those that were deployed already. */
+export function withTried(image: ImageRecord, added: readonly string[]): ImageRecord {
+  return { ...image, tried: [...new Set([...image.tried, ...added])].slice(-TRIED_MAX) };
+}
+
+/** Lists all images of an update. */
+export function imagesOf({ reference, digest, previous, others = [] }: Attempt): NewImage[] {
+  return [{ reference, digest, previous }, ...others];
+}
 
 /** Record kinds for automatic image updates. */
 export const AUTO_UPDATE_KINDS = {

@@ -8,9 +8,15 @@ import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
 import { parseUnit } from "../../state/units/unit-models.js";
 import { deleteOp, putOp } from "../../state/writes/registry.js";
-import { type Deployer, type ProjectData, servicesToUpdate } from "../deployments/index.js";
+import {
+  type Deployer,
+  historyOf,
+  lastWorkedOf,
+  type ProjectData,
+  servicesToUpdate,
+} from "../deployments/index.js";
 import type { FeatureContext } from "../feature.js";
-import type { Images, ImageTags } from "../images/index.js";
+import type { Images, ImageTags, TagDigests } from "../images/index.js";
 import {
   declarationOf,
   deployedGroups,
@@ -19,16 +25,14 @@ import {
   settingsOf,
   type UnitGroup,
 } from "../projects/index.js";
+import { checkTag, type TagCheck } from "./check-tag.js";
 import { isDue, judge, revisionBefore, type Verdict } from "./decisions.js";
-import { availableNotice, blockedNotice, failedNotice, leaveOutHint } from "./findings.js";
-import { unselectedUsersOf } from "./folders.js";
-import { hasHealthCheck } from "./health-check.js";
-import { earlierFailureOf, obstacleOf } from "./obstacles.js";
-import { hiddenOptOutOf } from "./opt-outs.js";
-import type { Attempt, AutoUpdateRecord, ImageRecord } from "./records.js";
+import { blockedNotice, failedNotice, leaveOutHint, pauseReason } from "./findings.js";
+import { type Attempt, type AutoUpdateRecord, imagesOf, type NewImage } from "./records.js";
 import { type Recourse, recourseOf, weaker } from "./recourse.js";
+import { afterDeployment, blamedImages, planRun, type ReadyTag } from "./run.js";
 import { clusterSetting } from "./settings.js";
-import { rolledBackDigests, type Watch, watchesOf } from "./watches.js";
+import { type Watch, watchesOf } from "./watches.js";
 
 /** The parts of the daemon that {@link Updater} uses. */
 export interface UpdaterOptions
@@ -53,12 +57,9 @@ interface Deployed {
   readonly after: string;
 }
 
-const TRIED_MAX = 40;
-const UNCHECKED = "no health check would show whether it works";
-
 /**
- * Takes the next step of one project's automatic updates. An attempt is stored before anything
- * changes, so a new leader finishes it.
+ * Takes the next step of one project's automatic updates. All tags that are due make one update. Its
+ * attempt is stored before anything changes, so a new leader finishes it.
  */
 export class Updater {
   readonly #options: UpdaterOptions;
@@ -93,10 +94,15 @@ export class Updater {
       }),
     );
     const record = { ...stored, project: createdAt, images };
-    const due = watches.find((one) => isDue(one.schedules, images[one.reference]!, now()));
-    if (due === undefined) return this.#write(watches.length > 0 ? record : undefined);
+    const at = now();
+    const due = watches.filter((one) => isDue(one.schedules, images[one.reference]!, at));
+    if (due.length === 0) return this.#write(watches.length > 0 ? record : undefined);
+
     const after = deploymentsOf(this.#project).at(-1)?.id ?? "";
-    return this.#check(record, due, { groups, after });
+    const run = planRun(await this.#check(due, record), now());
+    const checked = { ...record, images: { ...images, ...run.images } };
+    if (run.ready.length === 0) return this.#write(checked);
+    return this.#update(checked, run.ready, { groups, after });
   }
 
   /** The cluster's setting leaves out copies. */
@@ -106,103 +112,42 @@ export class Updater {
     return watchesOf(groups, view, inherited);
   }
 
-  async #check(record: AutoUpdateRecord, watch: Watch, deployed: Deployed): Promise<void> {
-    const { view, tags, revisions, signal, now } = this.#options;
-    const { reference, pinned } = watch;
-    const { failedAt: _, notice, ...stored } = record.images[reference]!;
-    const rejected = rolledBackDigests(await revisions.known(this.#project), reference);
-    const tried = [...new Set([...stored.tried, ...rejected])].slice(-TRIED_MAX);
-    const known = { ...stored, tried };
-    const save = (image: ImageRecord): Promise<void> =>
-      this.#write(withImage(record, reference, image));
-
-    const isFailure = notice?.code === "auto-update-failed";
-    let digest: string;
-    let contents: Record<string, string>;
-    try {
-      const isLeftOut =
-        watch.isInherited &&
-        (await tags.isUnrelatedBuild(reference, pinned, this.#caller(watch), signal));
-      if (isLeftOut) return save({ ...known, checkedAt: now() });
-
-      digest = await tags.latest(reference, this.#caller(watch), signal);
-      contents = await this.#contents(watch, digest, known.contents);
-    } catch (error) {
-      signal.throwIfAborted();
-      const blocked = blockedNotice(watch, `cannot check the tag: ${messageOf(error)}`);
-      return save({ ...known, failedAt: now(), notice: isFailure ? notice : blocked });
-    }
-    const checked = { ...known, contents, checkedAt: now() };
-    const content = contents[digest] ?? digest;
-    const isTried = known.tried.includes(digest) || known.tried.includes(content);
-    // A failed version that is still deployed remains a problem, whatever the registry has.
-    const lasting = isFailure && (isTried || notice.digest === pinned) ? { notice } : {};
-    if (isTried || content === (contents[pinned] ?? pinned))
-      return save({ ...checked, ...lasting });
-    if (watch.users.length === 0) return save({ ...checked, ...lasting });
-
-    const report = (reason?: string): Promise<void> =>
-      save({ ...checked, notice: availableNotice(this.#project, watch, digest, reason) });
-    if (watch.notify) return report();
-    const unselected = unselectedUsersOf(watch.users);
-    if (unselected !== undefined) return report(unselected);
-    if (watch.watchers.length === 0) return report(UNCHECKED);
-    const hiddenOptOut = hiddenOptOutOf(watch, declarationOf(this.#project, this.#options).applied);
-    if (hiddenOptOut !== undefined) return report(hiddenOptOut);
-
-    let obstacle: string | undefined;
-    try {
-      if (!(await this.#canJudge(watch, digest))) return await report(UNCHECKED);
-      obstacle = obstacleOf(watch, view) ?? earlierFailureOf(watch, digest, view);
-    } catch (error) {
-      signal.throwIfAborted();
-      obstacle = messageOf(error);
-    }
-    if (obstacle === undefined)
-      return this.#update(withImage(record, reference, checked), watch, digest, deployed);
-    const blocked = blockedNotice(watch, obstacle);
-    return save({ ...known, failedAt: now(), notice: blocked, ...lasting });
-  }
-
-  /** Pulls a new image, unless the deployed one has no health check, and tells whether it has one too. */
-  async #canJudge(watch: Watch, digest: string): Promise<boolean> {
-    const { tags, configOf, signal } = this.#options;
-    if (!(await hasHealthCheck(watch, watch.pinned, configOf, signal))) return false;
-
-    await tags.pull(watch.reference, digest, this.#caller(watch), signal);
-    return hasHealthCheck(watch, digest, configOf, signal);
-  }
-
-  /** Returns what the deployed and the newest digest have for the cluster's platforms. */
-  async #contents(
-    watch: Watch,
-    digest: string,
-    known: Readonly<Record<string, string>> = {},
-  ): Promise<Record<string, string>> {
-    const { tags, signal } = this.#options;
-    const { reference, pinned } = watch;
-    if (digest === pinned) return {};
-    const contentOf = async (one: string): Promise<string> =>
-      known[one] ?? tags.contentOf(reference, one, this.#caller(watch), signal);
-    // The registry may have deleted the deployed index.
-    return {
-      [digest]: await contentOf(digest),
-      [pinned]: await contentOf(pinned).catch(() => pinned),
+  async #check(due: readonly Watch[], record: AutoUpdateRecord): Promise<TagCheck[]> {
+    const project = this.#project;
+    const history = await historyOf(project, this.#options);
+    // Each further update would put another revision and checkpoint between a failure and its undoing.
+    const lastWorked = lastWorkedOf(history);
+    const context = {
+      ...this.#options,
+      project,
+      applied: declarationOf(project, this.#options).applied,
+      revisions: history.revisions,
+      pause: lastWorked && pauseReason(project, lastWorked),
     };
+
+    const checks: TagCheck[] = [];
+    for (const watch of due) {
+      const caller = this.#caller(watch);
+      checks.push(await checkTag(watch, record.images[watch.reference]!, { ...context, caller }));
+    }
+    return checks;
   }
 
   async #update(
     record: AutoUpdateRecord,
-    watch: Watch,
-    digest: string,
+    ready: readonly ReadyTag[],
     { groups, after }: Deployed,
   ): Promise<void> {
     const { view, ownership, deployer, deploymentsOf, dataOf, now, signal } = this.#options;
-    const { reference, pinned: previous, isConfined } = watch;
     const project = this.#project;
     const { revision = 0 } = ownership.project(project) ?? {};
     const { services: settings } = settingsOf(declarationOf(project, this.#options).applied);
-    const images = { [reference]: digest };
+    const newImages = ready.map(({ watch: { reference, pinned }, digest }) => ({
+      reference,
+      digest,
+      previous: pinned,
+    }));
+    const images = digestsOf(newImages);
     const services = servicesToUpdate(groups, images, settings, view);
     const updated = services.updated.map(({ unit, content, instances, update }) => {
       const isGlobal = parseUnit(unit, content).model?.fleet.global === true;
@@ -212,12 +157,12 @@ export class Updater {
     const recourse = recourseOf(updated, dataOf(project), at);
     const id = randomUUID();
     const attempt = {
-      reference,
-      digest,
-      previous,
+      ...newImages[0]!,
+      others: newImages.slice(1),
       id,
       revision,
-      isConfined,
+      // An unlimited caller's update keeps the confinement of each service that has one.
+      isConfined: ready.every(({ watch }) => watch.isConfined),
       updated,
       at,
       recourse,
@@ -270,34 +215,46 @@ export class Updater {
 
   async #finish(record: AutoUpdateRecord, attempt: Attempt, verdict: Verdict): Promise<void> {
     const { deploymentsOf, log, now } = this.#options;
-    const { reference, digest, previous, id } = attempt;
     const project = this.#project;
-    const watches = this.#watches(deployedGroups(project, this.#options));
-    const { pinned = previous } = watches.find((one) => one.reference === reference) ?? {};
-    const { notice: _notice, ...known } = record.images[reference]!;
-    const [update, undo] = [id, `${id}-undo`].map((one) =>
-      deploymentsOf(project).find((d) => d.id === one),
+    const [update, undo] = [attempt.id, `${attempt.id}-undo`].map((id) =>
+      deploymentsOf(project).find((deployment) => deployment.id === id),
     );
-    const content = known.contents?.[digest] ?? digest;
-    const tried = {
-      ...known,
-      tried: [...new Set([...known.tried, digest, content])].slice(-TRIED_MAX),
-    };
-    const facts = { project, reference, digest, pinned, update, undo, attempt };
-    const hasNoCheckpoint = update?.failure?.code === "checkpoint-failed";
-    const remedy = hasNoCheckpoint ? await this.#wayWithoutData(attempt) : undefined;
-    const image =
-      verdict.type === "unchanged"
-        ? { ...known, failedAt: now(), notice: blockedNotice(facts, verdict.cause, remedy) }
-        : { ...tried, ...("cause" in verdict && { notice: failedNotice(facts, verdict) }) };
+    const all = imagesOf(attempt);
+    const blamed = "cause" in verdict ? blamedImages(all, update) : [];
+
+    const at = now();
+    const images = { ...record.images };
+    for (const image of all) {
+      const { notice: _notice, ...known } = images[image.reference]!;
+      images[image.reference] =
+        verdict.type === "unchanged"
+          ? { ...known, failedAt: at }
+          : afterDeployment(known, image, blamed);
+    }
+
+    // One update has one finding. The first image that is to blame carries it.
+    if ("cause" in verdict) {
+      const { reference, digest, previous } = blamed[0]!;
+      const watches = this.#watches(deployedGroups(project, this.#options));
+      const { pinned = previous } = watches.find((one) => one.reference === reference) ?? {};
+      const facts = { project, reference, digest, pinned, update, undo, attempt };
+      const hasNoCheckpoint = update?.failure?.code === "checkpoint-failed";
+      const remedy = hasNoCheckpoint ? await this.#wayWithoutData(attempt) : undefined;
+      const notice =
+        verdict.type === "unchanged"
+          ? blockedNotice(facts, verdict.cause, remedy)
+          : failedNotice(facts, verdict);
+      images[reference] = { ...images[reference]!, notice };
+    }
+
     const { attempt: _attempt, ...rest } = record;
-    await this.#write(withImage(rest, reference, image));
-    log.info({ project, reference, digest, result: verdict.type }, "automatic update ended");
+    await this.#write({ ...rest, images });
+    log.info({ project, images: digestsOf(all), result: verdict.type }, "automatic update ended");
   }
 
   /** Returns the plan's offer to leave data out, if it has one. Only a person may accept it. */
   async #wayWithoutData(attempt: Attempt): Promise<string | undefined> {
-    const request = { action: "update", images: { [attempt.reference]: attempt.digest } } as const;
+    const request = { action: "update", images: digestsOf(imagesOf(attempt)) } as const;
     // The finding reports the update's own failure, whether or not it can be planned again.
     const plan = await this.#options.deployer
       .plan(this.#project, request, this.#caller(attempt))
@@ -337,10 +294,6 @@ export class Updater {
   }
 }
 
-function withImage(
-  record: AutoUpdateRecord,
-  reference: string,
-  image: ImageRecord,
-): AutoUpdateRecord {
-  return { ...record, images: { ...record.images, [reference]: image } };
+function digestsOf(images: readonly NewImage[]): TagDigests {
+  return Object.fromEntries(images.map(({ reference, digest }) => [reference, digest]));
 }

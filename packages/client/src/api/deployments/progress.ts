@@ -113,6 +113,13 @@ export interface ServiceRefusal {
   readonly hint: string;
 }
 
+/** The last revision that worked before a failed deployment of new images. */
+export interface LastWorked {
+  readonly revision: number;
+  /** A rollback to it can restore its data. */
+  readonly hasCheckpoint: boolean;
+}
+
 /** A deployment. The cluster keeps the last five of each project. */
 export interface DeploymentInfo {
   readonly id: string;
@@ -145,6 +152,8 @@ export interface DeploymentInfo {
   readonly data?: "applying" | "done" | "failed";
   /** The revision whose checkpoint it takes. A rollback to that one with `data` undoes the deployment. */
   readonly checkpointOf?: number;
+  /** Present if an update replaces a failed version. To undo it, return to this revision, not to that version. */
+  readonly lastWorked?: LastWorked;
   /** Text for people: the operation or the jobs that it waits for before it changes anything. */
   readonly waitingFor?: string;
 }

@@ -175,6 +175,7 @@ export function handOver(
     existing,
     revision,
     recovered = [],
+    update,
   }: Accepted,
   isDeferred: boolean,
   {
@@ -186,7 +187,7 @@ export function handOver(
 ): Promise<StoredDeployment> {
   const { project, id } = stored;
   const { applied } = declarationOf(project, { view, models, ownership });
-  const { restores, checkpoint, updates } = program.plan;
+  const { restores, checkpoint } = program.plan;
   const tasks = program.tasks.map(newTaskRecord);
   const submitted = {
     action: request.action,
@@ -197,7 +198,7 @@ export function handOver(
     ...(request.action === "up" && { intent: intentOf(request, program, state, applied) }),
     ...(recovered.length > 0 && { recovered }),
     ...(restores && { restores }),
-    ...(updates && { updates }),
+    ...update,
     ...(checkpoint?.revision && { checkpointOf: checkpoint.revision }),
     ...(revision && { revision }),
   };

@@ -4,6 +4,7 @@ import type { Program } from "../../plan/program.js";
 import type { Request } from "../../plan/request.js";
 import type { Candidate, Planned } from "../../protection/candidate.js";
 import type { StoredDeployment } from "../../queue/deployment-log.js";
+import type { DeploymentRecord } from "../../records.js";
 import type { Parts } from "../parts.js";
 
 /** A request for one project. */
@@ -35,6 +36,8 @@ export interface Accepted extends Admitted {
   readonly revision?: number | undefined;
   /** The services of a failed `up` that have come up after all. */
   readonly recovered?: string[];
+  /** The fields that only the record of an update has. */
+  readonly update?: Pick<DeploymentRecord, "updates" | "lastWorked">;
 }
 
 /** The way of one action from a request to a deployment that the leader can run. */

@@ -15,6 +15,7 @@ import { afterStopping, type UnattendedUp, withFinishedStopped } from "../../pla
 import { newVolumeHomes } from "../../plan/volume-homes.js";
 import { unawaitedFailures } from "../../queue/unawaited-failures.js";
 import { markRevisionSuccessful } from "../../rollback/late-success.js";
+import { historyOf, lastWorkedOf } from "../../update/failed-images.js";
 import type { Parts } from "../parts.js";
 import { recordKind, refuseOtherKind } from "../project-kind.js";
 import { readState } from "../read-state.js";
@@ -30,7 +31,7 @@ import {
   storeTags,
   submitNewServices,
 } from "../steps.js";
-import type { Admitted, Command, Handler } from "./handler.js";
+import type { Accepted, Admitted, Command, Handler } from "./handler.js";
 
 /** `up`, from files or for an update. */
 export const upHandler: Handler<UnattendedUp> = {
@@ -99,6 +100,7 @@ export const upHandler: Handler<UnattendedUp> = {
     const recovered = makesRevision(admitted.program)
       ? await markRevisionSuccessful(admitted.state, parts)
       : [];
+    const update = await describeUpdate(admitted, parts);
     const revision = await beginRevision(admitted, parts);
 
     await declare(admitted, parts);
@@ -108,6 +110,7 @@ export const upHandler: Handler<UnattendedUp> = {
       ...admitted,
       revision,
       recovered,
+      ...(update && { update }),
       warnings: [...admitted.warnings, ...sourceWarnings],
     };
   },
@@ -155,6 +158,18 @@ function withClientFacts(
     ...(given.update && { updates: given.update.images }),
   };
   return { ...program, plan };
+}
+
+/** Returns the images and the way back of an update. Returns undefined for any other `up`. */
+async function describeUpdate(
+  { program, state: { project } }: Admitted,
+  parts: Parts,
+): Promise<Accepted["update"]> {
+  const { updates } = program.plan;
+  if (updates === undefined) return undefined;
+
+  const lastWorked = lastWorkedOf(await historyOf(project, parts));
+  return { updates, ...(lastWorked && { lastWorked }) };
 }
 
 /** Makes the project the owner of the names that it defines, and of a copy's volumes. */
