@@ -28,7 +28,14 @@ export async function startWatching(services, more = {}) {
   await world.up(services, more);
   world.write("one");
   const meanwhile = async () => {};
-  const registry = { digest: IMAGE, tags: {}, checks: 0, error: undefined, contents: {}, meanwhile };
+  const registry = {
+    digest: IMAGE,
+    tags: {},
+    checks: 0,
+    error: undefined,
+    contents: {},
+    meanwhile,
+  };
   const tags = imageTags({
     view: world.view,
     writer: world.images,

@@ -115,6 +115,8 @@ export async function startWorld() {
   /** Such as `start db@1 v1`, `up db@1 v1` and `stop db@1`, in order. */
   const events: string[] = [];
   const cleanups = [];
+  /** The digests whose containers fail after each start. */
+  const brokenImages: string[] = [];
   const runs = new Map<string, { launch: string; sinceMs: number; isUp?: boolean }>();
   const remove = async (kind, name) =>
     view.reaches((await store.delete(keys.of(kind, name))).revision);
@@ -186,7 +188,8 @@ export async function startWorld() {
     const up = { ...base, active: "active", sub: "running", mainPid: run.sinceMs + 1 };
     const ageMs = clock.ms - run.sinceMs;
     if (ageMs === 0) return { ...up, health: "starting" };
-    if (kind === "fail") return { ...base, ...down, active: "failed", ended: launch };
+    const isBroken = brokenImages.some((digest) => content.includes(digest));
+    if (kind === "fail" || isBroken) return { ...base, ...down, active: "failed", ended: launch };
     if (kind === "crash") {
       const restarts = ageMs / TICK_MS;
       return { ...base, ...down, active: "activating", sub: "auto-restart", restarts };
@@ -232,6 +235,7 @@ export async function startWorld() {
   return {
     ...parts,
     clock,
+    brokenImages,
     deployer,
     effects,
     more,

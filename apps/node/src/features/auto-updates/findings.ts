@@ -1,4 +1,9 @@
-import { type DeploymentInfo, isActiveDeployment, type KnownFinding, type LastWorked } from "@flotilla/client";
+import {
+  type DeploymentInfo,
+  isActiveDeployment,
+  type KnownFinding,
+  type LastWorked,
+} from "@flotilla/client";
 import { shellWord } from "../../shell-word.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { updateStopOf } from "../deployments/index.js";

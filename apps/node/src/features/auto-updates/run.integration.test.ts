@@ -4,6 +4,7 @@ import { app, startWatching, TAG } from "../../../test/support/auto-update-world
 import { digestOf } from "../../../test/support/image-state.js";
 import { checkpointsOf } from "../data/index.js";
 import { describeDeployment } from "../deployments/api/progress.js";
+import { checkImages } from "../deployments/update/check-images.js";
 import { pinnedImages } from "../images/pins.js";
 
 const NAMES = ["web", "cache", "db", "worker"];
@@ -40,11 +41,12 @@ async function startPhotos(more) {
     versions: () => NAMES.map((name) => digestIn(name).at(-1)).join(" "),
     undo: () => world.deploy({ action: "rollback", ...undoOf(updates().at(-1)) }),
     /** Runs an update in which web migrates the data and crashes. */
-    failWith: (version) =>
-      world.nextHour(async () => {
+    async failWith(version) {
+      world.brokenImages.push(imageOf("web", version));
+      await world.nextHour(async () => {
         if (digestIn("web") === imageOf("web", version)) world.write("migrated");
-        await world.failing(imageOf("web", version))();
-      }),
+      });
+    },
   };
 }
 
@@ -122,6 +124,17 @@ describe("after a run has failed", () => {
     world.publish(3, ["web"]);
     await world.nextHour();
     expect([world.versions(), world.findings()]).toEqual(["3 1 1 2", []]);
+  });
+
+  it("a check marks only the image that has failed", async () => {
+    const world = await startFailed();
+    await world.undo();
+    const request = { project: "shop", caller: {}, signal: new AbortController().signal };
+    const newer = (await checkImages(request, world)).filter(({ latest }) => latest);
+    expect(newer.map(({ services, hasFailed }) => [...services, hasFailed])).toEqual([
+      ["web", true],
+      ["worker", undefined],
+    ]);
   });
 
   it("undoing a user's later updates returns to the last revision that worked", async () => {

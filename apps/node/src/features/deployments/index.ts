@@ -254,6 +254,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
         peers,
         imageTags,
         ownership,
+        revisions,
         writer,
         deployments,
         reader,

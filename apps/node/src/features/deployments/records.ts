@@ -77,12 +77,18 @@ const OutageSchema = fields({
   startFirst: v.exactOptional(openCode<"possible" | "needs-check">()),
 });
 
+const ImageVersionSchema = fields({
+  label: v.exactOptional(v.string()),
+  createdAt: v.exactOptional(v.number()),
+});
+
 const UpdatesSchema: v.GenericSchema<readonly ImageUpdate[]> = v.array(
   fields({
     reference: v.string(),
     services: v.array(v.string()),
     from: v.string(),
     to: v.string(),
+    versions: v.exactOptional(fields({ from: ImageVersionSchema, to: ImageVersionSchema })),
   }),
 );
 

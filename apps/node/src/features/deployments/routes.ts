@@ -33,7 +33,8 @@ import { homesOfServices } from "./plan/volume-homes.js";
 import type { StoredDeployment } from "./queue/deployment-log.js";
 import { checkImages } from "./update/check-images.js";
 
-type RouteOptions = KillOptions & Pick<DeployerOptions, "store" | "deployments" | "imageTags">;
+type RouteOptions = KillOptions &
+  Pick<DeployerOptions, "store" | "deployments" | "imageTags" | "revisions">;
 
 /** Has a manager answer, because workers do not follow the records of deployments. */
 const MANAGER = { manager: true };

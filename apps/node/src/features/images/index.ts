@@ -247,6 +247,12 @@ async function openImages(
         const credentials = own?.access(query.reference, all) ?? all;
         return service.run("manifests", { ...query, credentials }, { signal: cancel });
       },
+      async versionOf({ reference, digest }, cancel, own, given) {
+        const all = await logins.for(reference, given);
+        const credentials = own?.access(reference, all) ?? all;
+        const image = { ...(await local.locate(digest)), origin: reference };
+        return service.run("version", { image, credentials }, { signal: cancel });
+      },
     }),
     async configOf(digest, cancel) {
       const image = await local.locate(digest);

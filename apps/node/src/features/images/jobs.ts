@@ -3,6 +3,7 @@ import type {
   CredentialsByRegistry,
   ImageDetail,
   ImageHistoryEntry,
+  ImageVersion,
   PostBuild,
   ProjectLimits,
   RegistryCredentials,
@@ -162,6 +163,8 @@ export interface Jobs {
   /** Makes sure that the store has the image. */
   fetch: { takes: WithCredentials & { image: ImageLocation }; gives: null };
   describe: { takes: WithCredentials & { image: ImageLocation }; gives: ImageDescription };
+  /** Reads an image's version and date, without its layers. */
+  version: { takes: WithCredentials & { image: ImageLocation }; gives: ImageVersion };
   /** Returns the digest that the registry received. */
   push: { takes: WithCredentials & { digest: string; reference: string }; gives: string };
   findSignatures: {

@@ -1,4 +1,4 @@
-import type { CredentialsByRegistry } from "@flotilla/client";
+import type { CredentialsByRegistry, ImageVersion } from "@flotilla/client";
 import { formatReference } from "@flotilla/image/reference";
 import { toJobError } from "../../job-error.js";
 import { limited } from "../../limited.js";
@@ -30,6 +30,11 @@ export interface ImageTags {
     signal: AbortSignal,
   ): Promise<string>;
   /**
+   * Returns an image's version, or no facts if they cannot be read soon. The caller's access to the digest
+   * must be known, because the cluster's own copy is read first.
+   */
+  versionOf(reference: string, digest: string, caller: Caller): Promise<ImageVersion>;
+  /**
    * Tells whether an image may be a build that merely has this name: the cluster has never got it from a
    * registry, and the name's registry does not show it now. The tag's image there is then no successor.
    * Rejects if that depends on a registry which does not answer.
@@ -51,31 +56,37 @@ export interface ImageTags {
 
 type ManifestQuery = Omit<Jobs["manifests"]["takes"], "credentials">;
 
+/** Reads a fact of an image with a caller's access. */
+type Lookup<Result> = (
+  query: ManifestQuery,
+  signal: AbortSignal,
+  own?: ProjectImages,
+  given?: CredentialsByRegistry,
+) => Promise<Result>;
+
 interface Parts extends Pick<ResolverOptions, "view" | "askRegistry"> {
   readonly writer: CatalogWriter;
   readonly imagesOf: ImagesOf;
   /** Lists the machines that have an image. */
   readonly holdersOf: (digest: string) => readonly string[];
   readonly cluster: () => Pick<ClusterImages, "pull">;
-  readonly manifestsOf: (
-    query: ManifestQuery,
-    signal: AbortSignal,
-    own?: ProjectImages,
-    given?: CredentialsByRegistry,
-  ) => Promise<readonly PlatformManifest[]>;
+  readonly manifestsOf: Lookup<readonly PlatformManifest[]>;
+  readonly versionOf: Lookup<ImageVersion>;
 }
 
 /** The errors for an image that a registry lacks. Docker Hub denies access to an unknown repository. */
 const ABSENT = ["not-found", "unauthorized"];
 const CHECK_MS = 30_000;
+const VERSION_MS = 5_000;
 const PULL_MS = 3_600_000;
-/** The number of digests whose manifests a manager remembers. */
+/** The number of digests whose manifests, and whose versions, a manager remembers. */
 const ANSWERS_MAX = 2_048;
 
 /** Returns the {@link ImageTags} of a manager. */
 export function imageTags(parts: Parts): ImageTags {
   const { view, writer, imagesOf, holdersOf, askRegistry, cluster } = parts;
   const answers = new Map<string, readonly PlatformManifest[]>();
+  const versions = new Map<string, ImageVersion>();
 
   /**
    * Lists the manifests of a digest, and remembers them, because registries count each request against
@@ -95,13 +106,7 @@ export function imageTags(parts: Parts): ImageTags {
         imagesOf(caller),
         caller.credentials,
       ));
-
-    // Keep the answers in the order of their last use.
-    answers.delete(key);
-    answers.set(key, manifests);
-    const [oldest = key] = answers.keys();
-    if (answers.size > ANSWERS_MAX) answers.delete(oldest);
-    return manifests;
+    return remember(answers, key, manifests);
   }
 
   return {
@@ -117,6 +122,23 @@ export function imageTags(parts: Parts): ImageTags {
         .filter(({ platform }) => architecturesOf([platform]).some((one) => present.includes(one)))
         .map((manifest) => manifest.digest);
       return used.length === 0 ? digest : [...new Set(used)].sort().join(" ");
+    },
+    async versionOf(reference, digest, caller) {
+      const limit = AbortSignal.timeout(VERSION_MS);
+      try {
+        const version =
+          versions.get(digest) ??
+          (await parts.versionOf(
+            { reference, digest },
+            limit,
+            imagesOf(caller),
+            caller.credentials,
+          ));
+        return remember(versions, digest, version);
+      } catch {
+        // The version is only shown, and the digest can stand in for it.
+        return {};
+      }
     },
     async isUnrelatedBuild(reference, digest, caller, signal) {
       const { buildKey, builtElsewhere, origin } = view.records.image.get(digest)?.value ?? {};
@@ -151,4 +173,13 @@ export function imageTags(parts: Parts): ImageTags {
       else await writer.use(digest, reference, project, isStaged);
     },
   };
+}
+
+/** Stores and returns an answer. The answers stay in the order of their last use, and the oldest goes. */
+function remember<Answer>(answers: Map<string, Answer>, key: string, answer: Answer): Answer {
+  answers.delete(key);
+  answers.set(key, answer);
+  const [oldest = key] = answers.keys();
+  if (answers.size > ANSWERS_MAX) answers.delete(oldest);
+  return answer;
 }

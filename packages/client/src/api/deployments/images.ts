@@ -10,6 +10,20 @@ export interface PostImageCheck {
   readonly credentials?: CredentialsByRegistry;
 }
 
+/** The facts by which people tell the images of one tag apart. An image may have neither. */
+export interface ImageVersion {
+  /** Its label `org.opencontainers.image.version`. */
+  readonly label?: string;
+  /** When it was built, in milliseconds since the epoch. */
+  readonly createdAt?: number;
+}
+
+/** The versions before and after an update. */
+export interface VersionChange {
+  readonly from: ImageVersion;
+  readonly to: ImageVersion;
+}
+
 /** The state of one image of a project. */
 export interface ImageCheck {
   /** Its canonical name. */
@@ -28,6 +42,10 @@ export interface ImageCheck {
   readonly deployed?: string;
   /** The registry's digest. Present if the status is `available`. */
   readonly latest?: string;
+  /** The versions of `deployed` and `latest`. Older machines report none. */
+  readonly versions?: VersionChange;
+  /** A deployment of the project has failed with `latest`. */
+  readonly hasFailed?: boolean;
   /** Why it was skipped or has failed. */
   readonly reason?: string;
   readonly hint?: string;
@@ -41,4 +59,6 @@ export interface ImageUpdate {
   /** The digests before and after the update. */
   readonly from: string;
   readonly to: string;
+  /** Absent in a plan, and in the deployments of earlier releases. */
+  readonly versions?: VersionChange;
 }

@@ -5,7 +5,9 @@ import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import type { ImageTags } from "../../images/index.js";
+import type { Projects } from "../../projects/index.js";
 import { requireDeployed, type UpdateOptions } from "./deployed.js";
+import { hasFailedWith, historyOf } from "./failed-images.js";
 import { type Member, membersOf } from "./members.js";
 import {
   builtExclusion,
@@ -15,6 +17,7 @@ import {
   type TagUsers,
   tagUsersOf,
 } from "./tag-users.js";
+import { versionsOf } from "./versions.js";
 
 /** The number of tags that one check asks for at the same time. */
 const CONCURRENT_MAX = 4;
@@ -37,7 +40,7 @@ type Outcome = Omit<ImageCheck, "reference" | "services">;
 /** Compares a project's images with their registries' tags. A registry's failure is part of the result. */
 export async function checkImages(
   request: CheckRequest,
-  options: UpdateOptions,
+  options: UpdateOptions & Pick<Projects, "revisions">,
 ): Promise<ImageCheck[]> {
   const { project, services = [] } = request;
   const members = membersOf(requireDeployed(project, options), options.view);
@@ -54,7 +57,12 @@ export async function checkImages(
     const checking = batch.map((users) => checkImage(users, request, options.imageTags));
     checks.push(...(await Promise.all(checking)));
   }
-  return checks;
+
+  if (checks.every(({ latest }) => latest === undefined)) return checks;
+  const history = await historyOf(project, options);
+  return checks.map((check) =>
+    check.latest && hasFailedWith(check.latest, history) ? { ...check, hasFailed: true } : check,
+  );
 }
 
 /** Naming only stopped services must not update the running ones that share their image. */
@@ -134,7 +142,9 @@ async function compareWithRegistry(
   const latestContent = await contentOf(latest);
   for (const deployed of others) {
     const isOutdated = (await contentIfKnown(deployed)) !== latestContent;
-    if (isOutdated) return { status: "available", deployed, latest };
+    if (!isOutdated) continue;
+    const versions = await versionsOf({ reference, from: deployed, to: latest }, access, tags);
+    return { status: "available", deployed, latest, versions };
   }
   return { status: "current" };
 }

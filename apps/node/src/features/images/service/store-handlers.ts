@@ -13,6 +13,7 @@ type StoreJobs =
   | "manifests"
   | "fetch"
   | "describe"
+  | "version"
   | "push"
   | "login"
   | "checkCa"
@@ -21,6 +22,10 @@ type StoreJobs =
 
 /** An image that was stored more recently than this may be about to get its cluster record. */
 const NEW_IMAGE_MS = 10 * 60_000;
+
+const VERSION_LABEL = "org.opencontainers.image.version";
+/** The longest version, in characters. It is stored with each update. */
+const VERSION_MAX = 64;
 
 /** Returns the handlers of the jobs that add, read and delete images. */
 export function storeHandlers(store: ImageStore, transfers: Transfers): Pick<Handlers, StoreJobs> {
@@ -38,6 +43,12 @@ export function storeHandlers(store: ImageStore, transfers: Transfers): Pick<Han
         origin: originOf(image.config),
         history: historyOf(image),
       };
+    },
+    async version(body, { signal }) {
+      const { config, created } = (await transfers.describe(body, signal)).config;
+      const label = config?.Labels?.[VERSION_LABEL];
+      const isShown = typeof label === "string" && label !== "" && label.length <= VERSION_MAX;
+      return { ...(isShown && { label }), ...createdAtOf(created) };
     },
     async push({ digest, reference, credentials }, context) {
       const repository = transfers.registry(credentials).repository(reference);

@@ -16,6 +16,7 @@ import { newVolumeHomes } from "../../plan/volume-homes.js";
 import { unawaitedFailures } from "../../queue/unawaited-failures.js";
 import { markRevisionSuccessful } from "../../rollback/late-success.js";
 import { historyOf, lastWorkedOf } from "../../update/failed-images.js";
+import { versionsOf } from "../../update/versions.js";
 import type { Parts } from "../parts.js";
 import { recordKind, refuseOtherKind } from "../project-kind.js";
 import { readState } from "../read-state.js";
@@ -162,12 +163,17 @@ function withClientFacts(
 
 /** Returns the images and the way back of an update. Returns undefined for any other `up`. */
 async function describeUpdate(
-  { program, state: { project } }: Admitted,
+  { program: { plan }, state: { project } }: Admitted,
   parts: Parts,
 ): Promise<Accepted["update"]> {
-  const { updates } = program.plan;
-  if (updates === undefined) return undefined;
+  if (plan.updates === undefined) return undefined;
 
+  // The caller has pulled the new images by now. A registry is asked only with the project's access.
+  const described = plan.updates.map(async (update) => ({
+    ...update,
+    versions: await versionsOf(update, { project }, parts.imageTags),
+  }));
+  const updates = await Promise.all(described);
   const lastWorked = lastWorkedOf(await historyOf(project, parts));
   return { updates, ...(lastWorked && { lastWorked }) };
 }
