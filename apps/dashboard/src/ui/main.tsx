@@ -6,6 +6,7 @@ import "./styles/layout.css";
 import "./styles/components.css";
 import "./styles/tables.css";
 import "./styles/history.css";
+import "./styles/update-dialog.css";
 import { render } from "preact";
 import { App } from "./app.js";
 

@@ -16,6 +16,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { failUpdateAndUndo } from "./failed-update.js";
 import { act, defectsOf, openPage, visit } from "./pages.js";
 
 /** The client's address, which is outside the cluster. */
@@ -218,7 +219,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
       await phone.getByRole("button", { name: "Check again" }).waitFor();
       const defects = await defectsOf(phone, "phone updates available");
       requests.length = 0;
-      await act(phone, "Update", "shop", { step: /Take a checkpoint of shop_data; this \w+ db/ });
+      await act(phone, "Update", "shop", { step: "Take a checkpoint" });
       const [check, update] = requests;
       expect(await state()).toBe("2 Ada");
 
@@ -249,7 +250,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
       const page = await openPage(browser, link);
       await visit(page, "projects/shop");
       requests.length = 0;
-      await act(page, "Update", "shop", { step: "Update migrate, web" });
+      await act(page, "Update", "shop", { step: "Replace shop-web-1" });
       expect(requests).toEqual([check, update]);
       expect(await shop.ok("flotilla compose up")).toContain("is up to date");
       expect(await state()).toBe("2 Ada");
@@ -259,6 +260,45 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
       await page.getByRole("button", { name: "Check again" }).waitFor();
       defects.push(...(await defectsOf(page, "wide updates done")));
       expect(defects).toEqual([]);
+    });
+
+    it("shows a failed update's versions, steps and log, and undoes it", async () => {
+      const labelled = (version) =>
+        `FROM ${BUSYBOX}\nLABEL org.opencontainers.image.version=${version}`;
+      await release("diary", 1, labelled("1.4.2"));
+      const script = `echo $$V >/data/schema; [ $$V = 1 ] && exec sleep 9999; sleep 3; echo '${MARKUP} is no column'; exit 1`;
+      const model = writer("diary", `${REGISTRY}/diary:stable`, {
+        command: ["sh", "-c", script],
+        healthcheck: { test: "grep 1 /data/schema", ...FAST },
+        volumes: ["data:/data", "./uploads:/uploads", "./app.py:/app.py:ro"],
+      });
+      const diary = shellProject(cluster, "diary", model, { "app.py": "", "uploads/a": "" });
+      await diary.ok("flotilla compose up");
+      await inside("diary", "app", "echo old >/data/entry");
+      await release("diary", 2, labelled("2.0.0"));
+
+      const defects = [];
+      for (const [width, options] of Object.entries({ wide: {}, phone: PHONE })) {
+        const page = await openPage(browser, link, options);
+        const shown = {};
+        async function inspect(state) {
+          shown[state] = await page.getByRole("dialog").innerText();
+          defects.push(...(await defectsOf(page, `${width} failing update ${state}`)));
+          if (state === "failure") await diary.ok("flotilla compose run --rm app rm /data/entry");
+        }
+        await failUpdateAndUndo(page, { project: "diary", log: `${MARKUP} is no column`, inspect });
+        defects.push(...(await defectsOf(page, `${width} updates undone`)));
+
+        expect(shown.plan).toContain("app 1.4.2 → 2.0.0");
+        expect(shown.plan.includes("has failed before")).toBe(width === "phone");
+        expect(shown.plan).toMatch(/diary_data .*\n.*uploads|uploads .*\n.*diary_data/);
+        expect(shown.failure).toContain("diary is down.");
+        expect(Object.values(shown).join()).not.toMatch(/@\d*\.service|\.bind\./);
+        expect(await inside("diary", "app", "echo $V $(cat /data/entry)")).toBe("1 old");
+        await page.close();
+      }
+      expect(defects).toEqual([]);
+      await diary.ok("flotilla compose down");
     });
 
     it("updates all projects with one button, and shows a registry's error as text", async () => {
@@ -280,7 +320,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
       expect(await page.locator("main img").count()).toBe(0);
       expect(await defectsOf(page, "wide updates available")).toEqual([]);
 
-      await act(page, "Update all", "2 projects", { step: "notes: Update app" });
+      await act(page, "Update all", "2 projects", { step: "notes: Replace notes-app-1" });
       const versions = [
         await inside("blog", "app", "echo $V"),
         await inside("notes", "app", "echo $V"),
@@ -359,6 +399,50 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
       expect(await cluster.ok("image", "auto-update", "off")).toBe("auto-update: off\n");
     });
 
+    it("makes one update of a scheduled run with four images, and undoes all of it", async () => {
+      const names = ["app", "cache", "db", "worker"];
+      const releaseAll = async (version) => {
+        for (const name of names)
+          await release(`photos-${name}`, version, `FROM ${BUSYBOX}\nENV N=${name}`);
+      };
+      const serviceOf = (name) => ({
+        image: `${REGISTRY}/photos-${name}:stable`,
+        command: "sleep 9999",
+        stop_grace_period: "100ms",
+        healthcheck: { test: "true", ...FAST },
+        volumes: name === "app" ? ["data:/data"] : [],
+      });
+      const versions = async () =>
+        (await Promise.all(names.map((name) => inside("photos", name, "echo $V")))).join(" ");
+      await releaseAll(1);
+      const services = Object.fromEntries(names.map((name) => [name, serviceOf(name)]));
+      await shellProject(cluster, "photos", { services, volumes: { data: {} } }).ok(
+        "flotilla compose up",
+      );
+      await inside("photos", "app", "echo old >/data/photo");
+      await releaseAll(2);
+
+      await cluster.ok("image", "auto-update", "*:*:0/2");
+      const page = await openPage(browser, link);
+      await visit(page, "updates");
+      const row = page
+        .getByRole("table", { name: "Last updates" })
+        .getByRole("row", { name: "photos" });
+      await row.getByText("updated", { exact: true }).waitFor();
+      expect(await row.getByRole("listitem").count()).toBe(4);
+      expect(await page.locator("main").innerText()).not.toContain("*:");
+      expect(await defectsOf(page, "wide updates automatic")).toEqual([]);
+      await cluster.ok("image", "auto-update", "off");
+      expect(await versions()).toBe("2 2 2 2");
+
+      await inside("photos", "app", "echo new >/data/photo");
+      await act(page, "Undo", "the update of photos", { step: "Restore photos_data" });
+      expect([await versions(), await inside("photos", "app", "cat /data/photo")]).toEqual([
+        "1 1 1 1",
+        "old",
+      ]);
+    });
+
     /** Deploys a player, and releases its next version. Paths below /tmp would not count as data. */
     async function startPlayer(name, script, ...mounts) {
       const onHost = async (text) => {
@@ -422,9 +506,10 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
       await visit(page, "projects/films");
       await page.getByRole("button", { name: "Update films", exact: true }).click();
       const dialog = page.getByRole("dialog");
-      await dialog.getByRole("checkbox", { name: "Leave out /mnt/films" }).check();
-      await dialog.getByText("Take no checkpoint of /mnt/films").waitFor();
+      await dialog.getByRole("checkbox", { name: /^\/mnt\/films .*(room|space|free)/ }).waitFor();
       expect(await defectsOf(page, "phone update dialog with an offer")).toEqual([]);
+      await dialog.getByRole("checkbox", { name: "/mnt/films" }).uncheck();
+      await dialog.getByText("Leave out /mnt/films").waitFor();
       await dialog.getByRole("button", { name: "Update", exact: true }).click();
       await dialog.waitFor({ state: "detached" });
       expect(await inside("films", "app", "echo $V")).toBe("2");

@@ -1,4 +1,10 @@
-import type { PlanRequest, Role } from "@flotilla/client";
+import type {
+  DeploymentInfo,
+  DeploymentPlan,
+  ImageUpdate,
+  PlanRequest,
+  Role,
+} from "@flotilla/client";
 
 /** Something that a user can do to the cluster, after confirming its plan. */
 export interface Action {
@@ -13,18 +19,40 @@ export interface Action {
   readonly dismissal?: string;
   /** Asks for a number, which `prepare` receives. */
   readonly amount?: { readonly label: string; readonly initial: number; readonly max: number };
-  /** Works out the change without making it. `chosen` has the keys of the choices that are checked. */
-  prepare(amount: number, chosen: readonly string[]): Promise<Change>;
+  /** The heading of its choices. */
+  readonly legend?: string;
+  /** Works out the change without making it. `declined` has the keys of the choices that are unchecked. */
+  prepare(amount: number, declined: readonly string[]): Promise<Change>;
+  /** Returns the way back from a deployment that has failed, unless that has changed nothing. */
+  undo?(failed: DeploymentInfo): Action | undefined;
 }
 
-/** A checkbox that changes the plan. */
+/** A checkbox that changes the plan. It is checked at first. */
 export interface Choice {
   readonly key: string;
   readonly label: string;
+  readonly detail?: string | undefined;
+  /** A reason to uncheck it. */
+  readonly warning?: string | undefined;
+}
+
+/** An image that a change replaces. */
+export interface NewImage extends ImageUpdate {
+  /** A deployment has failed with the new one. */
+  readonly hasFailed?: boolean | undefined;
+}
+
+/** The state of a deployment that a change has begun. */
+export interface Progress {
+  readonly project: string;
+  readonly plan: DeploymentPlan;
+  /** Absent until the cluster has accepted it. */
+  readonly deployment?: DeploymentInfo;
 }
 
 export interface Change {
   readonly plan?: PlanRequest;
+  readonly images?: readonly NewImage[];
   /** The steps of a change that the cluster has planned already. */
   readonly steps?: readonly string[];
   readonly warnings?: readonly string[];
@@ -32,5 +60,6 @@ export interface Change {
   /** There is nothing to confirm. */
   readonly isEmpty?: boolean;
   readonly diff?: { readonly from: string; readonly to: string };
-  apply(): Promise<unknown>;
+  /** Makes the change. It calls `report` whenever one of its deployments advances. */
+  apply(report: (progress: Progress) => void): Promise<unknown>;
 }

@@ -4,14 +4,17 @@ import type {
   DeploymentRequest,
   ProjectRevision,
 } from "@flotilla/client";
-import { ApiError, call, callForLines } from "../api/http.js";
+import { ApiError, call } from "../api/http.js";
 import { count } from "../format.js";
-import { isFolder, nameOf } from "../state/cluster.js";
+import { explained, isFolder, nameOf } from "../state/cluster.js";
 import type { Unit } from "../state/model.js";
-import type { Action } from "./action.js";
+import type { Action, Progress } from "./action.js";
 
 /** How long the dialog follows a deployment. The deployment does not depend on it. */
 const FOLLOW_MS = 3_600_000;
+const POLL_MS = 300;
+/** How long the cluster may be out of reach meanwhile, as when the update replaces the user's proxy. */
+const OUTAGE_MS = 120_000;
 
 /** Start, restart and stop of a project's `members`, or of one service, as `flotilla compose` does them. */
 export function projectActions(
@@ -101,7 +104,10 @@ function isTimer({ name }: Unit): boolean {
 function deployment(name: string, request: DeploymentRequest): Action["prepare"] {
   return async () => {
     const plan = await planDeployment(name, request);
-    return { steps: stepsOf(plan, request), apply: () => runDeployment(name, request, plan) };
+    return {
+      steps: stepsOf(plan, request),
+      apply: (report) => runDeployment(name, request, plan, report),
+    };
   };
 }
 
@@ -115,16 +121,45 @@ export async function runDeployment(
   name: string,
   request: DeploymentRequest,
   plan: DeploymentPlan,
+  report: (progress: Progress) => void,
 ): Promise<void> {
-  // The submission of an update pulls its images.
-  const input = { parameters: { name, id: randomId() }, timeoutMs: FOLLOW_MS };
+  const parameters = { name, id: randomId() };
   const body = { request, expected: plan.digest };
-  await call("PUT /flotilla/v1/deployments/:name/:id", { ...input, body });
+  report({ project: name, plan });
+  // The submission of an update pulls its images.
+  await call("PUT /flotilla/v1/deployments/:name/:id", { parameters, body, timeoutMs: FOLLOW_MS });
 
-  const lines = await callForLines("GET /flotilla/v1/deployments/:name/:id/progress", input);
-  const { phase, failure } = lines.at(-1)?.result ?? {};
-  if (failure !== undefined) throw new ApiError(0, failure.message, failure.hint);
-  if (phase !== "done") throw new Error(`The deployment is ${phase ?? "running"}.`);
+  const { phase, failure } = await follow(parameters, (deployment) =>
+    report({ project: name, plan, deployment }),
+  );
+  if (failure !== undefined) throw new ApiError(0, explained(failure.message, name), failure.hint);
+  if (phase !== "done") throw new Error(`The deployment is ${phase}.`);
+}
+
+/** Reports a deployment's states, and returns the last. It polls, because a proxy may buffer a stream. */
+async function follow(
+  parameters: Readonly<Record<"name" | "id", string>>,
+  report: (deployment: DeploymentInfo) => void,
+): Promise<DeploymentInfo> {
+  const deadline = Date.now() + FOLLOW_MS;
+  let answeredAt = Date.now();
+  for (;;) {
+    try {
+      const deployment = await call("GET /flotilla/v1/deployments/:name/:id", { parameters });
+      answeredAt = Date.now();
+      report(deployment);
+      if (!isActive(deployment) || answeredAt > deadline) return deployment;
+    } catch (error) {
+      const isRefusal = error instanceof ApiError && error.status >= 400 && error.status < 500;
+      if (isRefusal || Date.now() - answeredAt > OUTAGE_MS) throw error;
+    }
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  }
+}
+
+/** Tells whether a deployment has not ended yet. */
+export function isActive({ phase }: DeploymentInfo): boolean {
+  return phase === "preparing" || phase === "running";
 }
 
 function stepsOf({ containers, services }: DeploymentPlan, request: DeploymentRequest): string[] {

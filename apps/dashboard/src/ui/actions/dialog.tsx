@@ -1,17 +1,17 @@
-import type { PlannedUnit, PlanResult } from "@flotilla/client";
 import { signal } from "@preact/signals";
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { call } from "../api/http.js";
 import { ErrorNote, Loaded } from "../components/basics.js";
-import { Diff } from "../components/unit-file.js";
-import { changes, explained, hasRole, machineName, nameOf } from "../state/cluster.js";
-import { isTemplate } from "../state/model.js";
-import { qualified } from "../state/names.js";
+import { NewImages } from "../components/new-images.js";
+import { changes, hasRole } from "../state/cluster.js";
 import { useQuery } from "../state/use-query.js";
-import type { Action, Choice } from "./action.js";
+import type { Action, Progress } from "./action.js";
+import { Choices, useChoices } from "./dialog-choices.js";
+import { Failure } from "./dialog-failure.js";
+import { type Prepared, Preview } from "./dialog-preview.js";
+import { LiveSteps } from "./dialog-steps.js";
 
-const STEPS_MAX = 50;
 const pending = signal<Action | undefined>(undefined);
 
 /** A button for each action that the user's role allows. */
@@ -38,56 +38,12 @@ export function ActionButtons({ actions }: { readonly actions: readonly Action[]
 
 /** The one dialog of the page. It outlives the button, which a live update may remove. */
 export function ActionDialog(): VNode | null {
-  return pending.value ? <Confirmation action={pending.value} /> : null;
+  return pending.value ? <Dialog action={pending.value} /> : null;
 }
 
-function Confirmation({ action }: { readonly action: Action }): VNode {
+function Dialog({ action }: { readonly action: Action }): VNode {
   const dialog = useRef<HTMLDialogElement>(null);
-  const [amountText, setAmountText] = useState(String(action.amount?.initial ?? 0));
-  const [chosen, setChosen] = useState<readonly Choice[]>([]);
-  const chosenKeys = chosen.map(({ key }) => key);
-  const [isBusy, setBusy] = useState(false);
-  const [error, setError] = useState<Error | undefined>(undefined);
   useEffect(() => dialog.current?.showModal(), []);
-
-  const query = useQuery(
-    async (signal) => {
-      const max = action.amount?.max ?? 0;
-      if (!/^\d+$/.test(amountText) || Number(amountText) > max) {
-        throw new Error(`Enter a whole number from 0 to ${max}.`);
-      }
-      const change = await action.prepare(Number(amountText), chosenKeys);
-      const body = change.plan;
-      return { change, result: body && (await call("POST /flotilla/v1/plan", { body, signal })) };
-    },
-    { key: JSON.stringify([amountText, chosenKeys]), intervalMs: 60_000, onChange: false },
-  );
-
-  // A plan no longer offers a choice that is made, but its checkbox must stay.
-  const offered = query.data?.change.choices ?? [];
-  const choices = [...chosen, ...offered.filter(({ key }) => !chosenKeys.includes(key))];
-
-  function toggle(choice: Choice): void {
-    const others = chosen.filter(({ key }) => key !== choice.key);
-    setChosen(chosenKeys.includes(choice.key) ? others : [...others, choice]);
-    setError(undefined);
-  }
-
-  async function confirm(event: Event): Promise<void> {
-    event.preventDefault();
-    if (query.data === undefined || isBusy) return;
-    setBusy(true);
-    try {
-      await query.data.change.apply();
-      dialog.current?.close();
-    } catch (failure) {
-      setError(failure as Error);
-    } finally {
-      setBusy(false);
-      changes.value++;
-    }
-  }
-
   return (
     <dialog
       ref={dialog}
@@ -96,124 +52,135 @@ function Confirmation({ action }: { readonly action: Action }): VNode {
         pending.value = undefined;
       }}
     >
-      <form onSubmit={confirm}>
-        <h2 id="dialog-title">
-          {action.verb} {action.subject}
-        </h2>
-        <p>{action.explanation}</p>
-        {action.amount && (
-          <label class="field">
-            {action.amount.label}
-            <input
-              type="number"
-              min={0}
-              max={action.amount.max}
-              value={amountText}
-              onInput={({ currentTarget }) => setAmountText(currentTarget.value)}
-            />
-          </label>
-        )}
-        <Loaded query={query}>
-          {({ change, result }) => (
-            <>
-              {result && <Plan result={result} />}
-              {change.steps && <Steps steps={change.steps} />}
-              {change.warnings?.map((warning) => (
-                <p key={warning} class="note busy">
-                  {warning}
-                </p>
-              ))}
-              {change.diff && <Diff {...change.diff} />}
-            </>
-          )}
-        </Loaded>
-        {choices.map((choice) => (
-          <label key={choice.key} class="choice">
-            <input
-              type="checkbox"
-              checked={chosenKeys.includes(choice.key)}
-              disabled={isBusy}
-              onChange={() => toggle(choice)}
-            />
-            {choice.label}
-          </label>
-        ))}
-        {error && <ErrorNote error={error} />}
-        <div class="buttons">
-          <button type="button" onClick={() => dialog.current?.close()}>
-            {isBusy ? "Close" : (action.dismissal ?? "Cancel")}
-          </button>
-          <button
-            type="submit"
-            class={action.isDisruptive ? "danger" : "primary"}
-            disabled={query.data === undefined || query.data.change.isEmpty === true || isBusy}
-          >
-            {isBusy ? "Working…" : action.verb}
-          </button>
-        </div>
-      </form>
+      <Confirmation key={action.verb} action={action} close={() => dialog.current?.close()} />
     </dialog>
   );
 }
 
-function shown(unit: string): string {
-  return qualified(nameOf(unit));
-}
+/** Shows an action's plan, then its progress, and then its failure if it has one. */
+function Confirmation(props: { readonly action: Action; readonly close: () => void }): VNode {
+  const { action, close } = props;
+  const [amountText, setAmountText] = useState(String(action.amount?.initial ?? 0));
+  const [declined, setDeclined] = useState<readonly string[]>([]);
+  const [isBusy, setBusy] = useState(false);
+  const [progress, setProgress] = useState<Progress | undefined>(undefined);
+  const [error, setError] = useState<Error | undefined>(undefined);
 
-function stepOf({ name, change, before, after, restarts }: PlannedUnit): string[] {
-  const unit = shown(name);
-  if (isTemplate(name)) return [];
-  if (change === "removed") return [`Remove ${unit}`];
-  if (change === "created") return [`Create ${unit}`];
-  if (before?.hash !== after?.hash) return [`Update ${restarts ? "and restart " : ""}${unit}`];
-  if (restarts) return [`Restart ${unit}`];
-  if (before?.desired === after?.desired) return [];
-  return [`${after?.desired === "launched" ? "Start" : "Stop"} ${unit}`];
-}
-
-function Steps({ steps }: { readonly steps: readonly string[] }): VNode {
-  return (
-    <>
-      <h3>Plan</h3>
-      <ul class="plan" aria-label="Plan">
-        {steps.length === 0 && <li>No unit is started, stopped or moved.</li>}
-        {steps.slice(0, STEPS_MAX).map((step) => (
-          <li key={step}>{step}</li>
-        ))}
-        {steps.length > STEPS_MAX && <li>and {steps.length - STEPS_MAX} more steps</li>}
-      </ul>
-    </>
+  const { plan, deployment } = progress ?? {};
+  const { failure } = deployment ?? {};
+  const undo = deployment && failure && action.undo?.(deployment);
+  const query = useQuery(
+    async (signal, previous: Prepared | undefined) =>
+      // Planning asks registries and measures data, and is moot once the change has begun.
+      previous && (isBusy || undo) ? previous : prepare(action, amountText, declined, signal),
+    { key: JSON.stringify([amountText, declined]), intervalMs: 60_000, onChange: false },
   );
-}
+  const { change } = query.data ?? {};
+  // These stay in place while a changed choice is planned.
+  const shown = useRef(change);
+  shown.current = change ?? shown.current;
+  const { images } = shown.current ?? {};
+  const choices = useChoices(change?.choices, declined);
 
-function Plan({ result }: { readonly result: PlanResult }): VNode {
-  const moves = result.moves.flatMap(({ unit, from, to }) => {
-    if (to === undefined) {
-      const isListed = result.units.some(({ name }) => name === unit);
-      return isListed || !from ? [] : `Stop ${shown(unit)} on ${machineName(from)}`;
+  async function confirm(event: Event): Promise<void> {
+    event.preventDefault();
+    if (change === undefined || isBusy) return;
+    setBusy(true);
+    setProgress(undefined);
+    setError(undefined);
+    try {
+      await change.apply(setProgress);
+      close();
+    } catch (cause) {
+      setError(cause as Error);
+    } finally {
+      setBusy(false);
+      changes.value++;
     }
-    const origin = from === undefined ? "" : ` from ${machineName(from)}`;
-    return `${from ? "Move" : "Place"} ${shown(unit)}${origin} ${from ? "to" : "on"} ${machineName(to)}`;
-  });
-  return (
-    <>
-      <Steps steps={[...result.units.flatMap(stepOf), ...moves]} />
-      {result.sideEffects && (
-        <div class="note busy">
-          {result.sideEffects.map(({ text }) => (
-            <p key={text}>{explained(text)}</p>
-          ))}
-        </div>
-      )}
-      {result.waiting.length > 0 && (
-        <div class="note busy">
-          {result.waiting.slice(0, STEPS_MAX).map(({ unit, reason }) => (
-            <p key={unit}>
-              {shown(unit)} will wait: {explained(reason)}
-            </p>
-          ))}
-        </div>
-      )}
-    </>
+  }
+
+  if (undo && plan && deployment && failure) {
+    const offerUndo = (): void => {
+      pending.value = undo;
+    };
+    return <Failure {...{ plan, deployment, failure, close }} undo={offerUndo} />;
+  }
+
+  const title = (
+    <h2 id="dialog-title">
+      {action.verb} {action.subject}
+    </h2>
   );
+  if (isBusy && progress) {
+    return (
+      <form>
+        {title}
+        <LiveSteps {...progress} />
+        <p class="muted">The deployment of {progress.project} continues if you close this.</p>
+        <div class="buttons">
+          <button type="button" onClick={close}>
+            Close
+          </button>
+        </div>
+      </form>
+    );
+  }
+
+  return (
+    <form onSubmit={confirm}>
+      {title}
+      <p>{action.explanation}</p>
+      {action.amount && (
+        <label class="field">
+          {action.amount.label}
+          <input
+            type="number"
+            min={0}
+            max={action.amount.max}
+            value={amountText}
+            onInput={({ currentTarget }) => setAmountText(currentTarget.value)}
+          />
+        </label>
+      )}
+      <NewImages images={images} />
+      <Choices
+        legend={action.legend}
+        choices={choices}
+        declined={declined}
+        onChange={(keys) => {
+          setDeclined(keys);
+          setError(undefined);
+        }}
+      />
+      <Loaded query={query}>{(prepared) => <Preview {...prepared} />}</Loaded>
+      {error && <ErrorNote error={error} />}
+      <div class="buttons">
+        <button type="button" onClick={close}>
+          {isBusy ? "Close" : (action.dismissal ?? "Cancel")}
+        </button>
+        <button
+          type="submit"
+          class={action.isDisruptive ? "danger" : "primary"}
+          disabled={change === undefined || change.isEmpty === true || isBusy}
+        >
+          {isBusy ? "Working…" : action.verb}
+        </button>
+      </div>
+    </form>
+  );
+}
+
+async function prepare(
+  action: Action,
+  amountText: string,
+  declined: readonly string[],
+  signal: AbortSignal,
+): Promise<Prepared> {
+  const max = action.amount?.max ?? 0;
+  if (!/^\d+$/.test(amountText) || Number(amountText) > max) {
+    throw new Error(`Enter a whole number from 0 to ${max}.`);
+  }
+  const change = await action.prepare(Number(amountText), declined);
+  const body = change.plan;
+  return { change, result: body && (await call("POST /flotilla/v1/plan", { body, signal })) };
 }

@@ -3,13 +3,14 @@ import { undoOf } from "@flotilla/internal/compose";
 import { ApiError } from "../api/http.js";
 import { count, dateAndTime } from "../format.js";
 import { checkProject, forgetChecks } from "../state/image-checks.js";
-import type { Action, Change } from "./action.js";
+import type { Action, Change, NewImage } from "./action.js";
 import { planDeployment, runDeployment } from "./deployments.js";
 import { choicesOf, stepsOf, warningsOf } from "./update-plan.js";
 
 const EXPLANATION =
-  "The running services get the newest images of their tags. The Updates page can undo this, " +
-  "and restores the data of which the plan takes a checkpoint.";
+  "The running services get the newest images of their tags. A checkpoint first saves the data, " +
+  "so that Undo can restore both.";
+const LEGEND = "Data in the checkpoint";
 
 /** As `flotilla compose update`. */
 export function updateAction(project: string): Action {
@@ -18,6 +19,8 @@ export function updateAction(project: string): Action {
     subject: project,
     role: "deploy",
     explanation: EXPLANATION,
+    legend: LEGEND,
+    undo: undoAction,
     prepare: async (_amount, leaveOut) =>
       planUpdate(project, await checkProject(project), leaveOut),
   };
@@ -30,11 +33,13 @@ export function updateAllAction(checks: ReadonlyMap<string, readonly ImageCheck[
     subject: count(checks.size, "project"),
     role: "deploy",
     explanation: `${EXPLANATION} Keep this tab open: it starts one project after another, and stops if one fails.`,
-    async prepare(_amount, chosen) {
+    legend: LEGEND,
+    undo: undoAction,
+    async prepare(_amount, declined) {
       const changes = new Map<string, Change>();
       for (const [project, images] of checks) {
         const prefix = `${project}: `;
-        const leaveOut = chosen
+        const leaveOut = declined
           .filter((key) => key.startsWith(prefix))
           .map((key) => key.slice(prefix.length));
         changes.set(project, await naming(project, planUpdate(project, images, leaveOut)));
@@ -46,17 +51,25 @@ export function updateAllAction(checks: ReadonlyMap<string, readonly ImageCheck[
         warnings.map((warning) => `${project}: ${warning}`),
       );
       const choices = [...changes].flatMap(([project, { choices = [] }]) =>
-        choices.map(({ key, label }) => ({
-          key: `${project}: ${key}`,
-          label: `${project}: ${label}`,
+        choices.map((choice) => ({
+          ...choice,
+          key: `${project}: ${choice.key}`,
+          label: `${project}: ${choice.label}`,
+        })),
+      );
+      const images = [...changes].flatMap(([project, { images = [] }]) =>
+        images.map((image) => ({
+          ...image,
+          services: image.services.map((service) => `${project}/${service}`),
         })),
       );
       return {
+        images,
         steps,
         warnings,
         choices,
-        async apply() {
-          for (const [project, change] of changes) await naming(project, change.apply());
+        async apply(report) {
+          for (const [project, change] of changes) await naming(project, change.apply(report));
         },
       };
     },
@@ -83,6 +96,7 @@ export function undoAction(update: DeploymentInfo): Action | undefined {
     role: "deploy",
     isDisruptive: true,
     explanation,
+    legend: "Shared data to restore",
     prepare: (_amount, leaveOut) => planChange(project, request, leaveOut),
   };
 }
@@ -102,7 +116,11 @@ async function planUpdate(
   if (newer.length === 0) {
     return { steps: images.map(keptStep), isEmpty: true, apply: async () => undefined };
   }
-  return planChange(project, { action: "update", images: Object.fromEntries(newer) }, leaveOut);
+  const request = { action: "update", images: Object.fromEntries(newer) } as const;
+  return {
+    ...(await planChange(project, request, leaveOut)),
+    images: images.flatMap((check) => newImageOf(check) ?? []),
+  };
 }
 
 async function planChange(
@@ -116,8 +134,16 @@ async function planChange(
     steps: stepsOf(plan),
     warnings: warningsOf(plan),
     choices: choicesOf(plan),
-    apply: () => runDeployment(project, request, plan).finally(() => forgetChecks([project])),
+    apply: (report) =>
+      runDeployment(project, request, plan, report).finally(() => forgetChecks([project])),
   };
+}
+
+/** Returns the image that an update would deploy after a check, if there is one. */
+export function newImageOf(check: ImageCheck): NewImage | undefined {
+  const { reference, services, deployed: from = "", latest: to, versions, hasFailed } = check;
+  if (to === undefined) return undefined;
+  return { reference, services, from, to, hasFailed, ...(versions && { versions }) };
 }
 
 function keptStep({ services, reason = "its image is up to date" }: ImageCheck): string {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { stepsOf, warningsOf } from "./update-plan.js";
+import { choicesOf, stepsOf, warningsOf } from "./update-plan.js";
 
 const db = { name: "shop_db", method: "copy", pause: "freeze", writers: ["db"] };
 const planOf = (checkpoint, more = {}) => ({
@@ -11,13 +11,25 @@ const planOf = (checkpoint, more = {}) => ({
 
 it("shows the writers that a checkpoint pauses, and warns if they do not serve", () => {
   expect(stepsOf(planOf({ pauseMs: 41_200 }))).toEqual([
-    "Take a checkpoint of shop_db; this freezes db meanwhile",
-    "Pause for an estimated 42 s",
+    "Take a checkpoint, with a pause of about 42 s",
+  ]);
+  expect(choicesOf(planOf({}))).toEqual([
+    { key: "shop_db", label: "shop_db", detail: "freezes db meanwhile" },
   ]);
   const warning = [expect.stringContaining("db does not serve")];
   expect(warningsOf(planOf({ pauseMs: 41_200 }))).toEqual(warning);
   expect(warningsOf(planOf({ data: [{ ...db, pause: "stop" }] }))).toEqual(warning);
   expect(warningsOf(planOf({ pauseMs: 300 }))).toEqual([]);
+});
+
+it("names the data of bind mounts as their user does", () => {
+  const plan = planOf({
+    data: [{ ...db, name: "shop.bind.media", path: "/srv/media" }],
+    omitted: [{ name: "shop.bind.app.py", reason: "it is only read" }],
+    offers: [{ name: "/srv/media", reason: "it has 120 GiB" }],
+  });
+  expect(choicesOf(plan)).toMatchObject([{ label: "/srv/media", warning: "it has 120 GiB" }]);
+  expect(stepsOf(plan)).toContain("Leave out app.py of shop: it is only read");
 });
 
 it("says why no checkpoint is taken", () => {

@@ -1,39 +1,64 @@
 /** Describes the plan of an update, or of the rollback that undoes one. */
-import type { CheckpointPlan, DataRollbackPlan, DeploymentPlan } from "@flotilla/client";
+import type {
+  CheckpointData,
+  CheckpointPlan,
+  DataRollbackPlan,
+  DeploymentPlan,
+} from "@flotilla/client";
 import { describePause, downtimeWarning } from "@flotilla/internal/compose";
-import { shortDigest } from "../format.js";
+import { volumeName } from "../state/resource-names.js";
 import type { Choice } from "./action.js";
 
-/** Returns what happens to the data, the images and the containers, in that order. */
-export function stepsOf(plan: DeploymentPlan): string[] {
-  const { checkpoint, restoresData, updates = [], containers } = plan;
+/** The name of a bind mount's volume within a sentence of the cluster. */
+const BIND_VOLUME = /[\w-]+\.bind\.[\w.-]*\w/g;
+
+/** Returns what happens to the data and the containers, in that order. */
+export function stepsOf({ checkpoint, restoresData, containers }: DeploymentPlan): string[] {
   const dataSteps = restoresData ? restoreSteps(restoresData) : checkpointSteps(checkpoint);
-  const imageSteps = updates.map(
-    ({ services, from, to }) =>
-      `Update ${services.join(", ")} from ${shortDigest(from)} to ${shortDigest(to)}`,
-  );
   const containerSteps = containers.map(
     ({ action, name, containerName = name }) =>
       `${action[0]?.toUpperCase()}${action.slice(1)} ${containerName}`,
   );
-  return [...dataSteps, ...imageSteps, ...containerSteps];
+  return [...dataSteps.map(withVolumeNames), ...containerSteps];
 }
 
 /** Returns the warnings that the command prints. A restore stops all containers, which its dialog says. */
 export function warningsOf({ warnings, checkpoint, restoresData }: DeploymentPlan): string[] {
   const downtime = checkpoint && !restoresData ? downtimeWarning(checkpoint) : undefined;
-  return downtime === undefined ? [...warnings] : [...warnings, downtime];
+  return (downtime === undefined ? warnings : [...warnings, downtime]).map(withVolumeNames);
 }
 
-/** Returns a choice for each of the plan's offers. Its key is a name for the request's `leaveOut`. */
+/**
+ * Returns a choice for each volume and path of an update's checkpoint, or for each shared folder that a
+ * rollback restores. Its key is a name for the request's `leaveOut`.
+ */
 export function choicesOf({ checkpoint, restoresData }: DeploymentPlan): Choice[] {
-  const { offers = [] } = restoresData ?? checkpoint ?? {};
-  return offers.map(({ name, reason }) => ({ key: name, label: `Leave out ${name} (${reason})` }));
+  if (restoresData) {
+    const { offers = [] } = restoresData;
+    return offers.map(({ name, reason }) => ({ key: name, label: name, warning: reason }));
+  }
+
+  const { data = [], offers = [] } = checkpoint ?? {};
+  return data.map((datum) => {
+    const key = datum.path ?? datum.name;
+    const offer = offers.find(({ name }) => name === key);
+    const warning = offer && withVolumeNames(offer.reason);
+    return { key, label: nameOf(datum), detail: describePause(datum), warning };
+  });
+}
+
+/** Replaces the names that Flotilla has made up for the volumes of bind mounts. */
+export function withVolumeNames(text: string): string {
+  return text.replaceAll(BIND_VOLUME, (name) => volumeName({ name }).text);
+}
+
+function nameOf({ name, path }: CheckpointData): string {
+  return path ?? withVolumeNames(name);
 }
 
 function restoreSteps({ data, omitted }: DataRollbackPlan): string[] {
   return [
-    ...data.map(({ name, path = name }) => `Restore ${path}`),
+    ...data.map((datum) => `Restore ${nameOf(datum)}`),
     ...omitted.map(({ name, reason }) => `Do not restore ${name}: ${reason}`),
   ];
 }
@@ -42,17 +67,10 @@ function checkpointSteps(checkpoint: CheckpointPlan | undefined): string[] {
   if (checkpoint === undefined) return [];
   const { reason, data, omitted, pauseMs } = checkpoint;
 
-  const steps = data.map((datum) => {
-    const step = `Take a checkpoint of ${datum.path ?? datum.name}`;
-    const pause = describePause(datum);
-    return pause === undefined ? step : `${step}; this ${pause}`;
-  });
-  if (pauseMs !== undefined && data.some(({ writers }) => writers.length > 0)) {
-    steps.push(`Pause for an estimated ${Math.ceil(pauseMs / 1_000)} s`);
-  }
-  if (reason !== undefined) steps.push(`Take no checkpoint: ${reason}`);
+  const pauses = pauseMs !== undefined && data.some(({ writers }) => writers.length > 0);
+  const pause = pauses ? `, with a pause of about ${Math.ceil(pauseMs / 1_000)} s` : "";
   return [
-    ...steps,
-    ...omitted.map(({ name, reason }) => `Take no checkpoint of ${name}: ${reason}`),
+    reason === undefined ? `Take a checkpoint${pause}` : `Take no checkpoint: ${reason}`,
+    ...omitted.map(({ name, reason }) => `Leave out ${name}: ${reason}`),
   ];
 }

@@ -2,7 +2,12 @@ import type { DeploymentInfo, ImageCheck } from "@flotilla/client";
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { ActionButtons } from "../../actions/dialog.js";
-import { undoAction, updateAction, updateAllAction } from "../../actions/image-updates.js";
+import {
+  newImageOf,
+  undoAction,
+  updateAction,
+  updateAllAction,
+} from "../../actions/image-updates.js";
 import { call, ifNotFound } from "../../api/http.js";
 import {
   Ago,
@@ -14,8 +19,8 @@ import {
   ProjectLink,
   Section,
 } from "../../components/basics.js";
+import { NewImages, VersionChange } from "../../components/new-images.js";
 import { Table } from "../../components/table.js";
-import { shortDigest } from "../../format.js";
 import { hasRole, projects } from "../../state/cluster.js";
 import {
   checkProject,
@@ -27,7 +32,8 @@ import {
 } from "../../state/image-checks.js";
 import type { Condition } from "../../state/model.js";
 import { useQuery } from "../../state/use-query.js";
-import { useLastUpdates } from "./last-updates.js";
+import { type ListedUpdate, useLastUpdates } from "./last-updates.js";
+import { settingInWords } from "./schedule-text.js";
 
 /** Opening the page repeats the checks that are older than this. */
 const FRESH_MS = 600_000;
@@ -114,7 +120,7 @@ function ClusterSetting(): VNode | null {
   if (data === undefined) return null;
   return (
     <>
-      Automatic updates for the cluster: {data.schedule ?? "off"}. To change that, run{" "}
+      Automatic updates for the cluster: {settingInWords(data.schedule)}. To change that, run{" "}
       <code>flotilla image auto-update</code>.
     </>
   );
@@ -162,19 +168,27 @@ function CheckResult({ check }: { readonly check: ProjectCheck | undefined }): V
   }
   return (
     <div>
-      {check.images.map(({ reference, services, status, reason, hint }) => (
-        <div key={reference}>
-          <Badge {...STATUSES[status]} /> <strong>{services.join(", ")}</strong>{" "}
-          <ImageName name={reference} />
-          {reason && <div class="muted">{reason}</div>}
-          {status === "failed" && hint && <div class="muted">Hint: {hint}</div>}
-        </div>
+      {check.images.map((image) => (
+        <CheckedImage key={image.reference} image={image} />
       ))}
     </div>
   );
 }
 
-/** The updates that can be undone, newest first. */
+function CheckedImage({ image }: { readonly image: ImageCheck }): VNode {
+  const { reference, services, status, reason, hint } = image;
+  const newer = newImageOf(image);
+  return (
+    <div>
+      <Badge {...STATUSES[status]} /> <strong>{services.join(", ")}</strong>{" "}
+      <ImageName name={reference} /> {newer && <VersionChange image={newer} />}
+      {reason && <div class="muted">{reason}</div>}
+      {status === "failed" && hint && <div class="muted">Hint: {hint}</div>}
+    </div>
+  );
+}
+
+/** Each project's last update, newest first. */
 function LastUpdates(): VNode | null {
   const query = useLastUpdates();
   const updates = [...(query.data?.values() ?? [])]
@@ -192,15 +206,15 @@ function LastUpdates(): VNode | null {
             empty="There are none."
             columns={{
               Project: ({ project }) => <ProjectLink name={project} />,
-              Result: ({ phase }) => <Badge {...PHASES[phase]} />,
-              Images: (update) => <Replaced update={update} />,
+              Result: (update) => <Badge {...resultOf(update)} />,
+              Images: ({ updates }) => <NewImages images={updates} />,
               Started: ({ at, author }) => (
                 <span>
                   <Ago time={at} /> by {author}
                 </span>
               ),
               ...(hasRole("deploy") && {
-                Actions: (update: DeploymentInfo) => <UndoButton update={update} />,
+                Actions: (update: ListedUpdate) => <UndoButton update={update} />,
               }),
             }}
           />
@@ -210,20 +224,16 @@ function LastUpdates(): VNode | null {
   );
 }
 
-function Replaced({ update }: { readonly update: DeploymentInfo }): VNode {
-  return (
-    <div>
-      {update.updates?.map(({ reference, services, from, to }) => (
-        <div key={reference}>
-          <strong>{services.join(", ")}</strong> from <code>{shortDigest(from)}</code> to{" "}
-          <code>{shortDigest(to)}</code>
-        </div>
-      ))}
-    </div>
-  );
+function resultOf({ phase, rollback }: ListedUpdate): Condition {
+  if (rollback === undefined) return PHASES[phase];
+  if (rollback !== "done") return { tone: "bad", label: "undo failed" };
+  return phase === "failed"
+    ? { tone: "busy", label: "failed and undone" }
+    : { tone: "idle", label: "undone" };
 }
 
-function UndoButton({ update }: { readonly update: DeploymentInfo }): VNode | null {
-  const action = update.data === "applying" ? undefined : undoAction(update);
+function UndoButton({ update }: { readonly update: ListedUpdate }): VNode | null {
+  const isOffered = update.data !== "applying" && update.rollback !== "done";
+  const action = isOffered ? undoAction(update) : undefined;
   return action ? <ActionButtons actions={[action]} /> : null;
 }

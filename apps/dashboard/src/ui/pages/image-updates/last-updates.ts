@@ -1,14 +1,21 @@
 import type { DeploymentInfo } from "@flotilla/client";
+import { undoOf } from "@flotilla/internal/compose";
+import { isActive } from "../../actions/deployments.js";
 import { call, ifNotFound } from "../../api/http.js";
 import { projects } from "../../state/cluster.js";
 import { forEachProject } from "../../state/image-checks.js";
 import { type Query, useQuery } from "../../state/use-query.js";
 
-/** A project's last update, if no other change has followed it. */
+/** An update, with the outcome of the rollback that has followed it. */
+export interface ListedUpdate extends DeploymentInfo {
+  readonly rollback?: DeploymentInfo["phase"];
+}
+
+/** A project's last update, if no other change than its undoing has followed it. */
 interface LastUpdate {
   /** The project's revision when it was read. */
   readonly revision: number | undefined;
-  readonly update: DeploymentInfo | undefined;
+  readonly update: ListedUpdate | undefined;
   /** A deployment was in progress. */
   readonly isActive: boolean;
 }
@@ -35,10 +42,18 @@ async function readLastUpdate(
 ): Promise<LastUpdate> {
   const input = { parameters: { name }, signal };
   const all = (await call("GET /flotilla/v1/deployments/:name", input).catch(ifNotFound)) ?? [];
-  const isActive = all.some(({ phase }) => phase === "preparing" || phase === "running");
+  return { revision, isActive: all.some(isActive), update: lastUpdateOf(all, revision ?? 0) };
+}
 
-  // Undoing an earlier update would also undo everything since. A failed checkpoint changes nothing.
-  const last = all.findLast((each) => each.revision !== undefined && each.data !== "failed");
-  const isCurrent = last?.updates !== undefined && (revision ?? 0) <= (last.revision ?? 0);
-  return { revision, isActive, update: isCurrent ? last : undefined };
+/** Undoing an earlier update would also undo everything since, so only the last change counts. */
+function lastUpdateOf(all: readonly DeploymentInfo[], revision: number): ListedUpdate | undefined {
+  // A failed checkpoint or restore changes nothing.
+  const changes = all.filter((each) => each.revision !== undefined && each.data !== "failed");
+  const update = changes.findLast(({ action }) => action !== "rollback");
+  const last = changes.at(-1);
+  if (update?.updates === undefined || revision > (last?.revision ?? 0)) return undefined;
+  if (last === undefined || last === update) return update;
+
+  const isUndo = last.restores === undoOf(update)?.revision && !isActive(last);
+  return isUndo ? { ...update, rollback: last.phase } : undefined;
 }
