@@ -266,7 +266,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
       const labelled = (version) =>
         `FROM ${BUSYBOX}\nLABEL org.opencontainers.image.version=${version}`;
       await release("diary", 1, labelled("1.4.2"));
-      const script = `echo $$V >/data/schema; [ $$V = 1 ] && exec sleep 9999; sleep 3; echo '${MARKUP} is no column'; exit 1`;
+      const script = `echo $V >/data/schema; [ $V = 1 ] && exec sleep 9999; sleep 3; echo '${MARKUP} is no column'; exit 1`;
       const model = writer("diary", `${REGISTRY}/diary:stable`, {
         command: ["sh", "-c", script],
         healthcheck: { test: "grep 1 /data/schema", ...FAST },
