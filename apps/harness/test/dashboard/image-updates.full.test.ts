@@ -291,7 +291,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
 
         expect(shown.plan).toContain("app 1.4.2 → 2.0.0");
         expect(shown.plan.includes("has failed before")).toBe(width === "phone");
-        expect(shown.plan).toMatch(/diary_data .*\n.*uploads|uploads .*\n.*diary_data/);
+        expect(shown.plan).toMatch(/Data in the checkpoint\s+diary_data\s.*\s+\S+\/uploads\s/);
         expect(shown.failure).toContain("diary is down.");
         expect(Object.values(shown).join()).not.toMatch(/@\d*\.service|\.bind\./);
         expect(await inside("diary", "app", "echo $V $(cat /data/entry)")).toBe("1 old");
@@ -430,6 +430,9 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
         .getByRole("row", { name: "photos" });
       await row.getByText("updated", { exact: true }).waitFor();
       expect(await row.getByRole("listitem").count()).toBe(4);
+      await page.getByRole("button", { name: "Update photos" }).waitFor({ state: "detached" });
+      const { updates } = (await cluster.api.deployments.list("photos")).at(-1);
+      expect(updates[0].versions.to.createdAt).toBeGreaterThan(updates[0].versions.from.createdAt);
       expect(await page.locator("main").innerText()).not.toContain("*:");
       expect(await defectsOf(page, "wide updates automatic")).toEqual([]);
       await cluster.ok("image", "auto-update", "off");

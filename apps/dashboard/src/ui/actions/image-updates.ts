@@ -85,7 +85,7 @@ export function undoAction(update: DeploymentInfo): Action | undefined {
   const { revision, data } = undo;
   const request: RollbackRequest = { action: "rollback", revision, ...(data && { data }) };
   const target = lastWorked ? "the last images that worked" : "its previous images";
-  const since = lastWorked ? "then" : dateAndTime(at);
+  const since = lastWorked ? "they last ran" : dateAndTime(at);
   const explanation = data
     ? `The project returns to ${target} and their data, and all of its containers stop meanwhile. ` +
       `Writes to that data since ${since} are discarded. The replaced data is kept as a checkpoint.`

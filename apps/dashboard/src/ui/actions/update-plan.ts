@@ -6,11 +6,8 @@ import type {
   DeploymentPlan,
 } from "@flotilla/client";
 import { describePause, downtimeWarning } from "@flotilla/internal/compose";
-import { volumeName } from "../state/resource-names.js";
+import { withVolumeNames } from "../state/resource-names.js";
 import type { Choice } from "./action.js";
-
-/** The name of a bind mount's volume within a sentence of the cluster. */
-const BIND_VOLUME = /[\w-]+\.bind\.[\w.-]*\w/g;
 
 /** Returns what happens to the data and the containers, in that order. */
 export function stepsOf({ checkpoint, restoresData, containers }: DeploymentPlan): string[] {
@@ -45,11 +42,6 @@ export function choicesOf({ checkpoint, restoresData }: DeploymentPlan): Choice[
     const warning = offer && withVolumeNames(offer.reason);
     return { key, label: nameOf(datum), detail: describePause(datum), warning };
   });
-}
-
-/** Replaces the names that Flotilla has made up for the volumes of bind mounts. */
-export function withVolumeNames(text: string): string {
-  return text.replaceAll(BIND_VOLUME, (name) => volumeName({ name }).text);
 }
 
 function nameOf({ name, path }: CheckpointData): string {

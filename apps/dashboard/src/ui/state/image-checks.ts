@@ -3,6 +3,7 @@ import type { ImageCheck } from "@flotilla/client";
 import { type Signal, signal } from "@preact/signals";
 import { call } from "../api/http.js";
 import { token } from "../api/session.js";
+import { projects } from "./cluster.js";
 
 /** The number of projects that are checked at the same time. */
 const CONCURRENT_MAX = 3;
@@ -13,6 +14,8 @@ const CHECK_MS = 600_000;
 export interface ProjectCheck {
   /** When it ended, in milliseconds since the epoch. */
   readonly at: number;
+  /** The project's revision when it began. */
+  readonly revision: number | undefined;
   readonly images: readonly ImageCheck[];
   readonly error?: Error;
 }
@@ -27,9 +30,14 @@ token.subscribe(() => {
 
 /** Checks one project as `flotilla compose update` does, and keeps the result. */
 export async function checkProject(name: string, signal?: AbortSignal): Promise<ImageCheck[]> {
-  const keep = (result: Omit<ProjectCheck, "at">): void => {
+  const revision = revisionOf(name);
+  const keep = (result: Omit<ProjectCheck, "at" | "revision">): void => {
     if (signal?.aborted) return;
-    imageChecks.value = new Map(imageChecks.peek()).set(name, { ...result, at: Date.now() });
+    imageChecks.value = new Map(imageChecks.peek()).set(name, {
+      ...result,
+      revision,
+      at: Date.now(),
+    });
   };
   try {
     const images = await call("POST /flotilla/v1/deployments/:name/images", {
@@ -46,14 +54,24 @@ export async function checkProject(name: string, signal?: AbortSignal): Promise<
   }
 }
 
+/** Tells whether a project has a result that no deployment has outdated, such as an automatic update. */
+export function isChecked(name: string): boolean {
+  const check = imageChecks.value.get(name);
+  return check !== undefined && check.revision === revisionOf(name);
+}
+
+function revisionOf(name: string): number | undefined {
+  return projects.value.find((project) => project.name === name)?.revision;
+}
+
 /** Runs `work` for a few projects at a time, until all are done or `signal` aborts. */
 export async function forEachProject(
-  projects: readonly string[],
+  names: readonly string[],
   signal: AbortSignal,
   work: (project: string) => Promise<unknown>,
 ): Promise<void> {
   // The workers share one iterator, so each project is taken once.
-  const waiting = projects.values();
+  const waiting = names.values();
   const worker = async (): Promise<void> => {
     for (const project of waiting) {
       if (signal.aborted) return;
@@ -64,8 +82,8 @@ export async function forEachProject(
 }
 
 /** Discards the results of these projects, so that they are checked again. */
-export function forgetChecks(projects: readonly string[]): void {
-  const kept = [...imageChecks.peek()].filter(([name]) => !projects.includes(name));
+export function forgetChecks(names: readonly string[]): void {
+  const kept = [...imageChecks.peek()].filter(([name]) => !names.includes(name));
   imageChecks.value = new Map(kept);
 }
 

@@ -9,6 +9,7 @@ import {
   updateAllAction,
 } from "../../actions/image-updates.js";
 import { call, ifNotFound } from "../../api/http.js";
+import { IconAction } from "../../components/action-bar.js";
 import {
   Ago,
   Badge,
@@ -28,12 +29,13 @@ import {
   forgetChecks,
   hasUpdate,
   imageChecks,
+  isChecked,
   type ProjectCheck,
 } from "../../state/image-checks.js";
 import type { Condition } from "../../state/model.js";
+import { scheduleText } from "../../state/schedule-text.js";
 import { useQuery } from "../../state/use-query.js";
 import { type ListedUpdate, useLastUpdates } from "./last-updates.js";
-import { settingInWords } from "./schedule-text.js";
 
 /** Opening the page repeats the checks that are older than this. */
 const FRESH_MS = 600_000;
@@ -76,13 +78,13 @@ export function ImageUpdatesPage(): VNode {
           </button>
         )}
         {outdated.length > 1 && !isChecking && (
-          <ActionButtons actions={[updateAllAction(new Map(outdated))]} />
+          <IconAction action={updateAllAction(new Map(outdated))} look="primary" />
         )}
       </PageHead>
       <LastUpdates />
       <Section title="Images">
         {mayCheck ? (
-          <Checks names={names} />
+          <Checks names={names} look={outdated.length > 1 ? "secondary" : "primary"} />
         ) : (
           <Empty>Checking for new images needs the role deploy.</Empty>
         )}
@@ -101,7 +103,7 @@ function useChecks(names: readonly string[]): boolean {
     return () => stop.abort();
   }, [stop]);
 
-  const unchecked = names.filter((name) => !imageChecks.value.has(name));
+  const unchecked = names.filter((name) => !isChecked(name));
   useEffect(() => {
     if (isChecking || unchecked.length === 0) return;
     setChecking(true);
@@ -126,7 +128,17 @@ function ClusterSetting(): VNode | null {
   );
 }
 
-function Checks({ names }: { readonly names: readonly string[] }): VNode {
+function settingInWords(setting: string | undefined): string {
+  if (setting === undefined) return "off";
+  const schedule = setting.replace(/^notify /, "");
+  return schedule === setting ? scheduleText(schedule) : `only reported, ${scheduleText(schedule)}`;
+}
+
+function Checks(props: {
+  readonly names: readonly string[];
+  readonly look: "primary" | "secondary";
+}): VNode {
+  const { names, look } = props;
   const rows = names.map((name) => ({ name, check: imageChecks.value.get(name) }));
   return (
     <Table
@@ -144,7 +156,7 @@ function Checks({ names }: { readonly names: readonly string[] }): VNode {
         Images: ({ check }) => <CheckResult check={check} />,
         Checked: ({ check }) => <Ago time={check?.at} />,
         Actions: ({ name, check }) =>
-          check && hasUpdate(check) && <ActionButtons actions={[updateAction(name)]} />,
+          check && hasUpdate(check) && <IconAction action={updateAction(name)} look={look} />,
       }}
     />
   );
@@ -167,7 +179,7 @@ function CheckResult({ check }: { readonly check: ProjectCheck | undefined }): V
     );
   }
   return (
-    <div>
+    <div class="new-images">
       {check.images.map((image) => (
         <CheckedImage key={image.reference} image={image} />
       ))}
