@@ -6,7 +6,14 @@ import { LONG_LEASES, temporaryDirectory, untilFinished } from "../support.js";
 import { hasRelease, releasedBuild } from "./release.js";
 
 /** Capabilities that releases after 0.6.0 have added. */
-const ADDED = ["dashboard-proxy", "shared-data"];
+const ADDED = [
+  "dashboard-proxy",
+  "docker-volumes",
+  "folder-projects",
+  "kept-identities",
+  "shared-data",
+  "system-directories",
+];
 
 /** Returns the capabilities that a daemon advertises on this machine, without devices and interfaces. */
 async function advertisedBy(executable: string): Promise<string[]> {

@@ -1,4 +1,6 @@
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import { createClient } from "@flotilla/client";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -77,6 +79,13 @@ describe.runIf(canRun)("access to the dashboard", { timeout: 600_000 }, () => {
   afterAll(async () => {
     await browser?.close();
     await site?.[Symbol.asyncDispose]();
+  });
+
+  it("is refused while another program has the port on the only machine with ingress", async () => {
+    const other = createServer().listen(Number(new URL(origin).port), "127.0.0.1");
+    await once(other, "listening");
+    onTestFinished(() => once(other.close(), "close"));
+    await expect(manager.api.dashboard.expose({ host: HOST })).rejects.toThrow("port is in use");
   });
 
   it("lets a phone in by the link through Caddy, and ends its shell on revocation", async () => {
