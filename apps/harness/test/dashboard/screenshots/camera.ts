@@ -15,7 +15,7 @@ export async function photograph(
   views: Record<string, View>,
 ) {
   for (const [device, viewport] of Object.entries(DEVICES)) {
-    const page = await openPage(browser, url, { viewport, reducedMotion: "reduce" });
+    const page = await openCalmPage(browser, url, viewport);
     for (const [name, view] of Object.entries(views)) {
       await page.setViewportSize(viewport);
       await (typeof view === "string" ? show(page, view) : view(page));
@@ -29,6 +29,23 @@ export async function photograph(
     }
     await page.close();
   }
+}
+
+/** Opens the dashboard with a low load in its figures. The real load is that of the host, which this script keeps busy. */
+export async function openCalmPage(browser, url: string, viewport) {
+  const page = await openPage(browser, url, { viewport, reducedMotion: "reduce" });
+  await page.route(/\/v1\/reports\b/, async (route) => {
+    try {
+      const json = await (await route.fetch()).json();
+      const reports = json.reports.map((report) => ({ ...report, load: 0.3 }));
+      await route.fulfill({ json: { ...json, reports } });
+    } catch {
+      // The page has been closed, or no longer waits for the response.
+    }
+  });
+  await page.getByRole("heading", { level: 1 }).waitFor();
+  await page.reload();
+  return page;
 }
 
 /** Visits a page, and waits for the parts that load without saying so. */

@@ -8,8 +8,7 @@ import { S3_CREDENTIALS, startS3 } from "../../backups/support.js";
 import { shellProject } from "../../compose/project.js";
 import { script } from "../../compose/test-project.js";
 import { type NetworkCluster, startNetworkCluster } from "../../network/cluster.js";
-import { openPage } from "../pages.js";
-import { photograph, show } from "./camera.js";
+import { openCalmPage, photograph, show } from "./camera.js";
 import { breakProjects, deployFolder, deployProjects } from "./home-server.js";
 import { REGISTRY, startRegistry } from "./registry.js";
 
@@ -79,13 +78,7 @@ async function linkTo({ root, machines }: NetworkCluster): Promise<string> {
 }
 
 async function saveManualPicture(url: string): Promise<void> {
-  const page = await openPage(browser, url, { viewport: { width: 1200, height: 740 } });
-  // The real load is that of the host, which this script keeps busy.
-  await page.route(/\/v1\/reports\b/, async (route) => {
-    const json = await (await route.fetch()).json();
-    await route.fulfill({ json: { ...json, reports: [{ ...json.reports[0], load: 0.3 }] } });
-  });
-  await page.reload();
+  const page = await openCalmPage(browser, url, { width: 1200, height: 750 });
   await show(page, "projects");
   await page.getByRole("link", { name: "photos.home.example" }).waitFor();
   await page.screenshot({ path: MANUAL_PICTURE });
