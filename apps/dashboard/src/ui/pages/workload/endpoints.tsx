@@ -86,22 +86,28 @@ function discovered(services: readonly ServiceInfo[], names: Names): Endpoint[] 
   });
 }
 
-export function Endpoints({ units }: { readonly units: readonly Unit[] }): VNode {
+/** The endpoints of these units, if they have any. */
+export function Endpoints({ units }: { readonly units: readonly Unit[] }): VNode | null {
   const names = new Set(units.map(({ name }) => name));
   const query = useAddresses();
   const services = useQuery((signal) => call("GET /flotilla/v1/services", { signal })).data ?? [];
+  const addresses = query.data;
+  const rows = addresses
+    ? [
+        ...ingressRoutes(addresses.ingress, units),
+        ...sites(units),
+        ...networkEndpoints(addresses, units),
+        ...discovered(services, names),
+      ]
+    : [];
+  if (rows.length === 0 && query.error === undefined) return null;
   return (
     <Section title="Endpoints">
       <Loaded query={query}>
-        {(addresses) => (
+        {() => (
           <Table
             label="Endpoints"
-            rows={[
-              ...ingressRoutes(addresses.ingress, units),
-              ...sites(units),
-              ...networkEndpoints(addresses, units),
-              ...discovered(services, names),
-            ]}
+            rows={rows}
             keyOf={({ type, name, backends }) => `${type} ${name} ${backends[0]}`}
             empty="No endpoint is published."
             columns={{

@@ -55,7 +55,7 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
   const isService = compose && isOfComposeFile && standsForService(name, compose.service);
   const of = isService
     ? { project: compose.project, service: compose.service }
-    : { unit: name, ...(compose && { project: compose.project }) };
+    : { unit: name, ...(compose && isOfComposeFile && { project: compose.project }) };
   const use = <ResourceUse of={of} live={instances} />;
   const file = <File name={name} instances={instances} />;
   const faulty = instances.find(({ condition }) => condition.fault !== undefined);
