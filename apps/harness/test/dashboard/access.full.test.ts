@@ -185,6 +185,39 @@ describe.runIf(canRun)("access to the dashboard", { timeout: 600_000 }, () => {
     await type(direct, "echo direct$?", "direct0");
   });
 
+  it("exchanges a typed token for a named login, which outlasts the browser's storage", async () => {
+    const maker = await manager.api.createToken({ name: "ann", role: "read" });
+    const logins = async () =>
+      (await manager.api.tokens()).filter(({ name }) => name.includes('of token "ann"'));
+    const page = await open(`${origin}/ui/`);
+    const loggedIn = page.getByText("Role: read");
+    async function typeToken(token: string) {
+      await page.getByLabel("API token").fill(token);
+      await page.keyboard.press("Enter");
+    }
+
+    await typeToken(`${maker.token.slice(0, -4)}oops`);
+    await page.getByRole("alert").getByText("unknown, revoked or expired").waitFor();
+    await typeToken(maker.token);
+    await loggedIn.waitFor({ state: "attached" });
+    expect(await logins()).toMatchObject([
+      { name: 'dashboard login of token "ann" (Chrome on Linux)', login: "session" },
+    ]);
+    expect(JSON.stringify(await page.context().storageState())).not.toContain(maker.token);
+
+    // Safari does this after a week without a visit.
+    await page.evaluate(() => localStorage.clear());
+    await page.reload();
+    await loggedIn.waitFor({ state: "attached" });
+    expect(await page.evaluate(() => document.cookie)).not.toContain("flotilla_");
+
+    await page.getByRole("button", { name: "Log out" }).click();
+    await waitFor("the login to be revoked", async () => (await logins()).length === 0);
+    await page.evaluate(() => localStorage.clear());
+    await page.reload();
+    await page.getByLabel("API token").waitFor();
+  });
+
   it("lets only admins change the host name, which no other route may share", async () => {
     for (const rights of [
       { role: "read" },

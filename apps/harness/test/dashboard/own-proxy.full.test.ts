@@ -7,9 +7,12 @@ import { relayPort } from "../../src/demo/port-relay.js";
 import { RealProcess } from "../../src/process/real-process.js";
 import { script, testProject } from "../compose/test-project.js";
 import { assemblePrograms } from "../docker-api/clients.js";
+import { canRunImages } from "../images/support.js";
 import { canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { failUpdateAndUndo } from "./failed-update.js";
 import { HOST, hasProxies, makeCertificate, PROXIES, upstreamIn } from "./own-proxies.js";
 import { openPage, visit } from "./pages.js";
+import { publish, REGISTRY, startRegistry } from "./registry.js";
 
 const IDLE = script("exec sleep 9999");
 /** It is not 443, so a proxy that passes on only the host name changes the `Host` header. */
@@ -17,11 +20,12 @@ let browserPort: number;
 let cluster: Awaited<ReturnType<typeof startNetworkCluster>>;
 let browser: Awaited<ReturnType<typeof launchBrowser>>;
 let stopRelay: () => void;
+let registry: RealProcess;
 let shop: ReturnType<typeof testProject>;
 let proxy: ReturnType<typeof testProject>;
 
 /** The steps that a user takes behind each proxy, in order. Each gets the page and a name for the proxy. */
-const STEPS = [seeLiveUpdate, useShell];
+const STEPS = [seeLiveUpdate, useShell, undoFailedUpdate];
 
 async function logIn() {
   const { url } = await cluster.api.dashboard.createLink();
@@ -65,6 +69,25 @@ async function useShell(page) {
   await page.keyboard.insertText("echo $(cat /etc/motd)-$((6*7))");
   await page.keyboard.press("Enter");
   await screen.getByText("kept-42").first().waitFor();
+}
+
+async function undoFailedUpdate(page, name: string) {
+  const image = `${REGISTRY}/${name}:stable`;
+  await publish(cluster, image, 1);
+  const notes = testProject(cluster, `notes-${name}`);
+  const command = `echo $VERSION >/data/schema; [ $VERSION = 1 ] && exec sleep 9999
+    sleep 3; echo unknown column; exit 1`;
+  const healthcheck = { test: "grep 1 /data/schema", interval: "1s", retries: 120 };
+  notes.write(
+    { app: script(command, { image, healthcheck, volumes: ["data:/data"] }) },
+    { volumes: { data: {} } },
+  );
+  await notes.ok("up", "-d");
+  await publish(cluster, image, 2);
+
+  await failUpdateAndUndo(page, { project: `notes-${name}`, log: "unknown column" });
+  expect(await notes.ok("exec", "-T", "app", "cat", "/data/schema")).toContain("1");
+  await notes.ok("down");
 }
 
 const expose = (via: string) =>
@@ -113,7 +136,7 @@ async function useDashboard(name: string) {
   await expectOnlyOwnOrigin();
 }
 
-const canRun = CHROMIUM !== undefined && canRunNetworkCluster && hasProxies;
+const canRun = CHROMIUM !== undefined && canRunNetworkCluster && canRunImages && hasProxies;
 
 // The cases build on each other.
 describe.runIf(canRun)("the dashboard behind the user's own proxy", { timeout: 600_000 }, () => {
@@ -121,7 +144,9 @@ describe.runIf(canRun)("the dashboard behind the user's own proxy", { timeout: 6
   let upstream: string;
 
   beforeAll(async () => {
-    cluster = await startNetworkCluster({ machines: 1, flags: ["--machine-ttl=10"] });
+    const flags = ["--machine-ttl=10", `--insecure-registries=${REGISTRY}`];
+    cluster = await startNetworkCluster({ machines: 1, flags });
+    registry = await startRegistry(cluster);
     await cluster.loadBusybox();
     directory = join(cluster.root, "conf");
     makeCertificate(directory);
@@ -138,6 +163,7 @@ describe.runIf(canRun)("the dashboard behind the user's own proxy", { timeout: 6
   afterAll(async () => {
     await browser?.close();
     stopRelay?.();
+    await registry?.stop();
     await cluster?.[Symbol.asyncDispose]();
   });
 

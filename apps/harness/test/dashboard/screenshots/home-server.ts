@@ -6,7 +6,7 @@ import { passwordFile } from "../../backups/support.js";
 import { shellProject } from "../../compose/project.js";
 import { writeFolder } from "../../folders/support.js";
 import { BUSYBOX, type NetworkCluster } from "../../network/cluster.js";
-import { publish, REGISTRY } from "./registry.js";
+import { publish, REGISTRY } from "../registry.js";
 
 const SERVE = `i=0; [ -d /data ] && head -c 9000000 /dev/urandom >/data/rows
 echo 'Listening on port 80'

@@ -8,9 +8,9 @@ import { S3_CREDENTIALS, startS3 } from "../../backups/support.js";
 import { shellProject } from "../../compose/project.js";
 import { script } from "../../compose/test-project.js";
 import { type NetworkCluster, startNetworkCluster } from "../../network/cluster.js";
+import { REGISTRY, startRegistry } from "../registry.js";
 import { openCalmPage, photograph, show } from "./camera.js";
 import { breakProjects, deployFolder, deployProjects } from "./home-server.js";
-import { REGISTRY, startRegistry } from "./registry.js";
 
 const ROOT = join(import.meta.dirname, "../../../../..");
 const OUT = resolve(

@@ -1,10 +1,10 @@
 // An image registry on the loopback address of a cluster's first machine.
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
-import { RealProcess } from "../../../src/index.js";
-import { loadBusybox, MANIFEST } from "../../images/assemble.js";
-import { writeFiles } from "../../images/support.js";
-import { type NetworkCluster, runOn } from "../../network/cluster.js";
+import { RealProcess } from "../../src/index.js";
+import { loadBusybox, MANIFEST } from "../images/assemble.js";
+import { writeFiles } from "../images/support.js";
+import { type NetworkCluster, runOn } from "../network/cluster.js";
 
 export const REGISTRY = "localhost:5000";
 
@@ -28,6 +28,7 @@ export async function publish(cluster: NetworkCluster, image: string, version: n
   const [name, tag] = image.slice(REGISTRY.length + 1).split(":");
   const own = `${image}.${version}`;
   await loadBusybox(cluster.api, own, {
+    Env: ["PATH=/bin", `VERSION=${version}`],
     Labels: { "org.opencontainers.image.version": `1.${version}.0`, name },
   });
   await cluster.ok("image", "push", own);
