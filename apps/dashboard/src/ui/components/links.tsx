@@ -2,7 +2,7 @@ import { ArrowUpRight } from "lucide";
 import type { VNode } from "preact";
 import { call, ifNotFound } from "../api/http.js";
 import { isSingleServer, machines } from "../state/cluster.js";
-import { type Addresses, isLoopback, type Link, linksOf } from "../state/links.js";
+import { type Addresses, isLoopback, type Link, linksOf, type Scheme } from "../state/links.js";
 import type { Unit } from "../state/model.js";
 import { type Query, useQuery } from "../state/use-query.js";
 import { Icon } from "./icon.js";
@@ -20,9 +20,13 @@ export function useAddresses(): Query<Addresses> {
   });
 }
 
-/** A single server's own address may be a private one, but the name in the address bar reaches it. */
-function hostOf(machine: string): string {
-  if (isSingleServer.value && !isLoopback(location.hostname)) return location.hostname;
+/**
+ * A single server's own address may be a private one, but the name in the address bar reaches it. An
+ * application with TLS is not opened under that name, where it could ask for the login's cookie.
+ */
+function hostOf(machine: string, scheme: Scheme): string {
+  const isOwnNameUsable = scheme === "http" && !isLoopback(location.hostname);
+  if (isSingleServer.value && isOwnNameUsable) return location.hostname;
   return machines.value.find(({ id }) => id === machine)?.ip ?? location.hostname;
 }
 

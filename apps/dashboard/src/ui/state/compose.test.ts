@@ -34,6 +34,13 @@ describe("links", () => {
     const links = linksOf(units, { network: { attachments }, hostOf: (id) => `m${id}` });
     expect(links.map(({ href }) => href)).toEqual(["https://a.test", "http://m1:8080"]);
   });
+
+  it("asks for the host of a port with TLS apart", () => {
+    const attachments = [{ unit: "a", machine: "1", ports: [port, { ...port, container: 443 }] }];
+    const hostOf = (_machine, scheme) => (scheme === "https" ? "10.0.0.1" : "nas");
+    const links = linksOf([{ name: "a" }], { network: { attachments }, hostOf });
+    expect(links.map(({ href }) => href)).toEqual(["http://nas:8080", "https://10.0.0.1:8080"]);
+  });
 });
 
 it.each([

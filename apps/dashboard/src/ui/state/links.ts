@@ -3,12 +3,15 @@ import type { IngressInfo, IngressRoute, NetworkInfo, NetworkPorts } from "@flot
 /** Containers serve HTTPS on these ports by convention. */
 const HTTPS_PORTS = [443, 8443, 9443];
 
+/** The scheme of a link to a published port. */
+export type Scheme = "http" | "https";
+
 /** The sources of links. A machine of an earlier release may lack the first two. */
 export interface Addresses {
   readonly ingress: IngressInfo | undefined;
   readonly network: NetworkInfo | undefined;
   /** Returns the name or address at which the browser reaches a machine. */
-  readonly hostOf: (machine: string) => string;
+  readonly hostOf: (machine: string, scheme: Scheme) => string;
 }
 
 /** The fields of a unit that lead to its addresses. */
@@ -51,7 +54,7 @@ export function linksOf(units: readonly Served[], addresses: Addresses): Link[] 
   const { ingress, network, hostOf } = addresses;
   const routes = ingress ? routesOf(ingress, units).map((route) => linkOf(route, ingress)) : [];
   const ports = attachmentsOf(network, units).flatMap(({ machine, ports }) =>
-    ports.map((published) => portLink(published, hostOf(machine))),
+    ports.map((published) => portLink(published, hostOf(machine, schemeOf(published)))),
   );
   const all = [...routes, ...siteLinks(units), ...ports];
   return [...new Map(all.map((link) => [link.text, link])).values()];
@@ -74,7 +77,7 @@ export function attachmentsOf(
 
 /** Returns the address of a published port. `machineHost` stands for "all addresses". */
 export function portLink(ports: NetworkPorts, machineHost: string): Link {
-  const { ip, host: first, container, count, protocol } = ports;
+  const { ip, host: first, count, protocol } = ports;
   const isEverywhere = ip === undefined || ip === "0.0.0.0" || ip === "::";
   const address = isEverywhere ? machineHost : ip;
   const host = address.includes(":") && !address.startsWith("[") ? `[${address}]` : address;
@@ -84,7 +87,12 @@ export function portLink(ports: NetworkPorts, machineHost: string): Link {
   // A port on the machine's loopback address would lead to the browser's own computer.
   const isLocal = !isEverywhere && isLoopback(host);
   if (protocol !== "tcp" || count > 1 || isLocal) return { text };
-  return { text, href: `${HTTPS_PORTS.includes(container) ? "https" : "http"}://${text}` };
+  return { text, href: `${schemeOf(ports)}://${text}` };
+}
+
+/** Guesses whether a published port speaks TLS. */
+export function schemeOf({ container }: NetworkPorts): Scheme {
+  return HTTPS_PORTS.includes(container) ? "https" : "http";
 }
 
 /** Tells whether the host of a URL is a loopback address. */

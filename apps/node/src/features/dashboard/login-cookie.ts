@@ -5,22 +5,25 @@ import type { NewToken } from "@flotilla/client";
 
 type Request = Pick<IncomingMessage, "headers">;
 
-/** With this prefix, a browser takes the cookie from no other name of the domain. */
-const NAME = "__Host-flotilla-login";
-const ATTRIBUTES = "Path=/; Secure; HttpOnly; SameSite=Strict";
+const NAME = "__Secure-flotilla-login";
+/** A browser sends a cookie to every port of its host, so the path keeps it out of applications' requests. */
+const ATTRIBUTES = "Path=/flotilla/v1/logins/current; Secure; HttpOnly; SameSite=Strict";
+/** Safari, and every browser on an iPhone. Chromium names the version 537. */
+const WEBKIT = /\bAppleWebKit\/6\d\d\./;
 
 /** A Set-Cookie header that deletes the copy. */
 export const NO_LOGIN_COOKIE: string = `${NAME}=; Max-Age=0; ${ATTRIBUTES}`;
 
 /**
- * Returns the Set-Cookie header for a new login, if its page is under `host`, the dashboard's own name.
- * A browser sends a cookie to every port, so applications would get it under any other name of the server.
+ * Returns the Set-Cookie header for a new login, if the browser needs one and the page is under `host`, the
+ * dashboard's own name. Users open their applications under the server's other names.
  */
 export function loginCookie(
-  { headers: { origin = "" } }: Request,
+  { headers: { origin = "", "user-agent": userAgent = "" } }: Request,
   host: string | undefined,
   { token, createdAt, expiresAt = createdAt }: NewToken,
 ): string | undefined {
+  if (!WEBKIT.test(userAgent)) return undefined;
   if (!URL.canParse(origin) || new URL(origin).hostname !== host) return undefined;
   const seconds = Math.floor((expiresAt - createdAt) / 1_000);
   return `${NAME}=${token}; Max-Age=${seconds}; ${ATTRIBUTES}`;

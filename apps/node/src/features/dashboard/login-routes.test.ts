@@ -80,10 +80,10 @@ describe("a login link", () => {
       headers: {
         authorization: `Bearer ${code}`,
         origin: urls[0],
-        "user-agent": "Mozilla/5.0 (Android 15; Mobile; rv:133.0) Gecko/133.0 Firefox/133.0",
+        "user-agent": "Mozilla/5.0 (iPhone) AppleWebKit/605.1.15 Version/18.1 Safari/604.1",
       },
     });
-    expect((await response.json()).name).toMatch(/^dashboard login of .* \(Firefox on Android\)$/);
+    expect((await response.json()).name).toMatch(/^dashboard login of .* \(Safari on iPhone\)$/);
     expect(response.headers.get("set-cookie")).toBeNull();
   });
 
@@ -95,7 +95,7 @@ describe("a login link", () => {
       const login = await logIn(maker.token);
       const get = (path, token, site = "same-origin") =>
         fetch(`${urls[0]}/flotilla/v1/${path}`, {
-          headers: { cookie: `a=b; __Host-flotilla-login=${token}`, "sec-fetch-site": site },
+          headers: { cookie: `a=b; __Secure-flotilla-login=${token}`, "sec-fetch-site": site },
         });
       const recall = async (token, site) => (await get("logins/current", token, site)).json();
 

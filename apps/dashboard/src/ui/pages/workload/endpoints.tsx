@@ -10,6 +10,7 @@ import {
   linkOf,
   portLink,
   routesOf,
+  schemeOf,
   siteLinks,
 } from "../../state/links.js";
 import type { Unit } from "../../state/model.js";
@@ -57,7 +58,7 @@ function networkEndpoints({ network, hostOf }: Addresses, units: readonly Unit[]
   const published = attached.flatMap(({ machine, address, ports }) =>
     ports.map((one) => {
       const { container: first, count } = one;
-      const { text, href } = portLink(one, hostOf(machine));
+      const { text, href } = portLink(one, hostOf(machine, schemeOf(one)));
       const range = count > 1 ? `${first}-${first + count - 1}` : `${first}`;
       return { type: "Published port", name: text, href, backends: [`${address}:${range}`] };
     }),
