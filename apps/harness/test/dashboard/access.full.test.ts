@@ -15,6 +15,8 @@ import { defectsOf, openPage, visit } from "./pages.js";
 const IMAGE = "localhost/busybox:1";
 const HOST = "flotilla.test";
 const MARKUP = "<img src=x onerror=alert(1)>";
+const SAFARI =
+  "Mozilla/5.0 (iPhone; CPU iPhone OS 18_1 like Mac OS X) AppleWebKit/605.1.15 Version/18.1 Safari/604.1";
 const PHONE = { viewport: { width: 380, height: 800 }, hasTouch: true, colorScheme: "dark" };
 
 const container = (project) => `[Container]
@@ -101,6 +103,7 @@ describe.runIf(canRun)("access to the dashboard", { timeout: 600_000 }, () => {
     await page.getByText("Role: admin").waitFor({ state: "attached" });
     expect(page.url()).toBe(`${origin}/ui/#/`);
     expect(scripts.join()).not.toContain("terminal");
+    expect(JSON.stringify(await page.context().cookies())).not.toContain("flotilla_");
     await openShell(page, "shop");
     await type(page, "echo $(cat /etc/motd)-$((6*7))", "kept-42");
     await type(page, `printf '\\033[38;2;255;200;0m%s\\033[0m\\n' '${MARKUP}'; echo d$?`, "d0");
@@ -122,9 +125,14 @@ describe.runIf(canRun)("access to the dashboard", { timeout: 600_000 }, () => {
     const processes = async () =>
       JSON.stringify(await manager.api.containers.processes("shop-web@1.service"));
     expect(await processes()).toContain("/bin/sh");
+    await type(page, "echo busy$?; sleep 777", "busy0");
+    await waitFor("the job", async () => (await processes()).includes("777"));
     await manager.ok("token", "revoke", login.id);
     await page.getByRole("alert").getByText("revoked").waitFor();
     await waitFor("the shell to end", async () => !(await processes()).includes("/bin/sh"));
+    // PID 1 reaps nothing, so a job that it had inherited would still be there.
+    const left = await manager.ok("exec", "shop-web@1.service", "ps", "-o", "comm");
+    expect(left.match(/sleep/g)).toHaveLength(1);
 
     await waitFor("the audit entries", async () => {
       const trail = await manager.ok("audit");
@@ -189,7 +197,7 @@ describe.runIf(canRun)("access to the dashboard", { timeout: 600_000 }, () => {
     const maker = await manager.api.createToken({ name: "ann", role: "read" });
     const logins = async () =>
       (await manager.api.tokens()).filter(({ name }) => name.includes('of token "ann"'));
-    const page = await open(`${origin}/ui/`);
+    const page = await open(`${origin}/ui/`, { userAgent: SAFARI });
     const loggedIn = page.getByText("Role: read");
     async function typeToken(token: string) {
       await page.getByLabel("API token").fill(token);
@@ -201,7 +209,7 @@ describe.runIf(canRun)("access to the dashboard", { timeout: 600_000 }, () => {
     await typeToken(maker.token);
     await loggedIn.waitFor({ state: "attached" });
     expect(await logins()).toMatchObject([
-      { name: 'dashboard login of token "ann" (Chrome on Linux)', login: "session" },
+      { name: 'dashboard login of token "ann" (Safari on iPhone)', login: "session" },
     ]);
     expect(JSON.stringify(await page.context().storageState())).not.toContain(maker.token);
 
@@ -210,6 +218,10 @@ describe.runIf(canRun)("access to the dashboard", { timeout: 600_000 }, () => {
     await page.reload();
     await loggedIn.waitFor({ state: "attached" });
     expect(await page.evaluate(() => document.cookie)).not.toContain("flotilla_");
+    // Another port of the same name would get these.
+    expect(JSON.stringify(await page.context().cookies(`https://${HOST}:1/`))).not.toContain(
+      "flotilla_",
+    );
 
     await page.getByRole("button", { name: "Log out" }).click();
     await waitFor("the login to be revoked", async () => (await logins()).length === 0);

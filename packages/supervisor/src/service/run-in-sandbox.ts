@@ -1,6 +1,7 @@
 import { shellExitCode } from "../container/shell-exit-code.js";
 import type { ProcessExit, ProcessSpec, Sandbox } from "../runtime.js";
 import type { ExecOptions } from "../types.js";
+import { hangUpForegroundJob } from "./foreground-job.js";
 
 const KILLED: ProcessExit = { type: "signaled", signal: "SIGKILL", coreDumped: false };
 
@@ -24,9 +25,11 @@ export async function runInSandbox(
   // It may have exited.
   const send = (name: string): void => void sandbox.signal(running.pid, name).catch(() => {});
   const kill = (): void => {
-    if (options.killsChildren && sandbox.killTree)
-      sandbox.killTree(running.pid).catch(() => send("SIGKILL"));
-    else send("SIGKILL");
+    const killCommand = (): void => send("SIGKILL");
+    if (options.killsChildren && sandbox.killTree) sandbox.killTree(running.pid).catch(killCommand);
+    else if (options.terminal)
+      hangUpForegroundJob(sandbox, running.pid).then(killCommand, killCommand);
+    else killCommand();
   };
   if (signal.aborted) kill();
   signal.addEventListener("abort", kill, { once: true });
