@@ -19,7 +19,8 @@ export function ago(timeMs: number, nowMs: number): string {
   if (seconds < 60) return `${Math.floor(seconds)} s ago`;
   if (seconds < 3_600) return `${Math.floor(seconds / 60)} min ago`;
   if (seconds < 172_800) return `${Math.floor(seconds / 3_600)} h ago`;
-  return `${Math.floor(seconds / 86_400)} days ago`;
+  const wholeDays = Math.floor(seconds / 86_400);
+  return wholeDays < 730 ? `${wholeDays} days ago` : `${Math.floor(wholeDays / 365)} years ago`;
 }
 
 export function timeOfDay(timeMs: number): string {
@@ -53,6 +54,11 @@ export function duration(ms: number): string {
 /** Such as "1 unit" or "5,000 units". */
 export function count(amount: number, noun: string): string {
   return `${amount.toLocaleString("en")} ${noun}${amount === 1 ? "" : "s"}`;
+}
+
+/** Names the author of a change. The API names an admin on the machine itself after the connection. */
+export function authorText(author: string): string {
+  return author === "the unix socket" ? "the local admin" : author;
 }
 
 export function shortDigest(digest: string): string {

@@ -270,7 +270,7 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     await page.getByRole("link", { name: "Events", exact: true }).last().click();
     await page.getByRole("cell", { name: /^shop-front-1 became healthy on \w+$/ }).waitFor();
     await visit(page, "projects/shop/revisions");
-    await page.getByRole("row", { name: /^1 latest .* the unix socket compose up/ }).waitFor();
+    await page.getByRole("row", { name: /^1 latest .* the local admin compose up/ }).waitFor();
     await visit(page, "projects/shop/files");
     await page.getByText("Only an admin can see the Compose file").waitFor();
     const { target } = await api.unit("shop-front@1.service");

@@ -167,7 +167,9 @@ function Charts({ history, pasts, of }: ChartsProps): VNode {
           its own, and must be up to show it.
         </p>
       )}
-      {groups.length === 0 && <Empty icon={ChartLine}>Nothing was recorded in this range.</Empty>}
+      {groups.length === 0 && silent.length === 0 && (
+        <Empty icon={ChartLine}>Nothing was recorded in this range.</Empty>
+      )}
       {groups.map((charts, i) => (
         <>
           {i > 0 && <h3>By service</h3>}

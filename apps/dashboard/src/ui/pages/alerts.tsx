@@ -15,12 +15,12 @@ export function AlertsPage(): VNode {
   const diagnosis = useDiagnosis();
   return (
     <>
-      <PageHead title="Alerts" subtitle="The present problems, and the receivers that get them" />
+      <PageHead title="Alerts" subtitle="Current problems, and who is notified of them" />
       <Problems query={diagnosis} />
       <Section title="Receivers">
         {isLimited() ? (
           <Empty>
-            Receivers belong to the whole cluster, and your access is limited to a project.
+            Receivers are shared by all projects, and your access is limited to a project.
           </Empty>
         ) : (
           <Receivers />

@@ -7,7 +7,7 @@ import { ActionBar } from "../components/action-bar.js";
 import { Ago, Badge, Facts, Loaded, PageHead, Section, Tile } from "../components/basics.js";
 import { Standby } from "../components/standby.js";
 import { Table } from "../components/table.js";
-import { bytes, count, dateAndTime, duration } from "../format.js";
+import { bytes, dateAndTime, duration } from "../format.js";
 import { now } from "../state/browser.js";
 import { explained, isLimited, isSingleServer, nameOf } from "../state/cluster.js";
 import { type Exposure, exposuresOf } from "../state/exposure.js";
@@ -37,7 +37,7 @@ export function BackupsPage(): VNode {
     <>
       <PageHead
         title="Backups"
-        subtitle={`The writes that you would lose if ${isSingleServer.value ? "the server" : "a machine"} failed now`}
+        subtitle={`The data that you would lose if ${isSingleServer.value ? "the server" : "a machine"} failed now`}
       >
         {canRun && <ActionBar actions={[backupAction(status)]} />}
       </PageHead>
@@ -72,7 +72,7 @@ function Backups(props: { readonly status: BackupStatus; readonly volumes: Volum
           <strong>In progress: {type}.</strong> It began <Ago time={startedAt} /> on {machineName}.
         </p>
       ))}
-      {Object.entries({ "backup of the cluster's state": cluster, verification }).map(
+      {Object.entries({ "backup of Flotilla's settings": cluster, verification }).map(
         ([what, result]) =>
           result?.error && (
             <p key={what} class="note bad">
@@ -115,7 +115,7 @@ function Backups(props: { readonly status: BackupStatus; readonly volumes: Volum
               Keeps: Object.entries(settings.keep)
                 .map(([rule, kept]) => (rule === "last" ? `the last ${kept}` : `${kept} ${rule}`))
                 .join(", "),
-              "Settings saved": <AgoOrNever time={cluster?.lastBackupAt} />,
+              "Settings backed up": <AgoOrNever time={cluster?.lastBackupAt} />,
               "Last verified": <AgoOrNever time={verification.lastVerifiedAt} />,
             }}
           />
@@ -128,16 +128,17 @@ function Backups(props: { readonly status: BackupStatus; readonly volumes: Volum
 function Summary({ all, status }: { readonly all: Exposure[]; readonly status: BackupStatus }) {
   const bare = all.filter(({ tone }) => tone === "bad").length;
   const excluded = all.filter(({ tone }) => tone === "idle").length;
+  const included = all.length - excluded;
   const worst = all.find(({ source }) => source !== undefined);
   const next = Math.min(...status.items.flatMap(({ nextBackupAt }) => nextBackupAt ?? []));
   const isScheduled = next !== Infinity;
   return (
     <div class="tiles">
       <Tile
-        label="Without a copy"
-        value={bare === 0 ? "None" : `${bare} of ${all.length - excluded}`}
+        label="Volumes with a copy"
+        value={`${included - bare} of ${included}`}
         tone={bare === 0 ? undefined : "bad"}
-        note={count(all.length, "volume") + (excluded > 0 ? `, ${excluded} excluded` : "")}
+        note={excluded > 0 ? `${excluded} more excluded` : "Including bind mounts"}
       />
       <Tile
         label="Oldest copy"

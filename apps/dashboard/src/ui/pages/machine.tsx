@@ -72,7 +72,7 @@ export function MachineFacts({ machine }: { readonly machine: Machine }): VNode 
     <Facts
       facts={{
         Address: ip,
-        "Down since": down?.since && <Ago time={down.since} />,
+        "Went down": down?.since && <Ago time={down.since} />,
         Role: member && [member.role, member.store].filter(Boolean).join(", "),
         Version: info?.version,
         Architecture: info?.architecture,

@@ -116,7 +116,7 @@ export const shownEvents: ReadonlySignal<readonly ShownEvent[]> = computed(() =>
     return unit !== undefined && isHelper(unit);
   };
   const shown = events.value.filter((event) => !isOfHelper(event));
-  return describeEvents(shown, machineName);
+  return describeEvents(shown, machineName, { isSingleServer: isSingleServer.value });
 });
 
 /** The name under which a unit is shown. */

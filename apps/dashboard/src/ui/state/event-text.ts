@@ -25,17 +25,23 @@ const HEALTH = {
   unready: "is not ready for traffic",
   unhealthy: "became unhealthy",
 };
+const PLACEMENTS = new Set<ClusterEvent["type"]>([
+  "unit-scheduled",
+  "unit-unscheduled",
+  "unit-gone",
+]);
 const STOPPED = "stopped";
 const STARTING = "is starting";
 const RESTARTING = "exited and will restart";
 
 /**
  * Puts events into words. Both lists are newest first. Events that tell a user nothing, such as the loading
- * of a unit before its start, are left out.
+ * of a unit before its start, are left out. On a single server, so are placements and the machine's name.
  */
 export function describeEvents<E extends ClusterEvent>(
   events: readonly E[],
   machineName: (id: string) => string,
+  { isSingleServer = false }: { readonly isSingleServer?: boolean } = {},
 ): Described<E>[] {
   /** The latest verb of each unit on each machine, and the latest phrase of each rollout. */
   const last = new Map<string, string>();
@@ -51,12 +57,14 @@ export function describeEvents<E extends ClusterEvent>(
     const before = last.get(place) ?? STOPPED;
     if (event.type === "unit-scheduled" || event.type === "unit-gone") last.set(place, STOPPED);
     if (event.type === "unit-gone" && before === STOPPED) return undefined;
+    if (isSingleServer && PLACEMENTS.has(event.type)) return undefined;
     if (event.type !== "unit-state") return phraseOf(event, machineName);
     const verb = verbOf(event);
     // A crash is one event, although the unit passes through two more states before it runs again.
     if (before === RESTARTING && (verb === STOPPED || verb === STARTING)) return undefined;
     last.set(place, verb);
-    return verb === before ? undefined : `${verb} on ${machineName(event.machine)}`;
+    if (verb === before) return undefined;
+    return isSingleServer ? verb : `${verb} on ${machineName(event.machine)}`;
   };
   return events
     .toReversed()

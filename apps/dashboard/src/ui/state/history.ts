@@ -1,4 +1,5 @@
 import type { DeploymentInfo, History, HistorySeries, ProjectRevision } from "@flotilla/client";
+import { authorText } from "../format.js";
 
 const METRICS = ["cpu", "memory", "disk", "restarts"] as const;
 export type Metric = (typeof METRICS)[number];
@@ -92,7 +93,8 @@ function projectMarks(
     .filter(({ changed }) => !service || changed.includes(service))
     .map(({ revision, at, author, restores, changed, outcome }): Mark => {
       const rollback = restores ? ` (rollback to ${restores})` : "";
-      const text = `Revision ${revision}${of}${rollback}${author ? ` by ${author}` : ""}: ${changed.join(", ")}`;
+      const by = author ? ` by ${authorText(author)}` : "";
+      const text = `Revision ${revision}${of}${rollback}${by}: ${changed.join(", ")}`;
       const link = { project, number: revision };
       const result = outcome && { text: `${text} (${outcome})`, hasFailed: outcome === "failed" };
       return { at, label: `r${revision}`, text, revision: link, ...result };
@@ -100,7 +102,8 @@ function projectMarks(
   return [
     ...done,
     ...failed.map(({ at, action, author }) => {
-      return { at, label: "failed", text: `Failed ${action}${of} by ${author}`, hasFailed: true };
+      const text = `Failed ${action}${of} by ${authorText(author)}`;
+      return { at, label: "failed", text, hasFailed: true };
     }),
   ];
 }

@@ -218,6 +218,16 @@ it("describes a replica's life, without the states that say nothing", () => {
     "failed on n2",
     "stopped on n2",
   ]);
+
+  const alone = describeEvents(life.toReversed(), (id) => `n${id}`, { isSingleServer: true });
+  expect(alone.toReversed().map(({ phrase }) => phrase)).toEqual([
+    "is starting",
+    "started",
+    "became healthy",
+    "exited and will restart",
+    "failed",
+    "stopped",
+  ]);
 });
 
 describe("log buffer", () => {

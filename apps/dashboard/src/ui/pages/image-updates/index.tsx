@@ -22,6 +22,7 @@ import {
 } from "../../components/basics.js";
 import { NewImages, VersionChange } from "../../components/new-images.js";
 import { Table } from "../../components/table.js";
+import { authorText } from "../../format.js";
 import { hasRole, projects } from "../../state/cluster.js";
 import {
   checkProject,
@@ -122,7 +123,7 @@ function ClusterSetting(): VNode | null {
   if (data === undefined) return null;
   return (
     <>
-      Automatic updates for the cluster: {settingInWords(data.schedule)}. To change that, run{" "}
+      Default for automatic updates: {settingInWords(data.schedule)}. To change that, run{" "}
       <code>flotilla image auto-update</code>.
     </>
   );
@@ -148,7 +149,7 @@ function Checks(props: {
       textOf={({ name }) => name}
       empty={
         <>
-          There are no projects yet. <code>flotilla compose up</code> deploys one.
+          <strong>No projects yet.</strong> <code>flotilla compose up</code> deploys one.
         </>
       }
       columns={{
@@ -193,9 +194,12 @@ function CheckedImage({ image }: { readonly image: ImageCheck }): VNode {
   return (
     <div>
       <Badge {...STATUSES[status]} /> <strong>{services.join(", ")}</strong>{" "}
-      <ImageName name={reference} /> {newer && <VersionChange image={newer} />}
-      {reason && <div class="muted">{reason}</div>}
-      {status === "failed" && hint && <div class="muted">Hint: {hint}</div>}
+      <span class="muted">
+        <ImageName name={reference} />
+      </span>{" "}
+      {newer && <VersionChange image={newer} />}
+      {reason && <div class="muted small">{reason}</div>}
+      {status === "failed" && hint && <div class="muted small">Hint: {hint}</div>}
     </div>
   );
 }
@@ -222,7 +226,7 @@ function LastUpdates(): VNode | null {
               Images: ({ updates }) => <NewImages images={updates} />,
               Started: ({ at, author }) => (
                 <span>
-                  <Ago time={at} /> by {author}
+                  <Ago time={at} /> by {authorText(author)}
                 </span>
               ),
               ...(hasRole("deploy") && {

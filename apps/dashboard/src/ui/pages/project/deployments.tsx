@@ -5,7 +5,7 @@ import { cancelAction } from "../../actions/deployments.js";
 import { ActionButtons } from "../../actions/dialog.js";
 import { call, ifNotFound } from "../../api/http.js";
 import { Ago, Badge, Empty, Loaded } from "../../components/basics.js";
-import { count } from "../../format.js";
+import { authorText, count } from "../../format.js";
 import {
   deployCommand,
   explained,
@@ -105,7 +105,7 @@ function Deployment({ info }: { readonly info: DeploymentInfo }): VNode {
             <Badge {...PHASES[phase]} />
           </div>
           <p class="muted">
-            Started <Ago time={at} /> by {author}
+            Started <Ago time={at} /> by {authorText(author)}
             {changed.length > 0 && ` · ${done} of ${count(changed.length, "service")} done`}
             {revision && phase === "done" && (
               <>

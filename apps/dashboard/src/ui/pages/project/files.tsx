@@ -37,8 +37,8 @@ function Files({ project }: { readonly project: string }): VNode {
       {(files) =>
         files === null ? (
           <Empty>
-            The cluster does not have this project's files. <code>flotilla compose up</code> in its
-            directory stores them.
+            This project's files are not stored. <code>flotilla compose up</code> in its directory
+            stores them.
           </Empty>
         ) : (
           <>
@@ -80,7 +80,7 @@ export function FileChanges(props: {
     <Loaded query={query}>
       {(changes) => {
         if (changes === null) {
-          return <p class="muted">The cluster does not have the files of both revisions.</p>;
+          return <p class="muted">The files of at least one of these revisions are not stored.</p>;
         }
         if (changes.length === 0) return <p class="muted">The files are the same.</p>;
         return changes.map((change) => <ChangedFile key={change.name} {...change} />);

@@ -5,7 +5,7 @@ import { ActionButtons } from "../../actions/dialog.js";
 import { call, ifNotFound } from "../../api/http.js";
 import { Ago, Badge, ImageName, Loaded } from "../../components/basics.js";
 import { Table } from "../../components/table.js";
-import { bytes, count, dateAndTime, shortDigest } from "../../format.js";
+import { authorText, bytes, count, dateAndTime, shortDigest } from "../../format.js";
 import { deployCommand, hasRole, isFolder } from "../../state/cluster.js";
 import { useQuery } from "../../state/use-query.js";
 import { RevisionChanges } from "./changes.js";
@@ -76,7 +76,8 @@ export function ProjectRevisions(props: {
                 </>
               ),
               Time: ({ at }) => <Ago time={at} />,
-              Author: ({ author }) => author ?? <span class="muted">unknown</span>,
+              Author: ({ author }) =>
+                author ? authorText(author) : <span class="muted">unknown</span>,
               Cause: (one) => causeOf(one, project),
               Changes: (one) => <Changes project={project} revision={one} only={service} />,
               ...(all.some(({ checkpoint }) => checkpoint) && {
