@@ -38,7 +38,11 @@ export function projectActions(
     prepare: deployment(project, { action, scope: {}, ...(service && { services: [service] }) }),
   });
   const start = action("Start", "start", "Services start in dependency order. Schedules resume.");
-  const restart = action("Restart", "restart", "Replicas restart one after the other.");
+  const restart = action(
+    "Restart",
+    "restart",
+    "If a service has replicas, they restart one after the other.",
+  );
   const stop = action(
     "Stop",
     "stop",

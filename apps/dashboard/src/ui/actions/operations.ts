@@ -24,7 +24,7 @@ export function backupAction({ items }: BackupStatus): Action {
         ),
         ...saved.map(({ type, name, machineName }) =>
           type === "cluster"
-            ? "Save the cluster's state"
+            ? "Save Flotilla's settings"
             : `Save ${explained(name)} on ${machineName}`,
         ),
       ],

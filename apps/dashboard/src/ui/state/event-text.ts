@@ -45,7 +45,12 @@ export function describeEvents<E extends ClusterEvent>(
 ): Described<E>[] {
   /** The latest verb of each unit on each machine, and the latest phrase of each rollout. */
   const last = new Map<string, string>();
+  const stopping = new Set<string>();
   const describe = (event: ClusterEvent): string | undefined => {
+    if (event.type === "unit-wanted") {
+      if (event.desired === "launched") stopping.delete(event.unit);
+      else stopping.add(event.unit);
+    }
     if (event.type === "rollout") {
       const phrase = phraseOf(event, machineName)!;
       const isNew = last.get(event.unit) !== phrase;
@@ -59,7 +64,8 @@ export function describeEvents<E extends ClusterEvent>(
     if (event.type === "unit-gone" && before === STOPPED) return undefined;
     if (isSingleServer && PLACEMENTS.has(event.type)) return undefined;
     if (event.type !== "unit-state") return phraseOf(event, machineName);
-    const verb = verbOf(event);
+    // A container that ignores SIGTERM is killed, which leaves its unit failed.
+    const verb = event.active === "failed" && stopping.has(event.unit) ? STOPPED : verbOf(event);
     // A crash is one event, although the unit passes through two more states before it runs again.
     if (before === RESTARTING && (verb === STOPPED || verb === STARTING)) return undefined;
     last.set(place, verb);

@@ -230,6 +230,26 @@ it("describes a replica's life, without the states that say nothing", () => {
   ]);
 });
 
+it("does not call a stop that was asked for a failure", () => {
+  const state = (active) => ({ type: "unit-state", unit: "a", machine: "1", active, sub: "" });
+  const asked = (desired) => ({ type: "unit-wanted", unit: "a", desired });
+  const life = [
+    state("active"),
+    asked("loaded"),
+    state("failed"),
+    asked("launched"),
+    state("failed"),
+  ];
+  const described = describeEvents(life.toReversed(), String, { isSingleServer: true });
+  expect(described.toReversed().map(({ phrase }) => phrase)).toEqual([
+    "started",
+    "was asked to stop",
+    "stopped",
+    "was asked to start",
+    "failed",
+  ]);
+});
+
 describe("log buffer", () => {
   const lines = (from, length, machine = "a") =>
     Array.from({ length }, (_, i) => ({
