@@ -5,7 +5,7 @@ import { update } from "./update.js";
 const TAG = "registry.example/app:1";
 const [OLD, NEW] = ["1", "2"].map((digit) => `sha256:${digit.repeat(64)}`);
 
-async function run(options) {
+async function run(options, facts = {}) {
   const image = {
     reference: TAG,
     services: ["web"],
@@ -23,6 +23,7 @@ async function run(options) {
     services: [],
     containers: [],
     warnings: [],
+    ...facts,
   };
   const deployments = {
     checkImages: async () => [image],
@@ -50,4 +51,15 @@ it("plans and submits --no-checkpoint, and then offers a rollback without data",
   expect(plan).toHaveBeenCalledWith("shop", request);
   expect(submit).toHaveBeenCalledWith("shop", expect.any(String), { request }, expect.anything());
   expect(printed.at(-1)).toMatch(/To undo it: flotilla compose -p shop rollback 3$/);
+});
+
+it("offers its own checkpoint, and with a date the one from before an earlier failure", async () => {
+  const lastWorked = { revision: 1, checkpointAt: Date.UTC(2030, 0, 1) };
+  const facts = { at: Date.UTC(2030, 0, 2), checkpointOf: 3, lastWorked };
+  const { printed } = await run({ checkpoint: true }, facts);
+  const text = printed.join("\n");
+  expect(text).toContain("To undo it: flotilla compose -p shop rollback --data 3");
+  expect(text).toContain(
+    "since Tue 2030-01-01 00:00:00 UTC: flotilla compose -p shop rollback --data 1",
+  );
 });

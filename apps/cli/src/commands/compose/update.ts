@@ -6,6 +6,7 @@ import {
   type UpdateRequest,
 } from "@flotilla/client";
 import { familiarReference, formatReference, parseReference } from "@flotilla/image/reference";
+import { ownUndoOf, undoOf } from "@flotilla/internal/compose";
 import { CliError } from "../../errors.js";
 import { credentialsFor } from "../../images/credentials.js";
 import { printable } from "../../output/printable.js";
@@ -13,7 +14,7 @@ import { TransferProgress } from "../../output/transfer-progress.js";
 import { checkpointText, dataRows, pauseWarning } from "../../projects/checkpoints.js";
 import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { deploy } from "../../projects/deployment/submit.js";
-import { undoCommand } from "../../projects/deployment/undo-command.js";
+import { earlierUndoText, undoCommand } from "../../projects/deployment/undo-command.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 
 /** Options of `flotilla compose update`. */
@@ -143,9 +144,13 @@ function restartsText({ services, updates = [] }: DeploymentPlan): string {
 }
 
 function doneText(deployment: DeploymentInfo): string {
-  const done = `Project ${deployment.project} is updated.\n`;
-  const undo = undoCommand(deployment);
-  return undo === undefined ? done : `${done}To undo it: ${undo}\n`;
+  const { project } = deployment;
+  const lines = [`Project ${project} is updated.`];
+  const own = ownUndoOf(deployment);
+  if (own) lines.push(`To undo it: ${undoCommand(project, own)}`);
+  const undo = undoOf(deployment);
+  if (undo?.includesEarlier) lines.push(earlierUndoText(project, undo));
+  return `${lines.join("\n")}\n`;
 }
 
 function shortDigest(digest: string): string {

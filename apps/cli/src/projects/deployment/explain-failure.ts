@@ -1,10 +1,11 @@
 import { type DeploymentFailure, type DeploymentInfo, withComposeNames } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
+import { ownUndoOf, undoOf } from "@flotilla/internal/compose";
 import type { Context } from "../../command-context.js";
 import { CliError, errorText } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { lastLines } from "./last-lines.js";
-import { undoCommand } from "./undo-command.js";
+import { earlierUndoText, undoCommand } from "./undo-command.js";
 import { versionLines } from "./version-lines.js";
 
 /** The exit code of timeout(1). */
@@ -52,7 +53,7 @@ function withEditedPaths(
 
 /** Prints the skipped services, the versions that run now, and the way back to a checkpoint. */
 function printOutcome({ warn }: Context, deployment: DeploymentInfo): void {
-  const { action, services, data, checkpointOf, lastWorked } = deployment;
+  const { project, action, services, data, checkpointOf } = deployment;
   const skipped = services
     .filter((progress) => progress.state === "skipped" && progress.action !== "none")
     .filter((progress) => progress.action !== "remove" || action !== "up")
@@ -64,12 +65,13 @@ function printOutcome({ warn }: Context, deployment: DeploymentInfo): void {
 
   for (const line of versionLines(deployment)) warn(line);
 
-  const command = undoCommand(deployment);
-  if (lastWorked && data !== "failed") {
-    warn(`To return to the last revision that worked: ${command}`);
-  } else if (data === "done" && checkpointOf) {
+  const own = ownUndoOf(deployment);
+  if (own && data === "done" && checkpointOf) {
+    const command = undoCommand(project, own);
     warn(`To return to the services and the data from before this ${action}: ${command}`);
   }
+  const undo = undoOf(deployment);
+  if (undo?.includesEarlier) warn(earlierUndoText(project, undo));
 }
 
 /** Turns a failure into an error that includes the last journal lines of the failed unit. */

@@ -78,17 +78,19 @@ export function updateAllAction(checks: ReadonlyMap<string, readonly ImageCheck[
 
 /** As the rollback that `flotilla compose update` prints. Undefined if the update has changed nothing. */
 export function undoAction(update: DeploymentInfo): Action | undefined {
-  const { project, lastWorked, at } = update;
+  const { project } = update;
   const undo = update.data === "failed" ? undefined : undoOf(update);
   if (undo === undefined) return undefined;
 
-  const { revision, data } = undo;
+  const { revision, dataAt, includesEarlier } = undo;
+  const data = dataAt !== undefined;
   const request: RollbackRequest = { action: "rollback", revision, ...(data && { data }) };
-  const target = lastWorked ? "the last images that worked" : "its previous images";
-  const since = lastWorked ? "they last ran" : dateAndTime(at);
+  const target = includesEarlier
+    ? "its images from before an earlier failure"
+    : "its previous images";
   const explanation = data
     ? `The project returns to ${target} and their data, and all of its containers stop meanwhile. ` +
-      `Writes to that data since ${since} are discarded. The replaced data is kept as a checkpoint.`
+      `Writes to that data since ${dateAndTime(dataAt)} are discarded. The replaced data is kept as a checkpoint.`
     : `The project returns to ${target}. They have no checkpoint, so no data is rolled back.`;
   return {
     verb: "Undo",

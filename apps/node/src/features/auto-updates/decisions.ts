@@ -2,6 +2,7 @@ import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
 import { nextDate, parseCalendar } from "@flotilla/units";
 import type { Attempt, ImageRecord } from "./records.js";
 import type { Recourse } from "./recourse.js";
+import { successfulServices } from "./run.js";
 
 /** An update is for the chosen hour, so a time that was missed is made up for only this long. */
 const GRACE_MS = 3_600_000;
@@ -52,7 +53,9 @@ export function judge(
   const kept = (why: string): Verdict => ({ type: "kept", cause, why });
   if (undo !== undefined)
     return kept(`its rollback failed: ${undo.failure?.message ?? undo.phase}`);
-  if (update.services.some(({ wasHealthy }) => wasHealthy)) {
+  const successful = successfulServices(update);
+  const failed = update.services.filter(({ service }) => !successful.includes(service));
+  if (failed.some(({ wasHealthy }) => wasHealthy)) {
     return kept("it was not rolled back, because it may have taken writes");
   }
   if (deployments.at(-1) !== update || code === "superseded") {

@@ -9,6 +9,7 @@ import type { ClusterView } from "../../state/view/cluster-view.js";
 import { updateStopOf } from "../deployments/index.js";
 import { revisionBefore, type Verdict } from "./decisions.js";
 import { type Attempt, type ImageRecord, imagesOf } from "./records.js";
+import { successfulImages } from "./run.js";
 import type { Watch } from "./watches.js";
 
 type Notice = NonNullable<ImageRecord["notice"]>;
@@ -80,9 +81,15 @@ export function availableNotice(
 }
 
 /** Says why a project whose failed version is still deployed gets no automatic update. */
-export function pauseReason(project: string, { revision, hasCheckpoint }: LastWorked): string {
-  const rollback = `flotilla compose -p ${project} rollback ${hasCheckpoint ? "--data " : ""}${revision}`;
-  return `the images of a failed deployment are still in place, until an up or update succeeds, or you run ${rollback}`;
+export function pauseReason(project: string, { revision, checkpointAt }: LastWorked): string {
+  const compose = `flotilla compose -p ${project}`;
+  const forward = `the images of a failed deployment are still in place; run ${compose} update`;
+  if (checkpointAt === undefined)
+    return `${forward}, or go back with ${compose} rollback ${revision}`;
+
+  const time = new Date(checkpointAt).toISOString().slice(0, 16).replace("T", " ");
+  const loss = `which discards the data written since ${time} UTC`;
+  return `${forward}, or go back with ${compose} rollback --data ${revision}, ${loss}`;
 }
 
 /** Returns the ways to update a project without the data that its checkpoint cannot take. */
@@ -125,7 +132,10 @@ export function failedNotice(
           `the previous version${hasData ? " and its data were" : " was"} restored`,
           `nothing needs doing; ${logs}${replaced}`,
         ];
-  const images = imagesOf(attempt).map((image) => `${image.reference} (${short(image.digest)})`);
+  const stayed = update && verdict.type === "restored" && !hasData ? successfulImages(update) : [];
+  const images = imagesOf(attempt)
+    .filter(({ reference }) => !stayed.some((image) => image.reference === reference))
+    .map((image) => `${image.reference} (${short(image.digest)})`);
   const what = `the update to ${images.join(", ")} failed, and ${result}: ${verdict.cause}`;
   return {
     code: "auto-update-failed",

@@ -1,9 +1,11 @@
-import type { ContainerStatus } from "@flotilla/client";
+import type { ContainerStatus, DeploymentInfo } from "@flotilla/client";
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import { staysFinished } from "../../state/runs/run.js";
 import { withContainers } from "../../state/units/pods.js";
 import type { DataRef } from "../data/index.js";
 import { groupWithPod, isJob, type ProjectData, type ProjectUnit } from "../deployments/index.js";
+import type { Attempt } from "./records.js";
+import { successfulServices } from "./run.js";
 
 /** What the cluster may undo without asking, if an update fails before a new container is healthy. */
 export type Recourse =
@@ -77,8 +79,39 @@ export function recourseOf(
   return { type: "data", stopFirst: [...new Set(stopFirst)] };
 }
 
+/**
+ * Decides how an update that has begun can be undone now. A rollback of the code restores only the
+ * services that have not succeeded, and one with data restores all.
+ */
+export function presentRecourse(
+  { recourse, updated = [], at = 0 }: Attempt,
+  update: DeploymentInfo | undefined,
+  data: ProjectData,
+): Recourse {
+  const services = update?.services ?? [];
+  const successful = update ? successfulServices(update) : [];
+  const servicesIn = (unit: string): string[] =>
+    data.units.filter((one) => groupWithPod(one, data.units) === unit).map((one) => one.service);
+  const hasSucceeded = (unit: string): boolean => {
+    const members = servicesIn(unit);
+    return members.length > 0 && members.every((service) => successful.includes(service));
+  };
+
+  const failed = updated.filter(({ unit }) => !hasSucceeded(unit));
+  const isPartial = failed.length > 0 && failed.length < updated.length;
+  if (isPartial && recourseOf(failed, data, at).type === "code") return { type: "code" };
+
+  const started = services.filter(({ state }) => state !== "skipped").map(({ service }) => service);
+  const whole = weaker(recourse, recourseOf(updated, data, at, started));
+  const writers = whole.type === "data" ? whole.stopFirst.flatMap(servicesIn) : [];
+  const served = services.find(
+    ({ service, wasHealthy }) => wasHealthy && writers.includes(service),
+  );
+  return served ? none(`${served.service} may have taken writes`) : whole;
+}
+
 /** Returns the recourse that holds both for the start of an update and for the present. */
-export function weaker(before: Recourse | undefined, now: Recourse): Recourse {
+function weaker(before: Recourse | undefined, now: Recourse): Recourse {
   if (before === undefined) return none("an earlier release began the update");
   if (before.type === "none") return before;
   if (now.type === "none" || now.type === before.type) return now;

@@ -21,8 +21,10 @@ async function startPhotos(more) {
   publish(1);
   for (const name of NAMES) await world.pushImage(tagOf(name), imageOf(name, 1));
   const services = NAMES.map((name) => {
-    const one = app(name, "hourly", more[name]);
-    return { ...one, content: one.content.replace(TAG, tagOf(name)) };
+    const one = app(name, "hourly", { lines: more[name]?.lines ?? "HealthCmd=true" });
+    const network = `Network=${more[name]?.network ?? "shop_default"}`;
+    const content = one.content.replace(TAG, tagOf(name)).replace("Network=shop_default", network);
+    return { ...one, content };
   });
   await world.up(services);
   world.write("one");
@@ -39,7 +41,10 @@ async function startPhotos(more) {
     publish,
     updates,
     versions: () => NAMES.map((name) => digestIn(name).at(-1)).join(" "),
-    undo: () => world.deploy({ action: "rollback", ...undoOf(updates().at(-1)) }),
+    undo() {
+      const { revision, dataAt } = undoOf(updates().at(-1));
+      return world.deploy({ action: "rollback", revision, data: dataAt !== undefined });
+    },
     /** Runs an update in which web migrates the data and crashes. */
     async failWith(version) {
       world.brokenImages.push(imageOf("web", version));
@@ -90,6 +95,45 @@ describe("one scheduled run", () => {
   });
 });
 
+describe("a run in which one image works and another fails", () => {
+  const ISOLATED = { network: "none" };
+  const ISOLATED_DATA = { network: "none", lines: DATA };
+
+  it.each([
+    ["restores the failed one if there is no data", ISOLATED, ISOLATED, "1 2 1 1", "migrated"],
+    [
+      "restores the failed one if the other has the data",
+      ISOLATED,
+      ISOLATED_DATA,
+      "1 2 1 1",
+      "migrated",
+    ],
+    ["restores both and the data of the failed one", ISOLATED_DATA, ISOLATED, "1 1 1 1", "one"],
+    [
+      "keeps both if the other may have written",
+      ISOLATED_DATA,
+      ISOLATED_DATA,
+      "2 2 1 1",
+      "migrated",
+    ],
+  ])("%s", async (_name, web, cache, versions, data) => {
+    const world = await startPhotos({ web, cache });
+    world.publish(2, ["web", "cache"]);
+    await world.failWith(2);
+    expect(world.updates()[0].services).toContainEqual(
+      expect.objectContaining({ service: "cache", wasHealthy: true }),
+    );
+    expect([world.versions(), world.data()[1]]).toEqual([versions, data]);
+    const cacheTag = world.view.records.projectTag.get(`shop/${tagOf("cache")}`).value;
+    expect(cacheTag.digest).toBe(imageOf("cache", versions.split(" ")[1]));
+
+    // Only a failed version that stays deployed pauses the updates.
+    world.publish(2, ["db"]);
+    await world.nextHour();
+    expect(world.versions().split(" ")[2]).toBe(versions.startsWith("1") ? "2" : "1");
+  });
+});
+
 describe("after a run has failed", () => {
   async function startFailed() {
     const world = await startPhotos({ web: { lines: DATA }, db: { lines: DATA } });
@@ -106,7 +150,12 @@ describe("after a run has failed", () => {
     expect(world.versions()).toBe("2 1 1 2");
     expect(world.findings().toSorted((a, b) => a.code.localeCompare(b.code))).toMatchObject([
       { code: "auto-update-failed", what: expect.stringMatching(/photos:web .*photos:worker/) },
-      { code: "image-update-available", what: expect.stringContaining("rollback --data") },
+      {
+        code: "image-update-available",
+        what: expect.stringMatching(
+          /shop update.*rollback --data 1, which discards .* since 2\d{3}-/,
+        ),
+      },
     ]);
 
     await world.undo();

@@ -1,5 +1,5 @@
 /** Combines the tags of one scheduled run, and records what became of each. */
-import type { DeploymentInfo } from "@flotilla/client";
+import type { DeploymentInfo, ImageUpdate, ServiceProgress } from "@flotilla/client";
 import type { TagCheck } from "./check-tag.js";
 import { type AutoUpdateRecord, type ImageRecord, type NewImage, withTried } from "./records.js";
 
@@ -51,6 +51,22 @@ export function blamedImages(
     .map(({ reference }) => reference);
   const blamed = images.filter(({ reference }) => references?.includes(reference));
   return blamed.length > 0 ? blamed : images;
+}
+
+/** Returns the images that a failed update has fully deployed, if another image has failed. */
+export function successfulImages({ services, updates = [] }: DeploymentInfo): ImageUpdate[] {
+  const progressOf = (name: string): ServiceProgress | undefined =>
+    services.find(({ service }) => service === name);
+  const hasFailed = (name: string): boolean => progressOf(name)?.failure !== undefined;
+  const isDone = (name: string): boolean => progressOf(name)?.state === "done";
+
+  if (!updates.some((image) => image.services.some(hasFailed))) return [];
+  return updates.filter((image) => image.services.every(isDone));
+}
+
+/** Returns the services of the {@link successfulImages}. */
+export function successfulServices(update: DeploymentInfo): string[] {
+  return successfulImages(update).flatMap((image) => image.services);
 }
 
 /** Records that an image was deployed. `blamed` has the images with which its update has failed, if any. */

@@ -29,8 +29,14 @@ import { checkTag, type TagCheck } from "./check-tag.js";
 import { isDue, judge, revisionBefore, type Verdict } from "./decisions.js";
 import { blockedNotice, failedNotice, leaveOutHint, pauseReason } from "./findings.js";
 import { type Attempt, type AutoUpdateRecord, imagesOf, type NewImage } from "./records.js";
-import { type Recourse, recourseOf, weaker } from "./recourse.js";
-import { afterDeployment, blamedImages, planRun, type ReadyTag } from "./run.js";
+import { presentRecourse, recourseOf } from "./recourse.js";
+import {
+  afterDeployment,
+  blamedImages,
+  planRun,
+  type ReadyTag,
+  successfulServices,
+} from "./run.js";
 import { clusterSetting } from "./settings.js";
 import { type Watch, watchesOf } from "./watches.js";
 
@@ -182,11 +188,11 @@ export class Updater {
   }
 
   async #follow(record: AutoUpdateRecord, attempt: Attempt): Promise<void> {
-    const { view, deployer, deploymentsOf } = this.#options;
+    const { view, deployer, deploymentsOf, dataOf } = this.#options;
     const deployments = deploymentsOf(this.#project);
     const { id } = attempt;
     const update = deployments.find((one) => one.id === id);
-    const recourse = this.#recourse(attempt, update);
+    const recourse = presentRecourse(attempt, update, dataOf(this.#project));
     const verdict = judge(attempt, deployments, recourse);
     if (verdict.type === "wait") return;
     if (verdict.type !== "restore") return this.#finish(record, attempt, verdict);
@@ -195,6 +201,7 @@ export class Updater {
       action: "rollback",
       revision,
       data: verdict.data,
+      keeps: update && !verdict.data ? successfulServices(update) : [],
       isUnattended: true,
     } as const;
     try {
@@ -262,16 +269,6 @@ export class Updater {
     const offers = plan?.checkpoint?.offers ?? [];
     const names = offers.filter((offer) => offer.isRequired).map((offer) => offer.name);
     return names.length === 0 ? undefined : leaveOutHint(this.#project, names);
-  }
-
-  #recourse(
-    { recourse, updated = [], at = 0 }: Attempt,
-    update: DeploymentInfo | undefined,
-  ): Recourse {
-    const started = (update?.services ?? [])
-      .filter(({ state }) => state !== "skipped")
-      .map(({ service }) => service);
-    return weaker(recourse, recourseOf(updated, this.#options.dataOf(this.#project), at, started));
   }
 
   #caller({ isConfined }: Pick<Watch, "isConfined">): Caller {

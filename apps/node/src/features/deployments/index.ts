@@ -53,7 +53,7 @@ export { isJob } from "./plan/is-job.js";
 export type { ProjectUnit } from "./plan/project-reader.js";
 export { groupWithPod } from "./plan/project-state.js";
 export { updateStopOf } from "./plan/update-stop.js";
-export { historyOf, lastWorkedOf } from "./update/failed-images.js";
+export { historyOf, lastWorkedOf } from "./rollback/failed-images.js";
 export { groupsOf, isOfFolder, type Member, membersOf } from "./update/members.js";
 export { servicesToUpdate } from "./update/services.js";
 export { type TagUsers, tagUsersOf } from "./update/tag-users.js";

@@ -129,7 +129,9 @@ const DeploymentSchema = fields({
   /** The images that it replaces, if it is an update. Its action is `up`, which every release can run. */
   updates: v.exactOptional(UpdatesSchema),
   /** Where its undoing returns to, if it is an update that replaces a failed version. */
-  lastWorked: v.exactOptional(fields({ revision: v.number(), hasCheckpoint: v.boolean() })),
+  lastWorked: v.exactOptional(
+    fields({ revision: v.number(), checkpointAt: v.exactOptional(v.number()) }),
+  ),
   /** The request of an `up`. Absent until it is submitted, and in the records of earlier releases. */
   intent: v.exactOptional(IntentSchema),
   /** The services that its client was working on before the submission, if it has named them. */

@@ -39,8 +39,8 @@ it("keeps the image and the source of an unreadable revision, until it is too ol
 });
 
 it("expires no checkpoint that may be the last good one", () => {
-  const worked = { revision: 2, cause: "up", groups: [] };
-  const failed = { revision: 5, cause: "up", groups: [], outcome: "failed" };
+  const worked = { revision: 2, cause: "up", groups: [], services: [] };
+  const failed = { revision: 5, cause: "up", groups: [], services: [], outcome: "failed" };
   const checkpoints = [1, 2, 3, 4].map((revision) => ({ revision }));
   expect(expiredCheckpoints(checkpoints, [worked, failed], 1)).toEqual([{ revision: 1 }]);
 });

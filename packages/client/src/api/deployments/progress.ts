@@ -113,11 +113,14 @@ export interface ServiceRefusal {
   readonly hint: string;
 }
 
-/** The last revision that worked before a failed deployment of new images. */
+/**
+ * The revision to return to from a failed deployment of new images. It is usually the last that worked.
+ * If that has no checkpoint, it is the next one that has, because the data may be migrated by now.
+ */
 export interface LastWorked {
   readonly revision: number;
-  /** A rollback to it can restore its data. */
-  readonly hasCheckpoint: boolean;
+  /** The time of its checkpoint, if it has one, in milliseconds since the epoch. */
+  readonly checkpointAt?: number;
 }
 
 /** A deployment. The cluster keeps the last five of each project. */
@@ -152,7 +155,7 @@ export interface DeploymentInfo {
   readonly data?: "applying" | "done" | "failed";
   /** The revision whose checkpoint it takes. A rollback to that one with `data` undoes the deployment. */
   readonly checkpointOf?: number;
-  /** Present if an update replaces a failed version. To undo it, return to this revision, not to that version. */
+  /** Present if an update replaces a failed version. It is the way back from both. */
   readonly lastWorked?: LastWorked;
   /** Text for people: the operation or the jobs that it waits for before it changes anything. */
   readonly waitingFor?: string;

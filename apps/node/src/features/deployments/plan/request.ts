@@ -46,6 +46,8 @@ export interface UnattendedUp extends UpRequest {
 export interface UnattendedRollback extends RollbackRequest {
   /** It deploys only the services of the automatic update that has just failed. */
   readonly isUnattended?: boolean;
+  /** The services of that update which keep their new images. Not for a rollback with data. */
+  readonly keeps?: readonly string[];
 }
 
 /** A request that a handler plans. */

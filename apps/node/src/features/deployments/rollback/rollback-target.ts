@@ -45,6 +45,8 @@ export interface RollbackScope extends Partial<Omit<Selector, "units">> {
   readonly data?: boolean;
   /** It undoes an automatic update, and so deploys only the `attempted` services. */
   readonly isUnattended?: boolean;
+  /** The services whose tags stay at the images of that update. */
+  readonly keeps?: readonly string[];
 }
 
 type Project = Pick<ProjectState, "project" | "units">;
@@ -61,7 +63,9 @@ export function rollbackTarget(
   const deployed = deployedGroups(project, options);
   const groups = withPresentInstances(revision.groups, deployed);
   const spec = specOf(project, revision, options);
-  const images = tagsIn(groups.map(({ content }) => content));
+  const kept = exceptInSharedPods(scope.keeps ?? [], spec).map(({ service }) => service);
+  const restored = groups.filter(({ service }) => !kept.includes(service));
+  const images = tagsIn(restored.map(({ content }) => content));
 
   // An unselected service is not started. It is skipped too, unless its pod has a selected one.
   const inactive = leftAlone(state, revision, scope, options);

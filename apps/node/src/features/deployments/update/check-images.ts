@@ -6,8 +6,8 @@ import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import type { ImageTags } from "../../images/index.js";
 import type { Projects } from "../../projects/index.js";
+import { hasFailedWith, historyOf } from "../rollback/failed-images.js";
 import { requireDeployed, type UpdateOptions } from "./deployed.js";
-import { hasFailedWith, historyOf } from "./failed-images.js";
 import { type Member, membersOf } from "./members.js";
 import {
   builtExclusion,

@@ -100,7 +100,7 @@ async function readTarget(
 /** Returns the services of the failed `up`s that a rollback follows. */
 function attemptedServices(
   project: string,
-  { isUnattended }: UnattendedRollback,
+  { isUnattended, keeps = [] }: UnattendedRollback,
   deployments: DeploymentLog,
 ): string[] {
   const failures = [...deployments.openFailures(project)].filter(
@@ -112,5 +112,7 @@ function attemptedServices(
   const lastUp = deployments.list(project).findLast(({ record }) => record.action === "up")?.record;
   const ofLastUp = lastUp?.phase === "done" ? [] : servicesOfTasks(lastUp?.tasks ?? []);
   // An automatic update undoes only itself.
-  return isUnattended ? ofLastUp : [...ofLastUp, ...failed];
+  return isUnattended
+    ? ofLastUp.filter((service) => !keeps.includes(service))
+    : [...ofLastUp, ...failed];
 }

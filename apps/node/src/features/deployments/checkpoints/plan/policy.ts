@@ -5,6 +5,7 @@ import { hasFailed, hasWorked, type StoredRevision } from "../../../projects/ind
 import { isJob } from "../../plan/is-job.js";
 import type { ProjectState } from "../../plan/project-state.js";
 import type { Wanted } from "../../plan/wanted.js";
+import { lastWorkedOf } from "../../rollback/failed-images.js";
 
 const KEPT_BY_DEFAULT = 3;
 
@@ -36,8 +37,8 @@ export function bringsNewImage(
 
 /**
  * Returns the checkpoints to delete once the newest of `revisions` has got one, so that `keep` remain. That
- * of the last revision that worked always stays, and so do those of later revisions that are unreadable,
- * which `revisions` lacks. Both lists have the oldest first.
+ * of the last revision that worked always stays. So do the one that Undo restores, and those of later
+ * revisions that are unreadable, which `revisions` lacks. Both lists have the oldest first.
  */
 export function expiredCheckpoints(
   existing: readonly Checkpoint[],
@@ -49,8 +50,10 @@ export function expiredCheckpoints(
   const lastGood =
     readable.findLast(({ revision }) => hasWorked(revision, revisions)) ??
     readable.findLast(({ revision }) => !hasFailed(revision, revisions));
+  const wayBack = lastWorkedOf({ revisions, checkpoints: existing });
   const mayBeLastGood = (checkpoint: Checkpoint): boolean =>
     checkpoint === lastGood ||
+    checkpoint.revision === wayBack?.revision ||
     (!readable.includes(checkpoint) && checkpoint.revision > (lastGood?.revision ?? 0));
 
   const surplus = Math.max(0, all.length - keep);

@@ -1,13 +1,13 @@
 /** Finds the images with which deployments have failed, and the revision to return to from them. */
 import type { LastWorked, RevisionService } from "@flotilla/client";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
-import { checkpointsOf } from "../../data/index.js";
+import { type Checkpoint, checkpointsOf } from "../../data/index.js";
 import { hasWorked, type Projects, type StoredRevision } from "../../projects/index.js";
 
-/** A project's revisions, oldest first, and the numbers of those that have a checkpoint. */
+/** A project's revisions, oldest first, and its checkpoints. */
 export interface History {
   readonly revisions: readonly StoredRevision[];
-  readonly checkpoints: readonly number[];
+  readonly checkpoints: readonly Pick<Checkpoint, "revision" | "at">[];
 }
 
 /** Reads a project's history. */
@@ -17,7 +17,7 @@ export async function historyOf(
 ): Promise<History> {
   return {
     revisions: await revisions.known(project),
-    checkpoints: checkpointsOf(view, project).map(({ revision }) => revision),
+    checkpoints: checkpointsOf(view, project),
   };
 }
 
@@ -30,8 +30,8 @@ export function hasFailedWith(digest: string, history: History): boolean {
 }
 
 /**
- * Returns the last revision that worked, if the project still has an image from a deployment that has
- * failed since. Returns undefined otherwise: the newest revision is then the one to return to.
+ * Returns the revision to return to, if the project still has an image from a deployment that has failed
+ * since the last one that worked. Returns undefined otherwise.
  */
 export function lastWorkedOf(history: History): LastWorked | undefined {
   const { revisions, checkpoints } = history;
@@ -48,8 +48,15 @@ export function lastWorkedOf(history: History): LastWorked | undefined {
 
   // That deployment may have been an attempt to repair an earlier one.
   const earlier = lastWorkedOf({ checkpoints, revisions: revisions.slice(0, failed) });
-  const { revision } = before;
-  return earlier ?? { revision, hasCheckpoint: checkpoints.includes(revision) };
+  const { revision } = earlier ?? before;
+
+  // Old code must not start on migrated data, so the next checkpoint is better than none.
+  const checkpoint = revisions
+    .slice(0, -1)
+    .filter((candidate) => candidate.revision >= revision)
+    .flatMap((candidate) => checkpoints.find((one) => one.revision === candidate.revision) ?? [])
+    .at(0);
+  return checkpoint ? { revision: checkpoint.revision, checkpointAt: checkpoint.at } : { revision };
 }
 
 /** Returns the new images of a failed or cancelled `up` that are to blame for it, or may be. */
@@ -67,5 +74,5 @@ function failedImagesOf(
   if (neverWorked.length > 0) return neverWorked;
   // A version can work briefly and then crash. But without a checkpoint, a service that has failed is
   // usually reverted, and the images that remain are those that work.
-  return checkpoints.includes(before.revision) ? replaced : [];
+  return checkpoints.some(({ revision }) => revision === before.revision) ? replaced : [];
 }
