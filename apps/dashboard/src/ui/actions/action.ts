@@ -5,6 +5,7 @@ import type {
   PlanRequest,
   Role,
 } from "@flotilla/client";
+import type { Once } from "./once.js";
 
 /** Something that a user can do to the cluster, after confirming its plan. */
 export interface Action {
@@ -21,8 +22,11 @@ export interface Action {
   readonly amount?: { readonly label: string; readonly initial: number; readonly max: number };
   /** The heading of its choices. */
   readonly legend?: string;
-  /** Works out the change without making it. `declined` has the keys of the choices that are unchecked. */
-  prepare(amount: number, declined: readonly string[]): Promise<Change>;
+  /**
+   * Works out the change without making it. `declined` has the keys of the choices that are unchecked.
+   * `once` keeps one result for as long as the dialog is open.
+   */
+  prepare(amount: number, declined: readonly string[], once: Once): Promise<Change>;
   /** Returns the way back from a deployment that has failed, unless that has changed nothing. */
   undo?(failed: DeploymentInfo): Action | undefined;
 }

@@ -11,6 +11,7 @@ import { Choices, useChoices } from "./dialog-choices.js";
 import { Failure } from "./dialog-failure.js";
 import { type Prepared, Preview } from "./dialog-preview.js";
 import { LiveSteps } from "./dialog-steps.js";
+import { createOnce, type Once } from "./once.js";
 
 const pending = signal<Action | undefined>(undefined);
 
@@ -62,6 +63,7 @@ function Confirmation(props: { readonly action: Action; readonly close: () => vo
   const { action, close } = props;
   const [amountText, setAmountText] = useState(String(action.amount?.initial ?? 0));
   const [declined, setDeclined] = useState<readonly string[]>([]);
+  const [once] = useState(createOnce);
   const [isBusy, setBusy] = useState(false);
   const [progress, setProgress] = useState<Progress | undefined>(undefined);
   const [error, setError] = useState<Error | undefined>(undefined);
@@ -71,8 +73,8 @@ function Confirmation(props: { readonly action: Action; readonly close: () => vo
   const undo = deployment && failure && action.undo?.(deployment);
   const query = useQuery(
     async (signal, previous: Prepared | undefined) =>
-      // Planning asks registries and measures data, and is moot once the change has begun.
-      previous && (isBusy || undo) ? previous : prepare(action, amountText, declined, signal),
+      // Planning measures data, and is moot once the change has begun.
+      previous && (isBusy || undo) ? previous : prepare(action, amountText, declined, once, signal),
     { key: JSON.stringify([amountText, declined]), intervalMs: 60_000, onChange: false },
   );
   const { change } = query.data ?? {};
@@ -174,13 +176,14 @@ async function prepare(
   action: Action,
   amountText: string,
   declined: readonly string[],
+  once: Once,
   signal: AbortSignal,
 ): Promise<Prepared> {
   const max = action.amount?.max ?? 0;
   if (!/^\d+$/.test(amountText) || Number(amountText) > max) {
     throw new Error(`Enter a whole number from 0 to ${max}.`);
   }
-  const change = await action.prepare(Number(amountText), declined);
+  const change = await action.prepare(Number(amountText), declined, once);
   const body = change.plan;
   return { change, result: body && (await call("POST /flotilla/v1/plan", { body, signal })) };
 }

@@ -21,8 +21,11 @@ export function updateAction(project: string): Action {
     explanation: EXPLANATION,
     legend: LEGEND,
     undo: undoAction,
-    prepare: async (_amount, leaveOut) =>
-      planUpdate(project, await checkProject(project), leaveOut),
+    async prepare(_amount, leaveOut, once) {
+      // The images must not change while the user confirms them.
+      const images = await once(() => checkProject(project).then(requireChecked));
+      return planUpdate(project, images, leaveOut);
+    },
   };
 }
 
@@ -103,18 +106,24 @@ export function undoAction(update: DeploymentInfo): Action | undefined {
   };
 }
 
-async function planUpdate(
-  project: string,
-  images: readonly ImageCheck[],
-  leaveOut: readonly string[],
-): Promise<Change> {
+/** Returns the checks, and throws if one has failed. */
+function requireChecked(images: readonly ImageCheck[]): readonly ImageCheck[] {
   const failed = images.find(({ status }) => status === "failed");
   if (failed !== undefined) {
     const message = `Cannot update ${failed.services.join(", ")}: ${failed.reason}`;
     throw new ApiError(0, message, failed.hint);
   }
+  return images;
+}
 
-  const newer = images.flatMap(({ reference, latest }) => (latest ? [[reference, latest]] : []));
+async function planUpdate(
+  project: string,
+  images: readonly ImageCheck[],
+  leaveOut: readonly string[],
+): Promise<Change> {
+  const newer = requireChecked(images).flatMap(({ reference, latest }) =>
+    latest ? [[reference, latest]] : [],
+  );
   if (newer.length === 0) {
     return { steps: images.map(keptStep), isEmpty: true, apply: async () => undefined };
   }
