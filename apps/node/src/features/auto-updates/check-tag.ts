@@ -2,7 +2,7 @@
 import { messageOf } from "@flotilla/internal";
 import type { Caller } from "../../api/auth/caller.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import type { Images, ImageTags } from "../images/index.js";
+import { type Images, type ImageTags, isAbsent } from "../images/index.js";
 import type { ProjectSpec, StoredRevision } from "../projects/index.js";
 import { availableNotice, blockedNotice } from "./findings.js";
 import { unselectedUsersOf } from "./folders.js";
@@ -55,7 +55,9 @@ export async function checkTag(
     signal.throwIfAborted();
     const blocked = blockedNotice(watch, `cannot check the tag: ${messageOf(error)}`);
     const image = { ...known, notice: isFailure ? notice : blocked };
-    return { type: "blocked", watch, image, holdsRun: !watch.notify && reason === undefined };
+    // A tag that the registry has deleted may never return, so the others would wait indefinitely.
+    const holdsRun = !watch.notify && reason === undefined && !isAbsent(error);
+    return { type: "blocked", watch, image, holdsRun };
   }
   if (newest === undefined) return { type: "settled", watch, image: known };
 

@@ -1,7 +1,10 @@
+import { splitPins, withPins } from "@flotilla/client";
 import { undoOf } from "@flotilla/internal/compose";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { app, startWatching, TAG } from "../../../test/support/auto-update-world.js";
 import { digestOf } from "../../../test/support/image-state.js";
+import { JobError } from "../../job-error.js";
+import { CONFINED_PIN } from "../../state/capabilities/confined.js";
 import { checkpointsOf } from "../data/index.js";
 import { describeDeployment } from "../deployments/api/progress.js";
 import { checkImages } from "../deployments/update/check-images.js";
@@ -76,11 +79,44 @@ describe("one scheduled run", () => {
     world.registry.tags[tagOf("db")] = new Error("no route");
     await world.nextHour();
     expect(world.versions()).toBe("1 1 1 1");
-    expect(world.findings()).toMatchObject([{ code: "auto-update-blocked" }]);
+    expect(world.findings()).toMatchObject([
+      { code: "auto-update-blocked", what: expect.stringMatching(/photos:web.* waits for it$/) },
+    ]);
 
     world.publish(2);
     await world.nextHour();
     expect([world.versions(), world.findings()]).toEqual(["2 2 2 2", []]);
+  });
+
+  it.each(["not-found", "unauthorized"])("does not wait for a tag that is %s", async (code) => {
+    const world = await startPhotos({});
+    world.publish(2);
+    world.registry.tags[tagOf("db")] = new JobError(code, "no such tag");
+    await world.nextHour();
+    expect(world.versions()).toBe("2 2 1 2");
+    expect(world.findings()).toMatchObject([{ code: "auto-update-blocked" }]);
+  });
+
+  it("updates a limited caller's service separately, with that caller's access", async () => {
+    const world = await startPhotos({});
+    for (const name of ["shop-web@.service", "shop-web@1.service"]) {
+      const { value } = world.view.units.get(name);
+      const { source, pins } = splitPins(value.content);
+      const content = withPins(source, { ...pins, [CONFINED_PIN]: "required" });
+      await world.put("unit", name, { ...value, content });
+    }
+    const submit = vi.spyOn(world.deployer, "submit").mockRejectedValue(new Error("refused"));
+    world.publish(2);
+    await world.nextHour();
+    await world.step();
+    const callers = submit.mock.calls.map(([, , { request }, caller]) => [
+      Object.keys(request.images).length,
+      caller.project,
+    ]);
+    expect(callers.toSorted()).toEqual([
+      [1, "shop"],
+      [3, undefined],
+    ]);
   });
 
   it("is finished if fdec1d889 has begun it", async () => {

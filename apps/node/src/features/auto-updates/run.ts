@@ -26,14 +26,29 @@ export function planRun(checks: readonly TagCheck[], now: number): Run {
   const ready = candidates.filter(
     (tag) => !isCompanion(tag) || tag.image.companion?.of.every(isSuccessor),
   );
-  const isHeld = checks.some((check) => check.type === "blocked" && check.holdsRun);
+  const isHeld = checks.some(holdsRun);
 
-  const records = checks.map(({ type, watch, image }) => {
-    const { failedAt: _failedAt, ...rest } = image;
+  const records = checks.map((check) => {
+    const { type, watch, image } = check;
+    const { failedAt: _failedAt, ...rest } = holdsRun(check) ? withWaiting(image, ready) : image;
     const isRepeated = type === "blocked" || (type === "ready" && isHeld);
     return [watch.reference, isRepeated ? { ...rest, failedAt: now } : { ...rest, checkedAt: now }];
   });
   return { images: Object.fromEntries(records), ready: isHeld ? [] : ready };
+}
+
+function holdsRun(check: TagCheck): boolean {
+  return check.type === "blocked" && check.holdsRun;
+}
+
+/** Adds the tags that wait for a blocked one to its notice. */
+function withWaiting(image: ImageRecord, waiting: readonly ReadyTag[]): ImageRecord {
+  const { notice } = image;
+  if (notice?.code !== "auto-update-blocked" || waiting.length === 0) return image;
+
+  const references = waiting.map(({ watch }) => watch.reference).join(", ");
+  const what = `${notice.what}; the update of ${references} waits for it`;
+  return { ...image, notice: { ...notice, what } };
 }
 
 function isCompanion({ image, digest }: ReadyTag): boolean {

@@ -101,7 +101,9 @@ export class Updater {
     );
     const record = { ...stored, project: createdAt, images };
     const at = now();
-    const due = watches.filter((one) => isDue(one.schedules, images[one.reference]!, at));
+    const allDue = watches.filter((one) => isDue(one.schedules, images[one.reference]!, at));
+    // An update has one caller, so a tenant's tags and an admin's take turns. The others stay due.
+    const due = allDue.filter(({ isConfined }) => isConfined === allDue[0]?.isConfined);
     if (due.length === 0) return this.#write(watches.length > 0 ? record : undefined);
 
     const after = deploymentsOf(this.#project).at(-1)?.id ?? "";
@@ -167,8 +169,7 @@ export class Updater {
       others: newImages.slice(1),
       id,
       revision,
-      // An unlimited caller's update keeps the confinement of each service that has one.
-      isConfined: ready.every(({ watch }) => watch.isConfined),
+      isConfined: ready.some(({ watch }) => watch.isConfined),
       updated,
       at,
       recourse,

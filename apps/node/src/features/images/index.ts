@@ -67,6 +67,7 @@ export {
 } from "./project-tags.js";
 export { displayName, isDigest, mayBeInRegistry } from "./references.js";
 export { BODIES as IMAGE_BODIES } from "./routes/schemas.js";
+export { isAbsent } from "./tags.js";
 export type { ImageTags, Reservations, TagScope };
 
 /** A deployment has only seconds, so it reports a rate limit instead of waiting for its end. */

@@ -74,13 +74,16 @@ interface Parts extends Pick<ResolverOptions, "view" | "askRegistry"> {
   readonly versionOf: Lookup<ImageVersion>;
 }
 
-/** The errors for an image that a registry lacks. Docker Hub denies access to an unknown repository. */
-const ABSENT = ["not-found", "unauthorized"];
 const CHECK_MS = 30_000;
 const VERSION_MS = 5_000;
 const PULL_MS = 3_600_000;
 /** The number of digests whose manifests, and whose versions, a manager remembers. */
 const ANSWERS_MAX = 2_048;
+
+/** Tells whether a registry lacks the image. Docker Hub denies access to an unknown repository. */
+export function isAbsent(error: unknown): boolean {
+  return ["not-found", "unauthorized"].includes(toJobError(error).code);
+}
 
 /** Returns the {@link ImageTags} of a manager. */
 export function imageTags(parts: Parts): ImageTags {
@@ -151,7 +154,7 @@ export function imageTags(parts: Parts): ImageTags {
       } catch (error) {
         signal.throwIfAborted();
         // An imported image may have been pulled, so only the registry's answer makes it a build.
-        if (buildKey === undefined && !ABSENT.includes(toJobError(error).code)) throw error;
+        if (buildKey === undefined && !isAbsent(error)) throw error;
         return true;
       }
     },
