@@ -13,6 +13,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { ClusterRoutes } from "../../src/features/ingress/cluster-routes.js";
 import { loginController } from "../../src/features/ingress/controller/login-controller.js";
 import { revocationController } from "../../src/features/ingress/controller/revocation-controller.js";
+import { ingressFindings } from "../../src/features/ingress/findings.js";
 import { PortOwners } from "../../src/features/ingress/ports/port-owners.js";
 import { routeFolder, routeId } from "../../src/features/ingress/proxy/backend-files.js";
 import { proxyPaths } from "../../src/features/ingress/proxy/caddy-unit.js";
@@ -213,7 +214,7 @@ async function startProxy(state, { beforeLoad, adopted = "null", ...more } = {})
   };
   const hasGate = (rule) => existsSync(join(paths.gates, routeFolder(rule)));
   const waitAtGate = (rule) => connect(join(paths.gates, routeFolder(rule))).resume();
-  return { port, record, hasBackends, hasGate, waitAtGate, config: () => config };
+  return { machineId, port, record, hasBackends, hasGate, waitAtGate, config: () => config };
 }
 
 describe.runIf(canWriteToRun)("a route whose users move to another secret", () => {
@@ -303,10 +304,19 @@ it.runIf(canWriteToRun)(
     await waitFor("the routes", () => record()?.routes);
     await state.put("unit", "other.service", publisher(`${port}:80/udp`, `127.0.0.2:${port}:80`));
     await state.put("unit", "proxy.service", publisher(`${port}:80`));
-    expect(await waitFor("the problem", () => record().problem)).toMatchObject({
-      code: "ingress-port-taken",
-      hint: expect.stringMatching(/^proxy.service publishes it/),
-    });
+    await waitFor("the problem", () => record().nextStartProblem);
+    expect(ingressFindings(state.view, state.routes, 0)).toContainEqual(
+      expect.objectContaining({
+        severity: "error",
+        code: "ingress-port-taken",
+        what: expect.stringMatching(
+          /^all routes .* go down at the next reboot .* to proxy.service/,
+        ),
+        hint: expect.stringContaining("flotilla destroy proxy.service"),
+      }),
+    );
+    // This field withholds the dashboard's link, and lets further units publish the port.
+    expect(record().problem).toBeUndefined();
     expect(config()).toContain("a.test");
 
     // The proxy looks for the owner in each pass, and writes its record only if that has changed.
@@ -316,9 +326,29 @@ it.runIf(canWriteToRun)(
     await waitFor("another pass", () => find.mock.calls.length > 1);
     expect(state.view.revision).toBe(revision);
     await state.put("unit", "proxy.service", publisher());
-    await waitFor("the end of the problem", () => record().problem === undefined);
+    await waitFor("the end of the problem", () => record().nextStartProblem === undefined);
   },
 );
+
+it.runIf(canWriteToRun)("reports that a running unit gets Caddy's requests", async () => {
+  const state = await cluster();
+  const { put } = state;
+  await put("unit", "a.service", { content: file("a.test 1"), hash: "a" });
+  const { machineId, port, record } = await startProxy(state);
+  await waitFor("the routes", () => record()?.routes);
+  await put("unit", "proxy.service", publisher(`${port}:80`));
+  const running = { hash: "p", launched: true, load: "loaded", active: "active", sub: "running" };
+  await put("state", `proxy.service/${machineId}`, {
+    ...running,
+    mainPid: 1,
+    restarts: 0,
+    changedAt: 0,
+  });
+  expect(await waitFor("the problem", () => record().problem)).toMatchObject({
+    code: "ingress-port-taken",
+    hint: expect.stringMatching(/^proxy.service publishes it/),
+  });
+});
 
 it.runIf(canWriteToRun)("does not begin to listen on the port of a stopped unit", async () => {
   const state = await cluster();

@@ -32,6 +32,7 @@ export function ingressFindings(
   if (all.length === 0) return [];
   return [
     ...proxyFindings(view),
+    ...nextStartFindings(view),
     ...headerFindings(view),
     ...versionFindings(view, all),
     ...all.flatMap((route) => closedFindings(view, routes, route)),
@@ -80,6 +81,16 @@ function proxyFindings(view: ClusterView): KnownFinding[] {
     const hint = `see flotilla status ${INGRESS_UNIT}`;
     const causedBy = [machineDown(where)];
     return [{ severity: "warning", code: "ingress-proxy-down", where, what, hint, causedBy }];
+  });
+}
+
+/** The sites still work, so nothing else shows the coming outage. */
+function nextStartFindings(view: ClusterView): KnownFinding[] {
+  return [...view.records.ingressProxy].flatMap(([id, { value }]): KnownFinding[] => {
+    if (value.nextStartProblem === undefined) return [];
+    const { code, message: what, hint } = value.nextStartProblem;
+    const where = view.machines.get(id)?.value.name ?? id;
+    return [{ severity: "error", code, where, key: "next-start", what, hint }];
   });
 }
 

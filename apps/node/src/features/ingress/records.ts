@@ -30,6 +30,12 @@ const claim = fields({
   rule,
 }) as unknown as v.GenericSchema<Claim>;
 
+const ProblemSchema = fields({
+  code: openCode<FindingCode>(),
+  message: v.string(),
+  hint: v.string(),
+});
+
 const schemas = {
   acme: fields({
     directory: v.exactOptional(v.string()),
@@ -128,9 +134,9 @@ const schemas = {
     knowsProxies: v.exactOptional(v.boolean()),
     /** The `routesDigest` of Caddy's configuration, or empty before the first. Earlier releases lack it. */
     routes: v.exactOptional(v.string()),
-    problem: v.exactOptional(
-      fields({ code: openCode<FindingCode>(), message: v.string(), hint: v.string() }),
-    ),
+    problem: v.exactOptional(ProblemSchema),
+    /** The reason why Caddy will serve nothing after its next start, although it listens now. */
+    nextStartProblem: v.exactOptional(ProblemSchema),
   }),
 };
 

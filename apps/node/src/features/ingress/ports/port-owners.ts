@@ -5,7 +5,7 @@ import { runnableModel } from "../../../state/placement/cluster-state.js";
 import { TrackedNames } from "../../../state/view/tracked-names.js";
 import type { FeatureContext } from "../../feature.js";
 import { declaredPorts } from "../../network/index.js";
-import { claimsAddress, type ProxyProblem } from "./listen-address.js";
+import { claimsAddress, type ProxyProblem, splitAddress } from "./listen-address.js";
 
 /** The parts of the daemon that {@link PortOwners} uses. */
 export type PortOwnersOptions = Pick<FeatureContext, "view" | "models" | "planner" | "machineId">;
@@ -31,11 +31,34 @@ export class PortOwners {
 
   /** Returns the owner of the first of these addresses, `[IP]:PORT`, that has one. */
   find(addresses: readonly string[]): PortOwner | undefined {
+    return this.#findFirst(
+      addresses,
+      (name, address) => claimsAddress(this.#portsOf(name), address) && this.#belongsHere(name),
+    );
+  }
+
+  /**
+   * Returns an owner that gets the requests to one of these addresses now. A published port has no
+   * socket, so a running container gets them although Caddy listens there.
+   */
+  findReceiver(addresses: readonly string[]): PortOwner | undefined {
+    const { view, machineId } = this.#options;
+    return this.#findFirst(addresses, (name, address) => {
+      if (view.states.get(name)?.get(machineId)?.value.active !== "active") return false;
+      // A port on a loopback address gets no requests from other machines.
+      const { host } = splitAddress(address);
+      const ports = this.#portsOf(name).filter(({ ip }) => ip === host || !ip?.startsWith("127."));
+      return claimsAddress(ports, address);
+    });
+  }
+
+  #findFirst(
+    addresses: readonly string[],
+    matches: (unit: string, address: string) => boolean,
+  ): PortOwner | undefined {
     const units = [...this.#units.current()].sort();
     for (const address of addresses) {
-      const unit = units.find(
-        (name) => claimsAddress(this.#portsOf(name), address) && this.#belongsHere(name),
-      );
+      const unit = units.find((name) => matches(name, address));
       if (unit !== undefined) return { address, ...this.#namesOf(unit) };
     }
     return undefined;
@@ -92,5 +115,20 @@ export function ownerProblem(
     code: "ingress-port-taken",
     message: `ingress cannot use ${address}: a project publishes that port`,
     hint: `${description} publishes it; ${fix}`,
+  };
+}
+
+/** Describes the outage that follows if Caddy restarts while it listens on an owner's port. Only admins see it. */
+export function nextStartProblem({ address, description, via }: PortOwner): ProxyProblem {
+  const [project, service] = via.split("/");
+  const removal = service
+    ? `flotilla compose -p ${project} down ${service}`
+    : `flotilla destroy ${via}`;
+  return {
+    code: "ingress-port-taken",
+    message:
+      "all routes on this machine will go down at the next reboot or restart of Caddy: " +
+      `ingress will then leave ${address} to ${description}, which publishes it`,
+    hint: `remove that port from its file and deploy it, or run ${removal}; stopping it is not enough`,
   };
 }

@@ -16,7 +16,12 @@ import { ACCESS_LOG } from "../logs/log-files.js";
 import { loggerNames } from "../logs/serving-projects.js";
 import type { PortObstacle } from "../ports/cluster-check.js";
 import { bindProblem, type ProxyProblem } from "../ports/listen-address.js";
-import { ownerProblem, PortOwners, type PortOwnersOptions } from "../ports/port-owners.js";
+import {
+  nextStartProblem,
+  ownerProblem,
+  PortOwners,
+  type PortOwnersOptions,
+} from "../ports/port-owners.js";
 import { isProtected } from "../protection.js";
 import { PROXY_SETTINGS } from "../records.js";
 import { servedRule } from "../revoked-routes.js";
@@ -456,13 +461,18 @@ export class MachineProxy {
       return;
     }
     const thumbprint = this.#session?.thumbprint;
-    const problem = this.#problem ?? this.#ownerProblem(this.#session?.listening ?? []);
+    const listening = this.#session?.listening ?? [];
+    const receiver = this.#owners.findReceiver(listening);
+    const problem =
+      this.#problem ?? (receiver && ownerProblem(receiver, this.#onlyDashboardHost()));
+    const owner = this.#owners.find(listening);
     const record = {
       http,
       https,
       routes: this.#session?.routes ?? "",
       ...(thumbprint && { thumbprint }),
       ...(problem && { problem }),
+      ...(owner && { nextStartProblem: nextStartProblem(owner) }),
       ...(this.#session && {
         dropsUnderscores: this.#session.dropsUnderscores,
         knowsProxies: this.#session.knowsProxies,
