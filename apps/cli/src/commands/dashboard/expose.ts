@@ -99,7 +99,6 @@ async function unexpose({ api, output }: Context): Promise<void> {
   const text =
     host === undefined
       ? "The dashboard has no host name.\n"
-      : `Removed ${host}, and revoked all login links and logins.\n` +
-        "Also revoke each token that was entered on its login page; see flotilla token list.\n";
+      : `Removed ${host}, and revoked all login links and logins.\n`;
   await output.show({ host }, () => text);
 }

@@ -1,5 +1,9 @@
+import { once } from "node:events";
+import { createServer } from "node:net";
 import { createClient, withPins } from "@flotilla/client";
-import { describe, expect, it, vi } from "vitest";
+import { freePorts, waitFor } from "@flotilla/test-support";
+import { pino } from "pino";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";
 import { serve } from "../../../test/support/serve.js";
 import { FLEET_PREFIXES, fleetApi } from "../../api/fleet/fleet-api.js";
@@ -12,8 +16,11 @@ import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import { putOp, Registry } from "../../state/writes/registry.js";
 import { ClusterRoutes, dashboardUnit } from "../ingress/index.js";
 import { ingressResolver } from "../ingress/resolver.js";
+import { unitFence } from "../ingress/route-fence.js";
 import { exposureRoutes } from "./exposure-routes.js";
 import { loginRoutes } from "./login-routes.js";
+import { ProxyListener } from "./own-proxy/listener.js";
+import { reservedHostResolver } from "./own-proxy/reserved-host.js";
 
 const LOGIN = {
   name: "login",
@@ -32,10 +39,18 @@ async function startExposed() {
   const api = "https://127.0.0.1:1";
   await put("machine", "m1", { ...view.machines.get("m1").value, api, capabilities });
   const routes = new ClusterRoutes(view, models);
-  const resolvers = [ingressResolver(view, routes)];
+  const fence = unitFence({ ...state, routes, reserved: () => [] });
+  const resolvers = [
+    Object.assign(ingressResolver(view, routes), { fence }),
+    reservedHostResolver(view),
+  ];
+  const network = { onGateway: (listen) => listen("127.0.0.1") };
+  const [port] = await freePorts(1);
+  const listener = new ProxyListener({ ...state, log: pino({ level: "silent" }) }, network, port);
+  onTestFinished(() => listener.close());
   const reader = { info: () => ({}) };
   const ingress = { findPortObstacle: vi.fn(async () => undefined) };
-  const own = { ingress, config: {} };
+  const own = { ingress, listener, config: {} };
   const parts = {
     ...state,
     ...own,
@@ -58,7 +73,7 @@ async function startExposed() {
   await admin.createToken({ name: "ci", role: "deploy" });
   await admin.dashboard.expose({ host: "a.test" });
   const kinds = () => [...view.tokens.values()].map(({ value }) => value.login?.stage ?? "token");
-  return { ...state, routes, ingress, url, admin, kinds };
+  return { ...state, routes, ingress, listener, port, url, admin, kinds };
 }
 
 describe.each([
@@ -115,7 +130,7 @@ it("keeps logins unless a host name is given up, and reports it otherwise", asyn
   expect(kinds()).toEqual(["session", "link", "token"]);
 
   const { warnings } = await dashboard.expose({ host: "b.test" });
-  expect(warnings.join()).toContain("Removed a.test, and revoked all login links and logins.");
+  expect(warnings).toContain("Removed a.test, and revoked all login links and logins.");
   await dashboard.unexpose();
   await put("token", "phone", LOGIN);
   await dashboard.unexpose();
@@ -161,6 +176,48 @@ describe("the user's own proxy", () => {
     await admin.dashboard.expose({ host: "a.test" });
     expect(view.records.dashboardProxy.size).toBe(0);
     expect(kinds()).toEqual(["session", "link", "token"]);
+  });
+
+  it.each(["other.test", "other.test:8443"])("shares %s with no route", async (host) => {
+    const { admin, view } = await startExposed();
+    const addRoute = () => admin.put("app.service", { content: CONTENT, desired: "inactive" });
+    const expose = () => admin.dashboard.expose({ host, via: "external" });
+    await addRoute();
+    await expect(expose()).rejects.toThrow("other.test is already served by app.service");
+    expect(view.records.dashboardProxy.size).toBe(0);
+
+    await admin.destroy("app.service");
+    await expose();
+    await expect(addRoute()).rejects.toThrow("other.test is the dashboard's host name");
+    await admin.dashboard.unexpose();
+    await addRoute();
+  });
+
+  it("reports that another program has the port of its upstream", async () => {
+    const { admin, view, listener, port, put } = await startExposed();
+    await put("unit", "proxy.service", { content: PROXY, hash: "p" });
+    await put("subnet", "m1", { subnet: "127.0.0.0/24" });
+    const running = { hash: "p", launched: true, load: "loaded", active: "active", sub: "running" };
+    await put("state", "proxy.service/m1", { ...running, mainPid: 1, restarts: 0, changedAt: 0 });
+    const expose = () => admin.dashboard.expose({ host: "a.test", via: "proxy.service" });
+    const other = createServer();
+    onTestFinished(() => void other.close());
+    await once(other.listen(port, "127.0.0.1"), "listening");
+    await expect(expose()).rejects.toThrow("another program listens on port 580");
+    expect(view.records.dashboardProxy.size).toBe(0);
+
+    // After a reboot, the other program may start first.
+    await put("dashboardProxy", "cluster", { host: "a.test", via: "proxy.service" });
+    listener.start({ createPlainListener: () => createServer() });
+    await waitFor("the failure", () => listener.hasFailed);
+    expect((await admin.dashboard.info()).problem).toContain("cannot listen on port");
+
+    await once(other.close(), "close");
+    await expose();
+    await waitFor("the listener", () => !listener.hasFailed);
+    expect((await admin.dashboard.info()).problem).toBeUndefined();
+    // Its own listener is no obstacle.
+    await expose();
   });
 
   it("stores nothing for a proxy that could not work", async () => {

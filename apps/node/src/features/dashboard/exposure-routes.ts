@@ -1,5 +1,6 @@
 import type { PutDashboard, PutDashboardResult } from "@flotilla/client";
 import { hasCapability } from "@flotilla/internal";
+import { DASHBOARD_PORT } from "@flotilla/network";
 import { parseUnitName } from "@flotilla/units";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
@@ -15,6 +16,8 @@ import type { FeatureContext } from "../feature.js";
 import { dashboardUnit, type Ingress, type PortObstacle } from "../ingress/index.js";
 import { dashboardInfo } from "./address.js";
 import { putOwnProxy, putRoute, removeExposure } from "./exposure-writes.js";
+import type { ProxyListener } from "./own-proxy/listener.js";
+import { hostFencing } from "./own-proxy/reserved-host.js";
 import { EXTERNAL } from "./own-proxy/units.js";
 import { findUpstream, type UpstreamOptions } from "./own-proxy/upstream.js";
 import { servingProblem } from "./problem.js";
@@ -22,6 +25,8 @@ import { servingProblem } from "./problem.js";
 /** The parts of the daemon that {@link exposureRoutes} uses. */
 export interface ExposureOptions extends Pick<FeatureContext, "store" | "keys">, UpstreamOptions {
   readonly ingress: Pick<Ingress, "findPortObstacle">;
+  /** Absent if container networks are off. */
+  readonly listener: Pick<ProxyListener, "isTaken" | "hasFailed"> | undefined;
   readonly resolvers: readonly UnitResolver[];
   /** The protocol of this machine's API. */
   readonly scheme: "http" | "https";
@@ -115,16 +120,21 @@ async function exposeThroughProxy(
   const { host } = new URL(`https://${exposure.host}`);
   await options.view.refresh();
   const { warnings, ...upstream } = findUpstream(via, options);
-  const replaced = await putOwnProxy({ host, via }, options);
+  if (await options.listener?.isTaken(upstream.upstream)) {
+    const message = `cannot expose the dashboard via ${via}: another program listens on port ${DASHBOARD_PORT}`;
+    throw new NodeError("bad-request", message, {
+      hint: `find it with ss -ltnp 'sport = ${DASHBOARD_PORT}', and give it another port or address`,
+    });
+  }
+
+  const fencing = hostFencing(options.resolvers, host);
+  const replaced = await putOwnProxy({ host, via }, fencing, options);
   return { host, ...upstream, warnings: [...warnings, ...revocationWarnings(replaced)] };
 }
 
 function revocationWarnings(replacedHost: string | undefined): string[] {
   if (replacedHost === undefined) return [];
-  return [
-    `Removed ${replacedHost}, and revoked all login links and logins. ` +
-      "Also revoke each token that was entered on its login page; see flotilla token list.",
-  ];
+  return [`Removed ${replacedHost}, and revoked all login links and logins.`];
 }
 
 function portRefusal(obstacle: PortObstacle, host: string): NodeError {

@@ -53,13 +53,14 @@ export function putRoute(
 /** Stores the user's own proxy. Returns the host name that it replaces; see {@link replace}. */
 export function putOwnProxy(
   proxy: Records["dashboardProxy"],
+  fencing: Fencing,
   options: WriteOptions,
 ): Promise<string | undefined> {
   const writes = [
     putOp(proxyKey(options), encodeRecord("dashboardProxy", proxy)),
     ...destroyOps(options.keys, DASHBOARD_UNIT),
   ];
-  return replace(proxy.host, options, () => ({ writes, fence: undefined }));
+  return replace(proxy.host, options, () => ({ writes, fence: fencing() }));
 }
 
 /** Removes the route or the proxy, even a damaged one, and revokes all logins. Does nothing if there is none. */

@@ -6,6 +6,7 @@ import { ownProxyOrigin } from "./address.js";
 import { exposureRoutes } from "./exposure-routes.js";
 import { loginRoutes } from "./login-routes.js";
 import { ProxyListener } from "./own-proxy/listener.js";
+import { reservedHostResolver } from "./own-proxy/reserved-host.js";
 import { DASHBOARD_KINDS, ownProxyOf } from "./records.js";
 
 interface Needs {
@@ -33,8 +34,9 @@ async function openDashboard(
   const listener = network.machine && new ProxyListener(context, network.machine);
   return {
     capabilities: ["dashboard-access", "dashboard-proxy"],
+    resolver: reservedHostResolver(context.view),
     start({ router, api, resolvers }) {
-      exposureRoutes(router, { ...context, ingress, resolvers, scheme: api.scheme });
+      exposureRoutes(router, { ...context, ingress, listener, resolvers, scheme: api.scheme });
       loginRoutes(router, context);
       api.usePublicOrigin(() => ownProxyOrigin(context.view));
       listener?.start(api);

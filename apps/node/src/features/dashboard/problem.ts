@@ -1,14 +1,18 @@
+import { DASHBOARD_PORT } from "@flotilla/network";
 import type { FeatureContext } from "../feature.js";
 import { dashboardHost } from "./address.js";
+import type { ProxyListener } from "./own-proxy/listener.js";
 import { EXTERNAL, proxyUnits } from "./own-proxy/units.js";
 import { ownProxyOf } from "./records.js";
 
-type Source = Pick<FeatureContext, "view" | "models">;
+interface Source extends Pick<FeatureContext, "view" | "models" | "machineId"> {
+  readonly listener: Pick<ProxyListener, "hasFailed"> | undefined;
+}
 
 /** Returns the reason why the dashboard's host name is not served. Limited callers see it, so it names no project. */
 export function servingProblem(source: Source): string | undefined {
   const own = ownProxyOf(source.view);
-  if (own !== undefined) return isRunning(source, own.via) ? undefined : "its proxy is not running";
+  if (own !== undefined) return ownProxyProblem(source, own.via);
 
   const host = dashboardHost(source.view);
   if (host === undefined) return undefined;
@@ -16,12 +20,19 @@ export function servingProblem(source: Source): string | undefined {
   return ingressProblem(source) ?? (certificate ? undefined : "it has no certificate yet");
 }
 
-function isRunning(source: Source, via: string): boolean {
-  if (via === EXTERNAL) return true;
-  const states = proxyUnits(source, via).flatMap((unit) => [
-    ...(source.view.states.get(unit)?.values() ?? []),
-  ]);
-  return states.some(({ value }) => value.active === "active");
+function ownProxyProblem(source: Source, via: string): string | undefined {
+  if (via === EXTERNAL) return undefined;
+  const machines = proxyUnits(source, via)
+    .flatMap((unit) => [...(source.view.states.get(unit) ?? [])])
+    .filter(([, { value }]) => value.active === "active")
+    .map(([machine]) => machine);
+  if (machines.length === 0) return "its proxy is not running";
+
+  // Only this machine's listener is known here. `doctor` reports those of the others.
+  const lacksListener = source.listener?.hasFailed && machines.includes(source.machineId);
+  return lacksListener
+    ? `flotillad cannot listen on port ${DASHBOARD_PORT} for its proxy`
+    : undefined;
 }
 
 function ingressProblem({ view }: Source): string | undefined {

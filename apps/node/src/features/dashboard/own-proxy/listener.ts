@@ -1,8 +1,9 @@
 import { once } from "node:events";
-import type { Server, Socket } from "node:net";
+import { createServer, type Server, type Socket } from "node:net";
 import { DASHBOARD_PORT } from "@flotilla/network";
 import type { ApiServer } from "../../../api/api-server.js";
 import { PassLoop } from "../../../pass-loop.js";
+import { Serial } from "../../../serial.js";
 import type { FeatureContext } from "../../feature.js";
 import type { MachineNetwork } from "../../network/index.js";
 import { ownProxyOf } from "../records.js";
@@ -26,11 +27,16 @@ interface Binding {
 export class ProxyListener {
   readonly #context: FeatureContext;
   readonly #network: MachineNetwork;
+  readonly #port: number;
+  /** A test of the port must not coincide with another one, or with its binding. */
+  readonly #attempts = new Serial();
   #loop: PassLoop | undefined;
+  #hasFailed = false;
   #gateway: string | undefined;
   #binding: Binding | undefined;
 
-  constructor(context: FeatureContext, network: MachineNetwork) {
+  constructor(context: FeatureContext, network: MachineNetwork, port: number = DASHBOARD_PORT) {
+    this.#port = port;
     this.#context = context;
     this.#network = network;
     network.onGateway(async (gateway) => {
@@ -44,7 +50,7 @@ export class ProxyListener {
     const { view, log } = this.#context;
     const loop = new PassLoop({
       task: "serve the dashboard to your proxy",
-      pass: () => this.#update(api),
+      pass: () => this.#attempts.run(() => this.#update(api)),
       intervalMs: RETRY_MS,
       log,
     });
@@ -53,6 +59,29 @@ export class ProxyListener {
       if (this.#wantedProxy() !== this.#binding?.via) loop.wake();
     });
     loop.wake();
+  }
+
+  /** Whether the last attempt to listen has failed. The log and `doctor` have the cause. */
+  get hasFailed(): boolean {
+    return this.#hasFailed;
+  }
+
+  /** Tells whether another program listens on an upstream's address. False for that of another machine. */
+  isTaken(upstream: string | undefined): Promise<boolean> {
+    return this.#attempts.run(async () => {
+      const gateway = this.#gateway;
+      const isOwn = upstream?.startsWith(`http://${gateway}:`);
+      if (!isOwn || this.#binding?.gateway === gateway) return false;
+
+      const server = createServer((socket) => socket.destroy());
+      try {
+        await once(server.listen(this.#port, gateway), "listening");
+        await once(server.close(), "close");
+        return false;
+      } catch (error) {
+        return (error as NodeJS.ErrnoException).code === "EADDRINUSE";
+      }
+    });
   }
 
   /** Stops listening, and ends the proxy's connections. */
@@ -70,7 +99,10 @@ export class ProxyListener {
     const [via, gateway] = [this.#wantedProxy(), this.#gateway];
     if (this.#binding?.via === via && this.#binding?.gateway === gateway) return;
     this.#unbind();
-    if (via === undefined || gateway === undefined) return;
+    if (via === undefined || gateway === undefined) {
+      this.#hasFailed = false;
+      return;
+    }
 
     const server = api.createPlainListener();
     const sockets = new Set<Socket>();
@@ -81,8 +113,12 @@ export class ProxyListener {
     });
     // A later error, such as a lack of file descriptors, must not crash the process.
     server.on("error", () => {});
-    await once(server.listen(DASHBOARD_PORT, gateway), "listening");
-    this.#binding = { gateway, via, server, sockets };
+    try {
+      await once(server.listen(this.#port, gateway), "listening");
+      this.#binding = { gateway, via, server, sockets };
+    } finally {
+      this.#hasFailed = this.#binding === undefined;
+    }
   }
 
   #isFrom(via: string, { remoteAddress }: Socket): boolean {
