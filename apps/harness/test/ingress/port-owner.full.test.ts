@@ -17,6 +17,11 @@ const PROXY = script("echo my sites >/etc/index.html; exec httpd -f -p 80 -h /et
   ports: ["80:80", "443:443"],
 });
 
+const routeOf = (host: string) => ({
+  content: `[Service]\nExecStart=/bin/true\n[X-Flotilla]\nIngress=${host} 1 tls=off\n`,
+  desired: "inactive",
+});
+
 async function startServer(bin?: string) {
   const cluster = untilFinished(
     await startNetworkCluster({ machines: 1, bin, flags: ["--machine-ttl=10"] }),
@@ -38,6 +43,19 @@ async function startServer(bin?: string) {
         return findings.find(({ what }) => what.includes("a project publishes"));
       }),
   };
+}
+
+/** Starts a server with 0.6.0. `update` restarts its daemon with this build. */
+async function startReleasedServer() {
+  const bin = join(temporaryDirectory(), "bin");
+  symlinkSync(join(await releasedBuild("fdec1d889"), "bin"), bin);
+  const started = await startServer(bin);
+  async function update() {
+    rmSync(bin);
+    symlinkSync(join(FLOTILLA, ".."), bin);
+    await started.server.restartDaemon();
+  }
+  return { ...started, update };
 }
 
 /** Returns all that `flotilla dashboard` prints. */
@@ -110,17 +128,14 @@ describe.runIf(canRunNetworkCluster && canRunIngress)(
     });
 
     it.runIf(hasRelease)("gets it back from a failed expose of 0.6.0, and keeps it", async () => {
-      const bin = join(temporaryDirectory(), "bin");
-      symlinkSync(join(await releasedBuild("fdec1d889"), "bin"), bin);
-      const { cluster, server, proxy, page, servesSites, conflict } = await startServer(bin);
+      const { cluster, server, proxy, page, servesSites, conflict, update } =
+        await startReleasedServer();
       await proxy.ok("up", "-d");
       expect((await cluster.flotilla(...EXPOSE)).stderr).toContain("the cluster keeps trying");
       await proxy.ok("stop");
       await waitFor("Caddy to take port 80", async () => (await page()).includes("No route"));
 
-      rmSync(bin);
-      symlinkSync(join(FLOTILLA, ".."), bin);
-      await server.restartDaemon();
+      await update();
       expect((await conflict()).hint).toContain(`expose ${HOST} --via proxy/proxy`);
       await proxy.ok("start");
       await servesSites();
@@ -138,6 +153,31 @@ describe.runIf(canRunNetworkCluster && canRunIngress)(
         const { findings } = await cluster.api.doctor();
         return !findings.some(({ code }) => code.startsWith("ingress"));
       });
+      await expect(cluster.api.put("site.service", routeOf(HOST))).rejects.toThrow(
+        "is the dashboard's host name",
+      );
+    });
+
+    it.runIf(hasRelease)("is reported after an update if it would stop the routes", async () => {
+      const { cluster, proxy, page, update } = await startReleasedServer();
+      await proxy.ok("up", "-d");
+      await proxy.ok("stop");
+      await cluster.api.put("site.service", routeOf("site.test"));
+      await waitFor("Caddy to take port 80", async () => (await page()).includes("No route"));
+
+      await update();
+      async function outage() {
+        const { findings } = await cluster.api.doctor();
+        return findings.find(({ what }) => what.includes("will go down at the next reboot"));
+      }
+      expect(await waitFor("the finding", outage)).toMatchObject({
+        severity: "error",
+        hint: expect.stringContaining("flotilla compose -p proxy down proxy"),
+      });
+      expect(await page()).toContain("No route");
+
+      await cluster.ok("compose", "-p", "proxy", "down", "proxy");
+      await waitFor("the end of the finding", async () => (await outage()) === undefined);
     });
   },
 );
