@@ -58,6 +58,7 @@ it("stops counting an open outage when the deployment ends", async () => {
   expect(refusal.refusedMs).toBeGreaterThanOrEqual(72_400);
   await world.tick();
   expect(world.describe(world.info.id).refusals).toEqual([refusal]);
+  expect((await world.revisions.list("shop")).at(-1).refusals).toEqual([refusal]);
 });
 
 it.each([

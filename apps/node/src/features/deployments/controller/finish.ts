@@ -47,7 +47,7 @@ export async function finishDeployment(
   const isConcluded = await concludeDeclaration(stored, phase === "done", leadership, options);
   if (!isConcluded) return;
   const endedAt = Date.now();
-  const refusals = refusalsOf({ ...record, tasks }, endedAt);
+  const refusals = refusalsOf({ ...record, tasks, endedAt }, endedAt);
   const result = { ...(outcome && { outcome }), ...(refusals.length > 0 && { refusals }) };
   const warnings = await recordRevision(stored, tasks, result, revisions);
   warnings.push(...keptFileWarnings(options.view, `${project}/${id}`));
