@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { ActionDialog } from "./actions/dialog.js";
 import { token } from "./api/session.js";
 import { Loading } from "./components/basics.js";
@@ -57,8 +57,9 @@ function Shell(): VNode {
   const page = `${first}/${name}`;
   const shownPage = useRef(page);
 
-  useEffect(() => forgetCluster, []);
-  useEffect(() => {
+  useLayoutEffect(() => forgetCluster, []);
+  // An ordinary effect would send the first requests only after the first paint.
+  useLayoutEffect(() => {
     if (!visible) return;
     const stop = new AbortController();
     followCluster(stop.signal);

@@ -1,11 +1,24 @@
+export type DateFormat = Pick<Intl.DateTimeFormat, "format">;
+
 const BYTE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
-const clock = new Intl.DateTimeFormat(undefined, { timeStyle: "medium", hourCycle: "h23" });
+const clock = dateFormat({ timeStyle: "medium", hourCycle: "h23" });
 const minute = { hour: "2-digit", minute: "2-digit", hourCycle: "h23" } as const;
 const day = { month: "short", day: "numeric" } as const;
-const minutes = new Intl.DateTimeFormat(undefined, minute);
-const days = new Intl.DateTimeFormat(undefined, day);
-const daysAndMinutes = new Intl.DateTimeFormat(undefined, { ...day, ...minute });
-const daysAndSeconds = new Intl.DateTimeFormat(undefined, { ...day, ...minute, second: "2-digit" });
+const minutes = dateFormat(minute);
+const days = dateFormat(day);
+const daysAndMinutes = dateFormat({ ...day, ...minute });
+const daysAndSeconds = dateFormat({ ...day, ...minute, second: "2-digit" });
+
+/** Returns a format that is set up at its first use, because that would delay the first page. */
+export function dateFormat(options: Intl.DateTimeFormatOptions): DateFormat {
+  let known: Intl.DateTimeFormat | undefined;
+  return {
+    format(date) {
+      known ??= new Intl.DateTimeFormat(undefined, options);
+      return known.format(date);
+    },
+  };
+}
 
 export function bytes(count: number): string {
   const power = Math.min(BYTE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, count)) / 10));

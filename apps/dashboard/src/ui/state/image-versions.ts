@@ -1,8 +1,8 @@
 import type { ImageUpdate } from "@flotilla/client";
-import { shortDigest } from "../format.js";
+import { type DateFormat, dateFormat, shortDigest } from "../format.js";
 
-const DAY = new Intl.DateTimeFormat(undefined, { dateStyle: "medium" });
-const MINUTE = new Intl.DateTimeFormat(undefined, {
+const DAY = dateFormat({ dateStyle: "medium" });
+const MINUTE = dateFormat({
   dateStyle: "medium",
   timeStyle: "short",
   hourCycle: "h23",
@@ -16,7 +16,7 @@ const EARLIEST_MS = Date.UTC(2000, 0);
  */
 export function versionNames({ from, to, versions }: ImageUpdate): readonly [string, string] {
   const both = [versions?.from, versions?.to];
-  const datesIn = (format: Intl.DateTimeFormat): (string | undefined)[] =>
+  const datesIn = (format: DateFormat): (string | undefined)[] =>
     both.map((version) => {
       const { createdAt = 0 } = version ?? {};
       return createdAt < EARLIEST_MS ? undefined : format.format(createdAt);
