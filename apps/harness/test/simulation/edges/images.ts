@@ -136,6 +136,11 @@ export function imagesEdge(daemon: Process, registry: Registry, hostOf, JobError
       return drop.length * 2 ** 20;
     }
 
+    /** These images have no version label and no date. */
+    versionJob() {
+      return {};
+    }
+
     manifestsJob() {
       return [];
     }
