@@ -105,7 +105,15 @@ function Confirmation(props: { readonly action: Action; readonly close: () => vo
     const offerUndo = (): void => {
       pending.value = undo;
     };
-    return <Failure {...{ plan, deployment, failure, close }} undo={offerUndo} />;
+    return (
+      <Failure
+        plan={plan}
+        deployment={deployment}
+        failure={failure}
+        close={close}
+        undo={offerUndo}
+      />
+    );
   }
 
   const title = (
