@@ -1,4 +1,4 @@
-// Keeps the manual about today's product: only the release notes name releases.
+// Keeps the manual about today's product: only the changelog names releases.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "./run.mjs";
@@ -26,7 +26,7 @@ function releasesIn(text) {
 const problems = [];
 for (const { path, text } of PARTS.flatMap(pagesOf)) {
   for (const version of releasesIn(text)) {
-    problems.push(`${path} names release ${version}\nhint: move that to docs/release-notes.md`);
+    problems.push(`${path} names release ${version}\nhint: move that to CHANGELOG.md`);
   }
 }
 for (const problem of problems) console.error(`error: ${problem}`);
