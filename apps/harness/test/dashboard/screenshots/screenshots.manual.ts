@@ -17,7 +17,7 @@ const OUT = resolve(
   process.env["INIT_CWD"] ?? ".",
   process.env["OUT"] ?? join(ROOT, "reports/screenshots"),
 );
-const MANUAL_PICTURE = join(ROOT, "docs/clusters/dashboard.png");
+const MANUAL_PICTURE = join(ROOT, "docs/start/dashboard.png");
 const SLOWLY = { timeout: 1_200_000 };
 
 const LISTS = {
