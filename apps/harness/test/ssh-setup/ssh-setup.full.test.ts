@@ -174,6 +174,7 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 * PATIENCE }, () =>
 
     const { stdout } = await succeeds(init());
     expect(stdout).toContain(`m1 (${servers[0].ip}) is a manager.\nThe context m1 is in use.\n`);
+    expect(stdout).toMatch(/: flotilla compose up\n.*: flotilla dashboard\n$/);
     const issued = await json("context", "issued");
     await succeeds(init());
     expect(await json("context", "issued")).toEqual(issued);
@@ -386,7 +387,9 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 * PATIENCE }, () =>
     const asUser = (command: string) => m2.sh('runuser -l deploy -c "$1"', command);
     const setUp = "sudo /opt/local/bin/flotilla machine init --archive /run/flotilla.tar.gz";
     for (const _ of ["first", "repeated"]) {
-      expect(await asUser(setUp)).toContain("deploy can now use the flotilla command.");
+      expect(await asUser(setUp)).toMatch(
+        /deploy can now use the flotilla command\.\n.*: flotilla compose up\n.*: flotilla dashboard\n$/,
+      );
     }
     expect(await m2.sh("find ~deploy ! -user deploy")).toBe("");
     expect(JSON.parse(await asUser("flotilla context ls -o json"))).toHaveLength(1);

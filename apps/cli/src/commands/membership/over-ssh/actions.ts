@@ -17,6 +17,7 @@ import { printable } from "../../../output/printable.js";
 import { storeBundle } from "../../../saved-contexts/context-bundle.js";
 import { readLogins, saveLogin } from "../../../saved-contexts/ssh-logins.js";
 import { warnOfCredentials } from "../outdated-credentials.js";
+import { nextSteps } from "./next-steps.js";
 import { closedWarning, limitWarning, ufwWarning, webServerWarning } from "./obstacles.js";
 import {
   daemonSettings,
@@ -92,6 +93,8 @@ export async function initHere(
   await output.say(`${plan.server.label}: checking the host and starting flotillad\n`);
   const text = await runInit(plan.server, plan, owner && certificateName(owner.name), LONGEST);
   const { id: _, cluster: __, ...machine } = reportedMachine(plan.server, text);
+  // This needs root, which the process gives up below.
+  const steps = await nextSteps([plan.server]);
   if (owner !== undefined) {
     owner.become();
     const context = throughLoopback(storeBundle(owner.environment, decodeBundle(text)));
@@ -101,7 +104,7 @@ export async function initHere(
   const user = owner?.name ?? "root";
   await output.show(
     machine,
-    () => `${resultLine(machine)}${user} can now use the flotilla command.\n`,
+    () => `${resultLine(machine)}${user} can now use the flotilla command.\n${steps}`,
   );
 }
 
@@ -139,10 +142,12 @@ export async function init(
   const way =
     context.tunnel &&
     ` It connects through SSH, because this computer cannot reach ${context.endpoint}.`;
+  const steps = await nextSteps([plan, ...rest].map((each) => each.server));
   await output.show(
     { ...machine, context: name, ...(added.length > 0 && { added }) },
     () => `The context ${name} is in use.${way ?? ""}
-To add machines, run: flotilla machine add USER@HOST...\n`,
+To add machines, run: flotilla machine add USER@HOST...
+${steps}`,
   );
 }
 
