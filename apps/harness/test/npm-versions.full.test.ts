@@ -12,7 +12,7 @@ import { buildsOf, installedBuilds, newestPath } from "../../../scripts/tested-p
 import { has, temporaryDirectory } from "./support.js";
 
 const run = promisify(execFile);
-const PAGES = ["README.md", "docs/start/install.md", "docs/start/getting-started.md"];
+const PAGES = ["README.md", "docs/start/install.md"];
 const WORKFLOWS = ["examples/ci/github.yml", "examples/ci/gitlab.yml"];
 const PROGRAM = "#!/bin/sh\necho built\n";
 /** Like scripts/package/prepare.mjs, it undoes the link to their clone that npm 10 and 11 leave. */

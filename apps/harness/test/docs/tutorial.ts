@@ -9,13 +9,13 @@ import {
 } from "../../../../packages/container/test/debian-roots.js";
 import { REPOSITORY } from "../../src/cluster/executables.js";
 import { FLOTILLA } from "../../src/index.js";
-import { busyboxContext, writeFiles } from "../images/support.js";
+import { writeFiles } from "../images/support.js";
 import { canRunIngress, startPebble } from "../ingress/pebble.js";
 import { canRunNetworkCluster, NetworkCluster } from "../network/cluster.js";
 import { run } from "../run.js";
 
 export const canFollowTutorial =
-  canRunNetworkCluster && canRunIngress && hasDebianApplication("redis");
+  canRunNetworkCluster && canRunIngress && hasDebianApplication("nginx");
 
 type Step = { file: string; text: string } | { command: string; output: string[] };
 
@@ -47,28 +47,40 @@ function linePattern(line: string): RegExp {
   return new RegExp(`^${line.split(/ *… */).map(literal).join(".*")} *$`, "m");
 }
 
-/** Gives the cluster the tutorial's two images, made from this host's programs. */
+const NGINX_SETTINGS = `user www-data;
+events {}
+http { server { listen 80; root /usr/share/nginx/html; } }`;
+
+/** Gives the cluster the tutorial's two images, made from this host's nginx. */
 async function buildStandIns(cluster: NetworkCluster): Promise<void> {
-  const redis = writeFiles(cluster.root, {
-    // The official image accepts connections from other hosts.
-    start: 'if [ "$1" = redis-server ]; then exec "$@" --protected-mode no; fi; exec "$@"',
-    Dockerfile: 'FROM scratch\nCOPY root start /\nWORKDIR /data\nENTRYPOINT ["sh", "/start"]',
+  const context = writeFiles(cluster.root, {
+    "nginx.conf": NGINX_SETTINGS,
+    Dockerfile: `FROM scratch
+      COPY root /
+      COPY nginx.conf /etc/nginx/
+      COPY root/var/www/html /usr/share/nginx/html
+      ARG VERSION
+      ENV NGINX_VERSION=$VERSION
+      STOPSIGNAL SIGQUIT
+      CMD ["nginx", "-g", "daemon off;"]`,
   });
-  await assembleDebianRoot("redis", join(redis, "root"));
-  await cluster.ok("image", "build", "-t", "redis:7", redis);
-  await cluster.ok("image", "build", "-t", "busybox", busyboxContext(cluster.root));
+  await assembleDebianRoot("nginx", join(context, "root"));
+  for (const version of ["1.28", "1.29"]) {
+    const options = ["-t", `nginx:${version}-alpine`, "--build-arg", `VERSION=${version}`];
+    await cluster.ok("image", "build", ...options, context);
+  }
 }
 
 /**
- * Runs the steps on a laptop, in a network without a route to the outside. Pebble stands in for Let's
- * Encrypt. The server has no sshd, so `flotillad init` and a context stand in for `machine init`.
+ * Runs the steps on a server, in a network without a route to the outside. Pebble stands in for Let's
+ * Encrypt. The server has no systemd, so `flotillad init` stands in for `machine init`.
  */
 export async function followTutorial([first, ...steps]: Step[]): Promise<void> {
   expect(first).toMatchObject({ command: expect.stringMatching(/^flotilla machine init /) });
   const cluster = new NetworkCluster(await TestNetwork.create());
   onTestFinished(() => cluster[Symbol.asyncDispose]());
   const server = await cluster.addMachine("server1");
-  cluster.client = await cluster.network.addHost("laptop");
+  cluster.client = await cluster.network.addHost("authority");
   await server.init();
   await buildStandIns(cluster);
   const pebble = await startPebble({
@@ -80,16 +92,15 @@ export async function followTutorial([first, ...steps]: Step[]): Promise<void> {
 
   const [home, project] = ["home", "hello"].map((name) => join(cluster.root, name));
   for (const directory of [home, project]) mkdirSync(directory);
-  const prelude = `exec 2>&1; cd '${project}'; export HOME='${home}'; unset XDG_CONFIG_HOME
+  const prelude = `exec 2>&1; cd '${project}'; export HOME='${home}'
     flotilla() { '${process.execPath}' '${FLOTILLA}' "$@"; }
     curl() { command curl -sS --noproxy '*' --cacert '${pebble.rootFile}' --connect-to ::${server.ip} "$@"; }`;
-  const onLaptop = async (command: string) => {
-    const [enter, ...args] = [...cluster.client.enter, "sh", "-c", `${prelude}\n${command}`];
-    const { code, stdout } = await run(enter, args, { timeoutMs: 300_000 });
+  const onServer = async (command: string) => {
+    const [enter, ...args] = [...server.host.enter, "sh", "-c", `${prelude}\n${command}`];
+    const { code, stdout } = await run(enter, args, { env: server.env, timeoutMs: 300_000 });
     expect(code, `${command}\n${stdout}`).toBe(0);
     return stdout;
   };
-  await onLaptop(await cluster.ok("context", "create", "laptop", "--role", "admin"));
 
   const localize = (text: string) =>
     text
@@ -104,7 +115,7 @@ export async function followTutorial([first, ...steps]: Step[]): Promise<void> {
     }
     const command = localize(step.command);
     expect(command).not.toContain("letsencrypt");
-    const printed = await onLaptop(command);
+    const printed = await onServer(command);
     for (const line of step.output) {
       expect.soft(printed, command).toMatch(linePattern(localize(line)));
     }
