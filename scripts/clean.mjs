@@ -4,9 +4,10 @@ import { connect } from "node:net";
 import { join, relative } from "node:path";
 import { root, workspaces } from "./run.mjs";
 
+const IN_THE_ROOT = [".flotilla", ".cache", "node_modules/.cache", "site/.cache", "site/dist"];
 const IN_EACH_WORKSPACE = ["dist", "reports", ".turbo", "node_modules/.vite"];
 const paths = [
-  ...[".flotilla", ".cache", "node_modules/.cache"].map((name) => join(root, name)),
+  ...IN_THE_ROOT.map((name) => join(root, name)),
   ...[".", ...workspaces].flatMap((folder) =>
     IN_EACH_WORKSPACE.map((name) => join(root, folder, name)),
   ),

@@ -214,6 +214,10 @@ export const AREAS = {
       harnessTests("units/containers packages/orchestrator"),
     ],
   },
+  "the web site": {
+    sources: ["site"],
+    tests: [harnessTests("docs/site")],
+  },
   "the build and the packages": {
     sources: [
       ["package.json", "package-lock.json", ".npmrc", "turbo.json", "tsconfig", "tsup"],
