@@ -4,7 +4,7 @@
 /** History and pages for contributors, which would crowd out the guides. */
 const UNINDEXED = [
   /^(docs\/internals|apps\/harness)\//,
-  /(^|\/)(CHANGELOG|CONTRIBUTING|release-notes|design)\.md$/,
+  /(^|\/)(CHANGELOG|CONTRIBUTING|design)\.md$/,
   /\/(src|test)\//,
 ];
 
