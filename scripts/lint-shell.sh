@@ -8,6 +8,7 @@ if ! command -v shellcheck >/dev/null; then
   sh scripts/apt-install.sh shellcheck
 fi
 # SC1007 refuses `a= b=`, which empties two variables.
+shellcheck --shell=sh --severity=warning --format=gcc install.sh
 for shell in sh bash; do
   find apps/cli/src apps/node/src packages/*/src -name "*.$shell" \
     -exec shellcheck --shell=$shell --severity=warning --exclude=SC1007 --format=gcc {} +

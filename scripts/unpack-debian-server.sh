@@ -1,10 +1,12 @@
 #!/bin/sh
 # Makes a bare Debian 13 server in .cache/debian-server, for the tests of the set-up over SSH: `root` is its file system,
 # and `apt` is a repository with the packages that a machine needs. It needs root and `npm run build`.
+# --debian-12 makes one of that release in .cache/debian-12-server.
 set -eu
 umask 022
 repository=$(cd "$(dirname "$0")/.." && pwd)
-target=$repository/.cache/debian-server
+suite=trixie target=$repository/.cache/debian-server
+[ "${1:-}" != --debian-12 ] || suite=bookworm target=$repository/.cache/debian-12-server
 packages=$(cd "$repository" && node --input-type=module --eval \
   'console.log(...(await import("@flotilla/cloud/host-packages")).hostPackageNames("apt"), "ufw")')
 [ "$(cat "$target/packages" 2>/dev/null)" != "$packages" ] || exit 0
@@ -24,7 +26,7 @@ APT=$work/apt PACKAGES=$packages timeout 900 unshare --mount mmdebstrap --quiet 
   --aptopt='Acquire::Check-Valid-Until "false"' --aptopt='Acquire::Check-Date "false"' \
   --include=systemd,systemd-sysv,libpam-systemd,dbus,openssh-server,sudo,procps \
   --customize-hook='APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get install -qqy --download-only -o Dir::Cache::Archives="$APT" $PACKAGES' \
-  trixie "$work/root" "deb $mirror trixie main" >/dev/null
+  $suite "$work/root" "deb $mirror $suite main" >/dev/null
 
 cd "$work/apt"
 for file in *.deb; do

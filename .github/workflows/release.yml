@@ -1,6 +1,7 @@
 name: Release
 
-# While main has changesets, this keeps a pull request that applies them. Merging it publishes the packages.
+# While main has changesets, this keeps a pull request that applies them. Merging it publishes the packages, and
+# makes a release with install.sh and the archives.
 # It starts only after CI has passed on main, and needs the secret NPM_TOKEN.
 on:
   workflow_run:
@@ -28,6 +29,7 @@ jobs:
           node-version: 24
       - run: npm install
       - uses: changesets/action@v1
+        id: changesets
         # A later commit has a CI run of its own, which may still fail.
         if: github.sha == github.event.workflow_run.head_sha
         with:
@@ -35,6 +37,21 @@ jobs:
           publish: npm run release
           commit: Release the packages
           title: Release the packages
+          # install.sh reads the latest release, which must not be that of a library.
+          createGithubReleases: false
         env:
           GITHUB_TOKEN: ${{ secrets.GITHUB_TOKEN }}
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+      # After a failure here, a repeated run publishes no package, but still makes the release.
+      - name: Make a release, unless this version has one
+        if: steps.changesets.outputs.hasChangesets == 'false'
+        env:
+          GH_TOKEN: ${{ secrets.GITHUB_TOKEN }}
+        run: |
+          version=$(node -p 'require("./package.json").version')
+          if gh release view "v$version" >/dev/null 2>&1; then exit 0; fi
+          npm run package -- --arch arm64
+          npm run package -- --arch x64
+          gh release create "v$version" --target "$GITHUB_SHA" --title "Flotilla $version" \
+            --notes "[Changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/v$version/CHANGELOG.md)" \
+            dist/install.sh dist/SHA256SUMS dist/flotilla-"$version"*

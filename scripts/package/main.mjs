@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { run } from "../run.mjs";
 import { buildArchive, buildArchiveWithLatestNode, buildTarball } from "./archives.mjs";
+import { writeChecksums, writeInstaller } from "./release-files.mjs";
 import { ROOT } from "./stage.mjs";
 
 const report = (file) => console.log(`${file} (${(statSync(file).size / 1e6).toFixed(1)} MB)`);
@@ -24,6 +25,8 @@ try {
   else if (values["with-node"] || values.arch) {
     report(await buildArchiveWithLatestNode(values.out, values.arch ?? process.arch));
   }
+  console.log(writeChecksums(values.out));
+  console.log(writeInstaller(values.out));
 } catch (error) {
   console.error(`cannot build the package: ${error.message}`);
   process.exitCode = 1;

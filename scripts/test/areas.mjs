@@ -221,10 +221,10 @@ export const AREAS = {
   "the build and the packages": {
     sources: [
       ["package.json", "package-lock.json", ".npmrc", "turbo.json", "tsconfig", "tsup"],
-      ["bin", "raw-imports.d.ts"],
+      ["bin", "install.sh", "raw-imports.d.ts"],
       scripts("package/"),
     ],
-    tests: [harnessTests("demo node- npm-versions package readme updates/one-machine")],
+    tests: [harnessTests("demo install node- npm-versions package readme updates/one-machine")],
   },
   "the daemon's bundle": {
     sources: ["apps/node/tsup", daemon("daemon/launch"), packages("internal/src/code-cache")],

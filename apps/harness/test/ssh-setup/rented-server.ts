@@ -6,10 +6,13 @@ import { REPOSITORY } from "../../src/cluster/executables.js";
 import { NO_SYSTEMD, SystemdHost } from "../../src/cluster/systemd-host.js";
 import { canRunNetworkCluster } from "../network/cluster.js";
 
-/** The output of scripts/unpack-debian-server.sh. */
-const DEBIAN = join(REPOSITORY, ".cache/debian-server");
+/** The outputs of scripts/unpack-debian-server.sh, by Debian's version. */
+export const DEBIAN = {
+  12: join(REPOSITORY, ".cache/debian-12-server"),
+  13: join(REPOSITORY, ".cache/debian-server"),
+};
 
-export const canRentServers = !NO_SYSTEMD && canRunNetworkCluster && existsSync(DEBIAN);
+export const canRentServers = !NO_SYSTEMD && canRunNetworkCluster && existsSync(DEBIAN[13]);
 
 const PREPARE = `name=$1 key=$2 repository=$3
 hostname "$name"
@@ -35,9 +38,10 @@ export async function rentServer(
   root: string,
   name: string,
   publicKey: string,
+  { debian = DEBIAN[13], binds = [] } = {},
 ): Promise<{ readonly host: SystemdHost; readonly ip: string }> {
-  const [image, repository] = ["root", "apt"].map((part) => realpathSync(join(DEBIAN, part)));
-  const options = { containers: true, image, binds: [repository] };
+  const [image, repository] = ["root", "apt"].map((part) => realpathSync(join(debian, part)));
+  const options = { containers: true, image, binds: [repository, ...binds] };
   const host = await SystemdHost.boot(mkdtempSync(join(root, `${name}-`)), options);
   try {
     const { ip, enter } = await network.addHost(name);

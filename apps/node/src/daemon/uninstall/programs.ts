@@ -4,6 +4,9 @@ import { join } from "node:path";
 import type { Installation } from "../../installation.js";
 import type { Environment } from "../arguments.js";
 
+/** The last one is the command that install.sh has installed. */
+const PROGRAMS = ["bin/flotillad", "bin/flotilla", "lib/flotilla", "lib/flotilla-command"];
+
 /** Deletes the archive's files, unless another service uses them. Returns the line to print. */
 export async function removePrograms(
   installation: Installation,
@@ -20,7 +23,7 @@ export async function removePrograms(
   const { root } = installation;
   // A slot belongs to the data directory.
   if (/\/update\/[ab]\/tree$/.test(root)) return "Kept the programs: this is an update's command.";
-  for (const path of ["bin/flotillad", "bin/flotilla", "lib/flotilla"]) {
+  for (const path of PROGRAMS) {
     await rm(join(root, path), { recursive: true, force: true });
   }
   const caches = XDG_CACHE_HOME || (HOME && join(HOME, ".cache"));

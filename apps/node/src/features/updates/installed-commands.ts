@@ -35,6 +35,8 @@ export function redirectInstalledCommands(dataDirectory: string): void {
   if (root === undefined || !existsSync(join(root, "lib/flotilla/node"))) return;
   for (const command of ["flotilla", "flotillad"]) {
     const path = join(root, "bin", command);
+    // A link leads to another installation, such as the newer command that install.sh has brought.
+    if (linkTarget(path) !== undefined) continue;
     const text = readIfPresent(path) ?? "";
     if (!text.startsWith(SHEBANG) || text.includes(MARKER)) continue;
     writeDurably(path, SHEBANG + followSlot(command) + text.slice(SHEBANG.length), 0o755);

@@ -1,0 +1,133 @@
+#!/bin/sh
+# Installs the flotilla command, with its own Node, in /usr/local or the given prefix. Repeat it to get a newer release.
+# The command has a folder of its own, so this never changes the programs that a running machine uses.
+#
+#   [FLOTILLA_RELEASE_URL=URL_OR_FOLDER] sh install.sh [--prefix DIRECTORY]
+set -eu
+umask 022
+
+# `npm run package` fills this in, in the copy that a release has.
+default_release=''
+release=${FLOTILLA_RELEASE_URL:-$default_release}
+release=${release%/}
+
+fail() {
+  printf 'error: %s\n  hint: %s\n' "$1" "$2" >&2
+  exit 1
+}
+
+has() { command -v "$1" >/dev/null 2>&1; }
+
+# Copies one of the release's files to $downloads.
+download() {
+  case $release in
+    http://* | https://*)
+      if has curl; then
+        curl --fail --silent --show-error --location --connect-timeout 30 --speed-time 60 \
+          --output "$downloads/$1" "$release/$1"
+      elif has wget; then
+        wget -q -T 60 -O "$downloads/$1" "$release/$1"
+      else
+        fail "cannot download $release/$1" "install curl or wget"
+      fi
+      ;;
+    *) cp -- "${release#file://}/$1" "$downloads/$1" ;;
+  esac || fail "cannot download $release/$1" "check that address, and repeat the command"
+}
+
+# Prints the name of the release's file that is called flotilla-VERSION and then matches a pattern.
+listed() {
+  tr -d '\r' <"$downloads/SHA256SUMS" | sed -n "s/^[0-9a-f]* [ *]\(flotilla-[0-9A-Za-z.+-]*$1\)$/\1/p" | tail -n 1
+}
+
+suggest_npm() {
+  package=$(listed '\.tgz')
+  fail "$1" "with Node 20.19 or later, run: npm install -g --allow-remote=all $release/${package:-flotilla-VERSION.tgz}"
+}
+
+download_archive() {
+  download SHA256SUMS
+  system="$(uname -s) $(uname -m)"
+  case $system in
+    "Linux x86_64") archive=$(listed '-linux-x64\.tar\.gz') ;;
+    "Linux aarch64") archive=$(listed '-linux-arm64\.tar\.gz') ;;
+    *) archive='' ;;
+  esac
+  [ -n "$archive" ] || suggest_npm "$release has no archive for $system"
+
+  echo "Downloading $archive"
+  download "$archive"
+  checksum=$(sha256sum <"$downloads/$archive" | cut -d ' ' -f 1)
+  tr -d '\r' <"$downloads/SHA256SUMS" | grep -qx "$checksum [ *]$archive" ||
+    fail "$archive does not have its published checksum" "repeat the command, or try another mirror"
+}
+
+# Sets $sudo if this user may not write to the prefix.
+choose_user() {
+  for folder in "$prefix/bin" "$prefix/lib"; do
+    while [ ! -e "$folder" ]; do folder=$(dirname "$folder"); done
+    [ -w "$folder" ] || sudo=sudo
+  done
+  [ -z "$sudo" ] || sudo true || fail "cannot write to $prefix" "run the script as root, or add --prefix ~/.local"
+}
+
+# Unpacks the archive beside its destination, and moves it there only if it runs.
+install_archive() {
+  $sudo mkdir -p "$prefix/bin" "$prefix/lib"
+  stage=$($sudo mktemp -d "$prefix/lib/.flotilla-command.XXXXXX")
+  $sudo mkdir "$stage/new"
+  $sudo tar -xzf "$downloads/$archive" -C "$stage/new" --strip-components=1 --no-same-owner ||
+    fail "cannot unpack $archive in $prefix/lib" "fix the cause, and repeat the command"
+  $sudo "$stage/new/lib/flotilla/node" --version >/dev/null ||
+    suggest_npm "the archive's Node does not run here; it needs glibc 2.28 and libstdc++"
+  $sudo sync -f "$stage"
+
+  # An interruption between these steps would leave no command.
+  trap '' HUP INT TERM
+  [ ! -e "$prefix/lib/flotilla-command" ] || $sudo mv "$prefix/lib/flotilla-command" "$stage/old"
+  $sudo mv "$stage/new" "$prefix/lib/flotilla-command"
+  $sudo ln -sf "$prefix/lib/flotilla-command/bin/flotilla" "$program"
+}
+
+clean_up() {
+  rm -rf "$downloads"
+  [ -z "$stage" ] || $sudo rm -rf "$stage"
+}
+
+main() {
+  case "$#:${1:-}" in
+    0:) prefix=/usr/local ;;
+    1:--prefix=?*) prefix=${1#--prefix=} ;;
+    2:--prefix) prefix=${2:?--prefix needs a directory} ;;
+    *) fail "unknown arguments: $*" "usage: sh install.sh [--prefix DIRECTORY]" ;;
+  esac
+  case $prefix in
+    /*) ;;
+    \~/*) prefix=$HOME/${prefix#??} ;;
+    *) prefix=$PWD/$prefix ;;
+  esac
+  program=${prefix%/}/bin/flotilla
+  [ -n "$release" ] || fail "this copy of the script names no release" \
+    "set FLOTILLA_RELEASE_URL to a mirror, or to the folder that npm run package -- --with-node has written"
+
+  next="To set up this server, run: flotilla machine init"
+  if [ -e "$program" ]; then
+    grep -q /lib/flotilla "$program" || fail "$program belongs to another installation, such as npm's" \
+      "update it in the way that it was installed, or add --prefix ~/.local"
+  fi
+  if [ -e "$program" ] || has flotillad; then next="To update your cluster, run: flotilla update apply"; fi
+
+  sudo='' stage='' downloads=$(mktemp -d)
+  trap clean_up EXIT
+  trap 'exit 1' HUP INT TERM
+  download_archive
+  choose_user
+  install_archive
+
+  echo "Installed $program from $archive"
+  [ "$(command -v flotilla)" = "$program" ] || echo "warning: put ${program%/*} first in your PATH" >&2
+  echo "$next"
+}
+
+# If the download of this script is cut off, it runs nothing.
+{ main "$@"; }
