@@ -26,7 +26,7 @@ download() {
         curl --fail --silent --show-error --location --connect-timeout 30 --speed-time 60 \
           --output "$downloads/$1" "$release/$1"
       elif has wget; then
-        wget -q -T 60 -O "$downloads/$1" "$release/$1"
+        wget -q -O "$downloads/$1" "$release/$1"
       else
         fail "cannot download $release/$1" "install curl or wget"
       fi
