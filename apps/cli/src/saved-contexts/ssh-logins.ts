@@ -12,15 +12,15 @@ export interface Login extends Pick<SshOptions, "username" | "tunnel"> {
   /** The ID of the machine's cluster. */
   readonly cluster?: string;
   readonly dataDirectory?: string;
-  /** False if the set-up has never found ufw in use there. */
+  /** False if the set-up has never found a firewall in use there. The stored name covers firewalld too. */
   readonly hasUfw?: boolean;
-  /** The addresses that the machine has given up. Others may still have ufw rules for them. */
+  /** The addresses that the machine has given up. Others may still have firewall rules for them. */
   readonly formerIps?: readonly string[];
   /** The login stays, so that a repeated `machine remove` can delete the machine's rules. */
   readonly isRemoved?: boolean;
 }
 
-/** Whether a machine's server may have ufw rules of the set-up. Earlier releases have not saved that. */
+/** Whether a machine's server may have firewall rules of the set-up. Earlier releases have not saved that. */
 export function mayHaveRules(login: Login | undefined): login is Login {
   return login !== undefined && login.hasUfw !== false;
 }

@@ -186,7 +186,9 @@ async function undoFirewalls(
   if (![...removed, ...remaining].some(({ id }) => mayHaveRules(logins[id]))) return;
   if (!block) {
     // A manager needs its ports until it has left the store.
-    return context.warn("To delete the set-up's ufw rules, repeat the command without --no-wait.");
+    return context.warn(
+      "To delete the set-up's firewall rules, repeat the command without --no-wait.",
+    );
   }
   const { closePorts } = await import("./over-ssh/close-ports.js");
   await closePorts(context, { removed, remaining, logins, ssh });

@@ -15,10 +15,10 @@ import {
 import type { Output } from "../../../output/output.js";
 import { printable } from "../../../output/printable.js";
 import { storeBundle } from "../../../saved-contexts/context-bundle.js";
-import { readLogins, saveLogin } from "../../../saved-contexts/ssh-logins.js";
+import { mayHaveRules, readLogins, saveLogin } from "../../../saved-contexts/ssh-logins.js";
 import { warnOfCredentials } from "../outdated-credentials.js";
 import { nextSteps } from "./next-steps.js";
-import { closedWarning, limitWarning, ufwWarning, webServerWarning } from "./obstacles.js";
+import { closedWarning, firewallWarnings, limitWarning, webServerWarning } from "./obstacles.js";
 import {
   daemonSettings,
   type ExistingCluster,
@@ -205,8 +205,8 @@ async function prepare(
       openPorts,
     ),
   }));
-  for (const { server, commands } of openPorts ? others : []) {
-    const steps = commands.map((command) => `run ${command}`);
+  for (const { server, changes } of openPorts ? others : []) {
+    const steps = changes.map(({ command }) => `run ${command}`);
     if (steps.length > 0) shown.push({ server: server.label, system: "in the cluster", steps });
   }
   const text = shown
@@ -215,24 +215,24 @@ async function prepare(
     )
     .join("");
   await (dryRun ? output.show(shown, () => text) : output.say(text));
-  const firewalls = [...plans, ...others].filter(({ commands }) => commands.length > 0);
+  const firewalls = [...plans, ...others].filter(({ changes }) => changes.length > 0);
   for (const line of plans.flatMap(webServerWarning)) warn(line);
   for (const line of plans.flatMap(limitWarning)) warn(line);
-  if (!openPorts) for (const line of ufwWarning(firewalls)) warn(line);
+  if (!openPorts) for (const line of firewallWarnings(firewalls)) warn(line);
   // The user may run the commands of a dry run too.
-  for (const { server } of firewalls) noteUfw(environment, server);
+  for (const { server } of firewalls) noteFirewall(environment, server);
   if (dryRun) return [];
   for (const plan of plans) noteFormerAddress(environment, plan);
-  for (const { server, commands } of openPorts ? firewalls : []) {
-    await server.run("open the ports", commands.join("\n"));
+  for (const { server, changes } of openPorts ? firewalls : []) {
+    await server.run("open the ports", changes.map(({ command }) => command).join("\n"));
   }
   const isBlocked =
-    !openPorts && firewalls.some(({ commands }) => commands.join().includes(" from "));
+    !openPorts && firewalls.some(({ changes }) => changes.some(({ isForPeer }) => isForPeer));
   return plans.map((plan) => ({ ...plan, isBlocked }));
 }
 
-/** Makes `machine remove` look for rules on a server that has turned ufw on since its set-up. */
-function noteUfw(environment: Environment, { address }: Server): void {
+/** Makes `machine remove` look for rules on a server that has turned a firewall on since its set-up. */
+function noteFirewall(environment: Environment, { address }: Server): void {
   for (const [id, login] of Object.entries(readLogins(environment))) {
     if (login.address !== address || login.hasUfw !== false) continue;
     saveLogin(environment, id, { ...login, hasUfw: true });
@@ -297,7 +297,7 @@ function withWayOut(error: unknown, { isBlocked }: Plan): unknown {
   const { message, details } = error;
   if (!/cannot reach|through the tunnel/.test(details.join())) return error;
   const hint = isBlocked
-    ? "repeat the command with --open-ports, or run the ufw commands above"
+    ? "repeat the command with --open-ports, or run the firewall commands above"
     : `${error.hint}. To correct a machine's address, repeat its flotilla machine init or add with --public-ip ADDRESS`;
   return new CliError(message, { details, hint });
 }
@@ -311,12 +311,12 @@ async function finish(
   const { login } = plan.server;
   const { id, cluster, ...machine } = reportedMachine(plan.server, output);
   const before = readLogins(environment)[id];
-  const hasUfw = plan.facts.ufw !== undefined || (before !== undefined && before.hasUfw !== false);
+  const hasFirewall = plan.facts.firewalls.length > 0 || mayHaveRules(before);
   const { dataDirectory } = plan;
   const former = before?.formerIps && { formerIps: before.formerIps };
-  saveLogin(environment, id, { ...login, ...former, cluster, dataDirectory, hasUfw });
-  // The warning about ufw has said more.
-  const isExplained = !options.openPorts && plan.commands.some((one) => !one.includes(" from "));
+  saveLogin(environment, id, { ...login, ...former, cluster, dataDirectory, hasUfw: hasFirewall });
+  // The warning about the firewall has said more.
+  const isExplained = !options.openPorts && plan.changes.some(({ isForPeer }) => !isForPeer);
   if (!isExplained) for (const line of await closedWarning(plan)) warn(line);
   return machine;
 }

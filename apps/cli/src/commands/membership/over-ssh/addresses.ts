@@ -8,6 +8,12 @@ interface Route {
   readonly bits: number;
 }
 
+/** One of a server's IPv4 addresses. */
+export interface LinkAddress {
+  readonly link: string;
+  readonly address: string;
+}
+
 /** A server's place in its networks. */
 export interface ServerNetwork {
   /** Its own end of the SSH connection. Behind a provider's NAT, that is its private address. */
@@ -17,28 +23,38 @@ export interface ServerNetwork {
   readonly privateAddresses: readonly string[];
   /** Without the default route. */
   readonly routes: readonly Route[];
+  /** Empty if the server has no `ip` yet. */
+  readonly linkAddresses: readonly LinkAddress[];
+  /** The interfaces with a default route. */
+  readonly uplinks: readonly string[];
 }
 
 const LOCAL_LINKS = /^(docker|br-|virbr|lx[cd]br|incusbr|podman|cni|flotilla|\*)/;
 const PRIVATE = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"];
 
-/** Tells whether an IPv4 address is in `ADDRESS/BITS`, or equals `ADDRESS`. */
+/** Tells whether an IPv4 address is in `ADDRESS/BITS` or `ADDRESS/MASK`, or equals `ADDRESS`. */
 export function isInNetwork(ip: string, network: string): boolean {
-  const [address = "", bits = "32"] = network.split("/");
+  const [address = "", size = "32"] = network.split("/");
+  const bits = isIPv4(size) ? String(countBits(size.split(".").map(Number))) : size;
   if (!isIPv4(ip) || !isIPv4(address) || !/^\d+$/.test(bits)) return false;
   const list = new BlockList();
   list.addSubnet(address, Number(bits));
   return list.check(ip);
 }
 
+function countBits(mask: readonly number[]): number {
+  const digits = mask.map((part) => part.toString(2)).join("");
+  return digits.replaceAll("0", "").length;
+}
+
 const covers = (ip: string) => (route: Route) => isInNetwork(ip, `${route.address}/${route.bits}`);
 
-/** Reads the output of {@link NETWORK_SCRIPT}. */
+/** Reads the output of scripts/inspect.sh. */
 export function parseNetwork(words: (fact: string) => string[]): ServerNetwork {
   const [, , reachedAt = "", sshPort = "22"] = words("ssh");
   const all = words("routes").map((route): Route => {
     const [link = "", address = "", mask = ""] = route.split(",");
-    const bits = Number.parseInt(mask, 16).toString(2).replaceAll("0", "").length;
+    const bits = countBits([Number.parseInt(mask, 16)]);
     return { link, address: Buffer.from(address, "hex").reverse().join("."), bits };
   });
   const local = all.filter(({ link }) => LOCAL_LINKS.test(link));
@@ -46,7 +62,21 @@ export function parseNetwork(words: (fact: string) => string[]): ServerNetwork {
     (ip) => PRIVATE.some((network) => isInNetwork(ip, network)) && !local.some(covers(ip)),
   );
   const routes = all.filter((route) => route.bits >= 8 && !local.includes(route));
-  return { reachedAt, sshPort, privateAddresses, routes };
+  const linkAddresses = words("links").map((word): LinkAddress => {
+    const [link = "", address = ""] = word.split(",");
+    return { link, address };
+  });
+  const uplinks = all.filter(({ address }) => address === "0.0.0.0").map(({ link }) => link);
+  return { reachedAt, sshPort, privateAddresses, routes, linkAddresses, uplinks };
+}
+
+/** Returns the interfaces that have an address. On a server without `ip`, the routes show them. */
+export function linksOf({ linkAddresses, routes }: ServerNetwork, ip: string): string[] {
+  const found =
+    linkAddresses.length > 0
+      ? linkAddresses.filter(({ address }) => address === ip)
+      : routes.filter(covers(ip));
+  return found.map(({ link }) => link);
 }
 
 /** Returns the address at which SSH has reached a server, if other machines can use it too. */

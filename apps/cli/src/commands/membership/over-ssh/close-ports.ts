@@ -1,4 +1,4 @@
-// Deletes the ufw rules that the set-up has added for machines which are now removed.
+// Deletes the firewall rules that the set-up has added for machines which are now removed.
 import type { MemberInfo } from "@flotilla/client";
 import type { SshOptions } from "@flotilla/client/ssh";
 import type { Context } from "../../../command-context.js";
@@ -6,8 +6,8 @@ import { CliError } from "../../../errors.js";
 import { type Login, mayHaveRules } from "../../../saved-contexts/ssh-logins.js";
 import type { Removal } from "../removed-contexts.js";
 import { DATA_DIRECTORY } from "./existing-machine.js";
+import { LIST_RULES_SCRIPT, undoCommands } from "./firewalls/index.js";
 import { quote, Server } from "./server.js";
-import { undoCommands } from "./ufw.js";
 
 /** The most logins in progress at a time. */
 const LOGINS_MAX = 8;
@@ -38,10 +38,10 @@ export async function closePorts(
     const server = Server.ofLogin(login, ssh, warn);
     const isGone = gone.includes(machine);
     try {
-      const added = await listRules(server, login, machine.id);
-      const commands = undoCommands(added, isGone ? undefined : peers);
+      const listing = await listRules(server, login, machine.id);
+      const commands = undoCommands(listing, isGone ? undefined : peers);
       if (commands.length === 0) return;
-      await server.run("delete rules of ufw", commands.join("\n"));
+      await server.run("delete firewall rules", commands.join("\n"));
       hasDeleted = true;
       await output.say(commands.map((command) => `${server.label}: ran ${command}\n`).join(""));
     } catch (error) {
@@ -49,7 +49,9 @@ export async function closePorts(
       const hint = isGone
         ? "if it starts again, it may not learn of its removal; run flotillad uninstall there"
         : `when it can be reached, run ${again}`;
-      warn(`warning: ${error.message}, so any ufw rules of the set-up stay there\n  hint: ${hint}`);
+      warn(
+        `warning: ${error.message}, so any firewall rules of the set-up stay there\n  hint: ${hint}`,
+      );
     }
   }
 
@@ -64,7 +66,7 @@ export async function closePorts(
   const unknown = remaining.filter(({ id }) => logins[id] === undefined).map(({ name }) => name);
   if (hasDeleted && unknown.length > 0) {
     warn(
-      `This computer has not set up ${unknown.join(", ")}. Delete any ufw rules for ${peers.join(", ")} there yourself.`,
+      `This computer has not set up ${unknown.join(", ")}. Delete any firewall rules for ${peers.join(", ")} there yourself.`,
     );
   }
 }
@@ -72,8 +74,7 @@ export async function closePorts(
 /** Returns nothing if the server has become another machine since, which needs its rules. */
 function listRules(server: Server, login: Login, machineId: string): Promise<string> {
   const file = quote(`${login.dataDirectory ?? DATA_DIRECTORY}/machine-id`);
-  const script = `command -v ufw >/dev/null || exit 0
-[ ! -e ${file} ] || [ "$(cat ${file})" = ${quote(machineId)} ] || exit 0
-LC_ALL=C ufw show added`;
-  return server.run("list the rules of ufw", script);
+  const script = `[ ! -e ${file} ] || [ "$(cat ${file})" = ${quote(machineId)} ] || exit 0
+${LIST_RULES_SCRIPT}`;
+  return server.run("list the firewall rules", script);
 }

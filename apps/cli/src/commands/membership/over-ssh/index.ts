@@ -40,7 +40,7 @@ function withOptions(command: Command): Command {
     .option("--set <option=value>", "another option of flotillad; repeatable", collect)
     .option(
       "--open-ports",
-      "let ufw allow ports 80 and 443, and the cluster's ports from its machines",
+      "let ufw or firewalld allow ports 80 and 443, and the cluster's ports from its machines",
     )
     .option("--dry-run", "print the plan and change nothing");
 }

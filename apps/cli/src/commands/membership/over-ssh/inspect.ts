@@ -2,9 +2,10 @@ import { FIND_PACKAGES_SCRIPT } from "@flotilla/cloud/host-packages";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import { parseNetwork, type ServerNetwork } from "./addresses.js";
+import type { Firewall } from "./firewalls/firewall.js";
+import { readFirewalls } from "./firewalls/index.js";
 import INSPECT from "./scripts/inspect.sh?raw";
 import { quote, type Server } from "./server.js";
-import { parseUfw, type Ufw } from "./ufw.js";
 
 /** Node's names of the CPUs for which it has official builds. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x86_64: "x64", aarch64: "arm64" };
@@ -34,7 +35,7 @@ export interface ServerFacts {
   /** The data directories of all machines that have a service there. */
   readonly serviceDirectories: readonly string[];
   readonly network: ServerNetwork;
-  readonly ufw: Ufw | undefined;
+  readonly firewalls: readonly Firewall[];
   /** The ports of ingress on which some program listens. */
   readonly webPorts: readonly string[];
 }
@@ -61,6 +62,7 @@ export async function inspect(server: Server, dataDirectory: string): Promise<Se
       `install ${fact("required")}, then repeat the command`,
     );
   }
+  const network = parseNetwork(words);
   return {
     identity: fact("identity") || undefined,
     system: fact("system") || "Linux",
@@ -74,8 +76,8 @@ export async function inspect(server: Server, dataDirectory: string): Promise<Se
     ip: fact("ip") || undefined,
     ingressSettings: words("ingress"),
     serviceDirectories: output.match(/(?<=^service=).*$/gm)?.map(printable) ?? [],
-    network: parseNetwork(words),
-    ufw: parseUfw(words),
+    network,
+    firewalls: await readFirewalls({ server, network, words }),
     webPorts: words("web"),
   };
 }

@@ -1,18 +1,21 @@
 // Warnings about what keeps traffic from a server. The set-up changes none of it unless it is asked to.
 import { connect } from "node:net";
-import type { Firewall, Plan } from "./plan.js";
-import { isLimited, WEB } from "./ufw.js";
+import { WEB } from "./firewalls/firewall.js";
+import type { FirewallPlan, Plan } from "./plan.js";
 
 const PROBE_MS = 3_000;
 
-/** Returns the warning with the commands that each server's ufw needs. */
-export function ufwWarning(firewalls: readonly Firewall[]): string[] {
-  const lines = firewalls.flatMap(({ server, commands }) =>
-    commands.length === 0 ? [] : [`  on ${server.label}:`, ...commands.map((one) => `    ${one}`)],
-  );
-  if (lines.length === 0) return [];
-  const warning = "warning: ufw blocks ports that ingress or the other machines need.";
-  return [`${warning} Add --open-ports, or run these commands as root:`, ...lines];
+/** Returns a warning for each firewall program, with the commands that each server needs. */
+export function firewallWarnings(plans: readonly FirewallPlan[]): string[] {
+  const names = new Set(plans.flatMap(({ changes }) => changes.map(({ firewall }) => firewall)));
+  return [...names].flatMap((name) => [
+    `warning: ${name} blocks ports that ingress or the other machines need. Add --open-ports, or run these commands as root:`,
+    ...plans.flatMap(({ server, changes }) => {
+      const own = changes.filter(({ firewall }) => firewall === name);
+      if (own.length === 0) return [];
+      return [`  on ${server.label}:`, ...own.map(({ command }) => `    ${command}`)];
+    }),
+  ]);
 }
 
 /** Returns a warning if a web server is there already. */
@@ -24,15 +27,11 @@ export function webServerWarning({ server, facts, servesIngress }: Plan): string
   ];
 }
 
-/** Returns a warning if ufw limits the logins to a server. */
+/** Returns a warning if a firewall limits the logins to a server. */
 export function limitWarning({ server, facts }: Plan): string[] {
-  const { sshPort } = facts.network;
-  if (!isLimited(facts.ufw, Number(sshPort))) return [];
-  return [
-    `${server.label}: warning: ufw refuses the sixth SSH connection from one address within 30 seconds. ` +
-      "Commands share one, except for flotilla ssh and on Windows; " +
-      `to lift the limit, run ufw allow ${sshPort}/tcp there`,
-  ];
+  return facts.firewalls
+    .flatMap((firewall) => firewall.loginWarning?.(facts.network.sshPort) ?? [])
+    .map((warning) => `${server.label}: warning: ${warning}`);
 }
 
 /** Returns a warning if this computer cannot reach the ports of ingress. */

@@ -11,10 +11,11 @@ import {
   type Selection,
   type TargetCluster,
 } from "./existing-machine.js";
+import { clusterOpenings, WEB } from "./firewalls/firewall.js";
+import { changesToOpen, type FirewallChange } from "./firewalls/index.js";
 import { inspect, type ServerFacts } from "./inspect.js";
 import type { Server } from "./server.js";
 import { canConnect, type Enrolment } from "./steps.js";
-import { clusterOpenings, ufwCommands, WEB } from "./ufw.js";
 
 /** The options of `machine init` and `machine add`. */
 export interface SetupOptions extends SourceOptions {
@@ -37,20 +38,20 @@ export interface ExistingCluster extends TargetCluster {
   readonly members: readonly Member[];
 }
 
-/** The ufw commands that a server needs. */
-export interface Firewall {
+/** The changes that a server's firewalls need. */
+export interface FirewallPlan {
   readonly server: Server;
-  readonly commands: readonly string[];
+  readonly changes: readonly FirewallChange[];
 }
 
 /** What will happen on one server. */
-export interface Plan extends Enrolment, Firewall {
+export interface Plan extends Enrolment, FirewallPlan {
   readonly facts: ServerFacts;
   /** Absent if Flotilla is installed. */
   readonly source: Source | undefined;
   readonly address: Address;
   readonly servesIngress: boolean;
-  /** ufw keeps some of the machines apart. */
+  /** A firewall keeps some of the machines apart. */
   readonly isBlocked?: boolean;
 }
 
@@ -98,7 +99,7 @@ export async function makePlans(
   cluster: ExistingCluster | undefined,
   options: SetupOptions,
   warn: (line: string) => void,
-): Promise<{ readonly plans: Plan[]; readonly others: Firewall[] }> {
+): Promise<{ readonly plans: Plan[]; readonly others: FirewallPlan[] }> {
   const settings = daemonSettings(options, servers.length);
   const setting = (name: string): string | undefined => settingOf(settings, name);
   const members = cluster?.members ?? [];
@@ -129,6 +130,7 @@ export async function makePlans(
       ...(isChosen ? [`public-ip=${ip}`] : []),
       ...(isFound ? [`data-dir=${dataDirectory}`] : []),
     ];
+    const wanted = [...needs(ip, all), ...(servesIngress ? [WEB] : [])];
     return {
       server,
       facts,
@@ -138,19 +140,20 @@ export async function makePlans(
       flags: [...settings, ...detected].map((each) => `--${each}`),
       moves: facts.ip !== undefined && given !== undefined && given !== facts.ip,
       source: facts.installed ? undefined : chooseSource(facts.architecture, options),
-      commands: ufwCommands(facts.ufw, ip, [...needs(ip, all), ...(servesIngress ? [WEB] : [])]),
+      changes: changesToOpen(facts.firewalls, ip, wanted),
     };
   });
 
-  const others: Firewall[] = [];
+  const others: FirewallPlan[] = [];
   const added = addresses.flatMap(({ ip }) => ip ?? []);
-  // Each member costs a login, so they are inspected only if ufw is likely.
-  const mayHaveUfw = options.openPorts || inspected.some(({ facts }) => facts.ufw);
-  for (const { ip, server } of mayHaveUfw ? members : []) {
+  // Each member costs a login, so they are inspected only if a firewall is likely.
+  const mayHaveFirewall =
+    options.openPorts || inspected.some(({ facts }) => facts.firewalls.length > 0);
+  for (const { ip, server } of mayHaveFirewall ? members : []) {
     if (server === undefined || inspected.some(({ facts }) => facts.ip === ip)) continue;
     // A member that is down stops no set-up. The port check names the others.
     const facts = await inspect(server, DATA_DIRECTORY).catch(() => undefined);
-    others.push({ server, commands: ufwCommands(facts?.ufw, ip, needs(ip, added)) });
+    others.push({ server, changes: changesToOpen(facts?.firewalls ?? [], ip, needs(ip, added)) });
   }
   return { plans, others };
 }
@@ -214,9 +217,9 @@ async function workingNetwork(inspected: readonly Inspected[]): Promise<string[]
 
 /** Returns a plan's steps, as they are shown. */
 export function stepsOf(plan: Plan, goal: string, opensPorts: boolean): string[] {
-  const { facts, source, address, moves, commands } = plan;
+  const { facts, source, address, moves, changes } = plan;
   return [
-    ...(opensPorts ? commands.map((command) => `run ${command}`) : []),
+    ...(opensPorts ? changes.map(({ command }) => `run ${command}`) : []),
     ...(facts.packages.length > 0 ? [`install the packages ${facts.packages.join(" ")}`] : []),
     source ? `install ${source.description}` : `keep Flotilla ${facts.installed}`,
     ...(moves ? [`stop flotillad and its units, to give up the address ${facts.ip}`] : []),

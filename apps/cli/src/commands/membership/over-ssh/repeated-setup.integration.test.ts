@@ -46,6 +46,7 @@ function serverWith({ cluster = "ours", state = "up", data = "/var/lib/flotilla"
   write("/bin/flotillad", FLOTILLAD);
   write("/bin/systemctl", '#!/bin/sh\necho "systemctl $*" >>"$ROOT/log"');
   write("/bin/ufw", "#!/bin/sh");
+  write("/bin/firewall-cmd", "#!/bin/sh\necho not running; exit 252");
   const run = vi.spyOn(Server.prototype, "run").mockImplementation(async (task, script) => {
     if (task.startsWith("install")) return "";
     const moved = script.replaceAll(
@@ -115,7 +116,7 @@ it("starts flotillad again if the change of its address fails", async () => {
   ]);
 });
 
-it("remembers a former address, for which other machines may have ufw rules", async () => {
+it("remembers a former address, for which other machines may have firewall rules", async () => {
   const server = serverWith();
   await server.add({ publicIp: "10.0.0.9" });
   await server.add();
