@@ -18,15 +18,15 @@ import { readSavedSetup } from "../setup/saved-setup.js";
 import { Service, serviceDirectories } from "../setup/service.js";
 import { checkDeletable, deleteData, unmountPool } from "./data.js";
 import { removeDockerGuard } from "./docker-guard.js";
+import { describeOpenedPorts } from "./opened-ports.js";
 import { removePrograms } from "./programs.js";
 
 type UninstallCommand = Extract<HostCommand, { type: "uninstall" }>;
 
-/** The set-up over SSH leaves this file, and this comment in ufw's rules. */
+/** The set-up over SSH leaves this file. */
 const SET_UP_LOCK = "/run/flotilla-setup.lock";
 const SUBNET_SERVICE = "flotilla-subnets.service";
 const CGROUPS = "/sys/fs/cgroup";
-const UFW_COMMENT = `comment=${Buffer.from("flotilla").toString("hex")}`;
 
 /** Runs `flotillad uninstall`. Every step can be repeated, and the programs go last. */
 export async function uninstall(
@@ -56,14 +56,8 @@ export async function uninstall(
   const line = await removePrograms(installation, command.systemRoot, environment);
   if (line !== undefined) say(line);
   if (command.systemRoot === "/") await rm(SET_UP_LOCK, { force: true }).catch(() => undefined);
-  const hasUfw = readIfPresent(join(command.systemRoot, "etc/ufw/user.rules"))?.includes(
-    UFW_COMMENT,
-  );
   say("Kept the system packages. IP forwarding stays on until the next boot.");
-  if (hasUfw)
-    say(
-      'Kept the ports that were opened in ufw; "ufw status numbered" marks them with "flotilla".',
-    );
+  for (const kept of await describeOpenedPorts(command.systemRoot)) say(kept);
 }
 
 /** Throws if the default data directory has no machine, but this host has one elsewhere. */
