@@ -8,7 +8,7 @@ repository=$(cd "$(dirname "$0")/.." && pwd)
 suite=trixie target=$repository/.cache/debian-server
 [ "${1:-}" != --debian-12 ] || suite=bookworm target=$repository/.cache/debian-12-server
 packages=$(cd "$repository" && node --input-type=module --eval \
-  'console.log(...(await import("@flotilla/cloud/host-packages")).hostPackageNames("apt"), "ufw")')
+  'console.log(...(await import("@flotilla/cloud/host-packages")).hostPackageNames("apt"), "ufw", "firewalld")')
 [ "$(cat "$target/packages" 2>/dev/null)" != "$packages" ] || exit 0
 keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 if ! command -v mmdebstrap >/dev/null 2>&1 || [ ! -e "$keyring" ]; then

@@ -25,7 +25,7 @@ echo 'deb [trusted=yes] file:${debian}/apt ./' >/etc/apt/sources.list
 systemctl mask --quiet ssh caddy
 export DEBIAN_FRONTEND=noninteractive
 apt-get update -qq
-apt-get install -qqy --no-install-recommends iptables $(sed 's/ ufw//' '${debian}/packages') >/dev/null`;
+apt-get install -qqy --no-install-recommends iptables $(sed 's/ ufw//; s/ firewalld//' '${debian}/packages') >/dev/null`;
 
 /** Installs the programs and services of Docker's packages. Some kernels lack the raw table. */
 const installDocker = (tree: string) => `cd '${tree}'
