@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { parseNetwork } from "../addresses.js";
 import { firewallWarnings } from "../obstacles.js";
 import { clusterOpenings, WEB } from "./firewall.js";
@@ -10,9 +10,10 @@ const ANSWERS = readFileSync(new URL("firewalld-answers.txt", import.meta.url), 
 
 /** Gives only the answers that a script asks for. */
 const server = {
+  answers: ANSWERS,
   async run(_task: string, script: string) {
     const questions = script.replaceAll("'", "").match(/(?<=^ask_firewalld )[^|\n]*[^ |\n]/gm);
-    const sections = ANSWERS.split(/^(?=> )/m);
+    const sections = server.answers.split(/^(?=> )/m);
     return sections.filter((each) => questions.includes(each.split("\n")[0].slice(2))).join("");
   },
 };
@@ -114,6 +115,15 @@ it("opens the web ports on the default route too, and counts an included service
 it("leaves a web port alone that a rule opens to chosen clients", async () => {
   const ports = await portsAt(undefined, [WEB], { routes: ["eth2,00000000,00000000"] });
   expect(ports).toEqual(inBoth("dmz", [80]));
+});
+
+it("leaves a web port alone that a zone opens to its sources", async () => {
+  const zone = "cdn (active)\n  target: default\n  sources: 198.51.100.0/24\n  ports: 80/tcp\n\n";
+  server.answers = ANSWERS.replaceAll("--list-all-zones\n", `$&${zone}`);
+  onTestFinished(() => {
+    server.answers = ANSWERS;
+  });
+  expect(await portsAt(ADDRESSES.eth0, [WEB])).toEqual({ "permanent public": [443] });
 });
 
 it("names an IPv6 peer with its family", async () => {

@@ -70,13 +70,28 @@ function commandsToOpen(
       ...zoneOf(configuration, running.zones, link, from),
       ...zoneOf(configuration, configuration.zones, link, from),
     ]);
+    const wanted = ports
+      .map((port): Traffic => ({ protocol, port, from }))
+      .filter((traffic) => !isForChosenClients(configuration, traffic));
     return [...new Set(zones)].flatMap((zone) =>
-      ports
-        .map((port): Traffic => ({ protocol, port, from }))
+      wanted
         .filter((traffic) => !accepts(configuration, zone, traffic, ip))
         .map((traffic) => command(configuration.scope, zone, "add", traffic)),
     );
   });
+}
+
+/**
+ * Tells whether a zone opens a port of ingress to its sources, which the administrator has chosen, such as a CDN.
+ * A zone that trusts its sources with all ports says nothing about this one.
+ */
+function isForChosenClients(configuration: Configuration, traffic: Traffic): boolean {
+  if (traffic.from !== undefined) return false;
+  return configuration.zones
+    .filter(({ sources }) => sources.length > 0)
+    .flatMap(({ permits }) => permits)
+    .filter(({ service, port }) => (service ?? port) !== undefined)
+    .some((permit) => coversPort(configuration, permit, traffic));
 }
 
 /** Returns the interfaces on which the traffic arrives. An empty name stands for an unknown one. */

@@ -4,5 +4,8 @@ ask_firewalld() {
   echo "> $*"
   answer=$(LC_ALL=C timeout 60 firewall-cmd "$@" </dev/null) || return
   # Block lists can have many thousands of rules or addresses, and open no port.
-  printf '%s\n' "$answer" | grep -vE '^[[:space:]]+rule .* (drop|reject)( |$)' | sed -n 1,3000p
+  case $* in
+    *--get-entries*) printf '%s\n' "$answer" | sed -n 1,3000p ;;
+    *) printf '%s\n' "$answer" | sed -E '/^[[:space:]]+rule .* (drop|reject)( |$)/d' ;;
+  esac
 }
