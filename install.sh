@@ -10,6 +10,11 @@ umask 022
 default_release=''
 release=${FLOTILLA_RELEASE_URL:-$default_release}
 release=${release%/}
+case $release in
+  '' | /* | *://*) ;;
+  # npm would take a relative path for a repository on GitHub.
+  *) release=$PWD/$release ;;
+esac
 
 fail() {
   printf 'error: %s\n  hint: %s\n' "$1" "$2" >&2
@@ -62,6 +67,15 @@ download_archive() {
     fail "$archive does not have its published checksum" "repeat the command, or try another mirror"
 }
 
+# Succeeds if nothing is at this path, or the command that this script or the set-up has put there.
+may_replace() {
+  if [ -L "$1" ]; then
+    [ "$(readlink "$1")" = "$launcher" ]
+  else
+    [ ! -e "$1" ] || grep -qxF 'library=$(dirname "$(readlink -f "$0")")/../lib/flotilla' "$1"
+  fi
+}
+
 # Sets $sudo if this user may not write to the prefix.
 choose_user() {
   for folder in "$prefix/bin" "$prefix/lib"; do
@@ -86,7 +100,7 @@ install_archive() {
   trap '' HUP INT TERM
   [ ! -e "$prefix/lib/flotilla-command" ] || $sudo mv "$prefix/lib/flotilla-command" "$stage/old"
   $sudo mv "$stage/new" "$prefix/lib/flotilla-command"
-  $sudo ln -sf "$prefix/lib/flotilla-command/bin/flotilla" "$program"
+  $sudo ln -sf "$launcher" "$program"
 }
 
 clean_up() {
@@ -106,16 +120,17 @@ main() {
     \~/*) prefix=$HOME/${prefix#??} ;;
     *) prefix=$PWD/$prefix ;;
   esac
-  program=${prefix%/}/bin/flotilla
+  prefix=${prefix%/}
+  program=$prefix/bin/flotilla
+  launcher=$prefix/lib/flotilla-command/bin/flotilla
   [ -n "$release" ] || fail "this copy of the script names no release" \
     "set FLOTILLA_RELEASE_URL to a mirror, or to the folder that npm run package -- --with-node has written"
 
-  next="To set up this server, run: flotilla machine init"
-  if [ -e "$program" ]; then
-    grep -q /lib/flotilla "$program" || fail "$program belongs to another installation, such as npm's" \
-      "update it in the way that it was installed, or add --prefix ~/.local"
-  fi
-  if [ -e "$program" ] || has flotillad; then next="To update your cluster, run: flotilla update apply"; fi
+  may_replace "$program" || fail "$program is another program, or npm has installed it" \
+    "keep using that installation, or add --prefix ~/.local"
+
+  is_repeated=''
+  [ ! -e "$program" ] || is_repeated=yes
 
   sudo='' stage='' downloads=$(mktemp -d)
   trap clean_up EXIT
@@ -126,7 +141,8 @@ main() {
 
   echo "Installed $program from $archive"
   [ "$(command -v flotilla)" = "$program" ] || echo "warning: put ${program%/*} first in your PATH" >&2
-  echo "$next"
+  has flotillad || echo "To set up this server, run: flotilla machine init"
+  if [ -n "$is_repeated" ] || has flotillad; then echo "To update a cluster, run: flotilla update apply"; fi
 }
 
 # If the download of this script is cut off, it runs nothing.

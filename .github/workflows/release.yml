@@ -49,7 +49,13 @@ jobs:
           GH_TOKEN: ${{ secrets.GITHUB_TOKEN }}
         run: |
           version=$(node -p 'require("./package.json").version')
-          if gh release view "v$version" >/dev/null 2>&1; then exit 0; fi
+          # Without releases of its own, the action may leave the libraries' tags here.
+          git push origin --tags
+          # An interrupted upload leaves a draft.
+          case $(gh release view "v$version" --json isDraft --jq .isDraft 2>/dev/null) in
+            false) exit 0 ;;
+            true) gh release delete "v$version" --yes ;;
+          esac
           npm run package -- --arch arm64
           npm run package -- --arch x64
           gh release create "v$version" --target "$GITHUB_SHA" --title "Flotilla $version" \

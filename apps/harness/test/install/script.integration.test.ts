@@ -12,10 +12,12 @@ import {
 } from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { writeChecksums, writeInstaller } from "../../../../scripts/package/release-files.mjs";
 import { run } from "../run.js";
+
+const LAUNCHER_LINE = 'library=$(dirname "$(readlink -f "$0")")/../lib/flotilla';
 
 let root: string;
 let release: string;
@@ -47,7 +49,7 @@ function pretendSystem(name: string, cpu: string): void {
 function publish(version: string, node = "exit 0"): void {
   for (const cpu of ["x64", "arm64"]) {
     const name = `flotilla-${version}-linux-${cpu}`;
-    writeProgram(join(root, name, "bin/flotilla"), `echo ${version} ${cpu} # ../lib/flotilla`);
+    writeProgram(join(root, name, "bin/flotilla"), `${LAUNCHER_LINE}\necho ${version} ${cpu}`);
     writeProgram(join(root, name, "lib/flotilla/node"), node);
     execFileSync("tar", ["-czf", join(release, `${name}.tar.gz`), "-C", root, name]);
   }
@@ -178,8 +180,20 @@ it("keeps a command that npm has installed", async () => {
   writeProgram(join(prefix, "lib/node_modules/flotilla/bin/flotilla"), "echo npm");
   mkdirSync(join(prefix, "bin"));
   symlinkSync("../lib/node_modules/flotilla/bin/flotilla", join(prefix, "bin/flotilla"));
-  expect((await install()).stderr).toContain("belongs to another installation");
+  expect((await install()).stderr).toContain("npm has installed it");
   expect(await installed()).toBe("npm");
+});
+
+it("keeps an administrator's own wrapper", async () => {
+  writeProgram(join(prefix, "bin/flotilla"), "echo mine # /var/lib/flotilla");
+  expect((await install()).stderr).toContain("is another program");
+  expect(await installed()).toBe("mine");
+});
+
+it("names the npm package in a relative folder by its whole path", async () => {
+  pretendSystem("Darwin", "arm64");
+  const { stderr } = await install(relative(process.cwd(), release));
+  expect(stderr).toContain(`--allow-remote=all ${process.cwd()}/`);
 });
 
 it.each([
