@@ -151,6 +151,27 @@ describe("the resolver for grpc-js", () => {
     await expect.poll(call, WAIT).toContain("no endpoint");
   });
 
+  it("repeats that no endpoint is registered if the channel asks again", async () => {
+    const store = new MemoryStore();
+    registerGrpcResolver(store);
+    const results = [];
+    const listener = (result) => results.push(result.ok ? result.value.length : "failure");
+    const target = { scheme: "flotilla", path: "web" };
+    const resolver = grpc.experimental.createResolver(target, listener, {});
+    onTestFinished(() => resolver.destroy());
+
+    resolver.updateResolution();
+    await expect.poll(() => results, WAIT).toEqual([0, "failure"]);
+    resolver.updateResolution();
+    await expect.poll(() => results, WAIT).toEqual([0, "failure", "failure"]);
+
+    await announce(store, "a", 80);
+    await expect.poll(() => results.at(-1), WAIT).toBe(1);
+    resolver.updateResolution();
+    await announce(store, "b", 81);
+    await expect.poll(() => results.slice(3), WAIT).toEqual([1, 2]);
+  });
+
   it("keeps the channel's own balancing policy, and reports a bad name", async () => {
     const store = new MemoryStore();
     await Promise.all([backend(store, "a"), backend(store, "b")]);

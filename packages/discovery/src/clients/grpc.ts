@@ -41,6 +41,8 @@ export function registerGrpcResolver(store: KeyValue, options: GrpcResolverOptio
       readonly #listener: experimental.ResolverListener;
       readonly #config: experimental.StatusOr<ServiceConfig> | null;
       #watch: AbortController | undefined;
+      /** Why the latest result has no endpoint. */
+      #failure: string | undefined;
 
       constructor(
         target: experimental.GrpcUri,
@@ -57,17 +59,26 @@ export function registerGrpcResolver(store: KeyValue, options: GrpcResolverOptio
         return target.path;
       }
 
-      /** Changes are pushed. Repeating an unchanged result here would make grpc-js ask forever. */
+      /**
+       * Changes are pushed, and repeating the endpoints here would make grpc-js ask forever. A failure
+       * is repeated, because a dropped connection can make the channel forget it and queue calls.
+       */
       updateResolution(): void {
-        if (this.#watch !== undefined) return;
-        this.#watch = new AbortController();
-        void this.#follow(this.#watch.signal);
+        if (this.#watch === undefined) {
+          this.#watch = new AbortController();
+          void this.#follow(this.#watch.signal);
+          return;
+        }
+        queueMicrotask(() => {
+          if (this.#failure !== undefined) this.#fail(this.#failure);
+        });
       }
 
       /** An idle channel calls this too, and later `updateResolution` again. */
       destroy(): void {
         this.#watch?.abort();
         this.#watch = undefined;
+        this.#failure = undefined;
       }
 
       async #follow(signal: AbortSignal): Promise<void> {
@@ -90,12 +101,14 @@ export function registerGrpcResolver(store: KeyValue, options: GrpcResolverOptio
       #report(endpoints: readonly Endpoint[]): void {
         const list = endpoints.map(({ host, port }) => ({ addresses: [{ host, port }] }));
         const note = list.length > 0 ? "" : `no endpoint of "${this.#service}" is registered`;
+        this.#failure = undefined;
         this.#listener(experimental.statusOrFromValue(list), {}, this.#config, note);
         // An empty list drops the connections, but round_robin would then queue calls forever.
         if (list.length === 0) this.#fail(note);
       }
 
       #fail(details: string): void {
+        this.#failure = details;
         const failure = { code: status.UNAVAILABLE, details, metadata: new Metadata() };
         this.#listener(experimental.statusOrFromError(failure), {}, this.#config, details);
       }
