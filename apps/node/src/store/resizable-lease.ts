@@ -43,6 +43,7 @@ export class ResizableLease {
   #validUntil: number;
   /** When the last answer arrived that showed the keys to exist. */
   #answeredAt: number;
+  #lapsedSeconds: number | undefined;
 
   constructor(backend: LeaseBackend, grant: Grant) {
     this.id = grant.id;
@@ -103,6 +104,13 @@ export class ResizableLease {
     await this.#emptyPrevious(signal);
   }
 
+  /** Returns, once, the TTL of a lease that ran out before it could replace the current one. */
+  takeLapsedSeconds(): number | undefined {
+    const seconds = this.#lapsedSeconds;
+    this.#lapsedSeconds = undefined;
+    return seconds;
+  }
+
   /** The store's ID for a write that is sent now. Pass that write to {@link track}. */
   get storeId(): bigint {
     return this.#current.id;
@@ -137,7 +145,9 @@ export class ResizableLease {
       grant.expiresAt = sent + grant.ttlSeconds * 1_000;
     } catch (error) {
       if (grant === this.#current || grant === this.#previous) throw error;
-      if (grant === this.#next) this.#dropNext();
+      if (grant !== this.#next) return;
+      if (grant.expiresAt <= this.#backend.now()) this.#lapsedSeconds = grant.ttlSeconds;
+      this.#dropNext();
     }
   }
 

@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import {
   MACHINE,
   member,
@@ -131,16 +131,21 @@ it("finishes a growth although newer writes are always in progress", async () =>
   expect(presence.ttlSeconds).toBe(6);
 });
 
-it("grows if the store renews the lease, but all answers take longer than the TTL", async () => {
-  const { link, presence } = await startMachine();
-  // An overloaded leader slows its lease clock, so it keeps the lease.
-  const { lease } = presence;
-  setInterval(() => member.local.leaseKeepAlive(lease).catch(() => undefined), 1_000);
-  link.delayMs = () => 2_000;
-  await pass(60);
-  expect(presence.validMs).toBeGreaterThan(0);
-  expect(link.registrations).toBe(1);
-});
+// With the longest pauses between retries, the first longer lease runs out before its first renewal.
+it.each([0, 0.5, 0.99])(
+  "grows if the store renews the lease, but all answers take longer than the TTL (jitter %d)",
+  async (jitter) => {
+    const { link, presence } = await startMachine();
+    vi.spyOn(Math, "random").mockReturnValue(jitter);
+    // An overloaded leader slows its lease clock, so it keeps the lease.
+    const { lease } = presence;
+    setInterval(() => member.local.leaseKeepAlive(lease).catch(() => undefined), 1_000);
+    link.delayMs = () => 2_000;
+    await pass(60);
+    expect(presence.validMs).toBeGreaterThan(0);
+    expect(link.registrations).toBe(1);
+  },
+);
 
 it("does not bring an expired record back with a grant that a partition has delayed", async () => {
   const { link, presence } = await startMachine();

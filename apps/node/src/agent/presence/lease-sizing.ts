@@ -103,6 +103,10 @@ export class LeaseSizing {
   /** Gives a lease the wanted TTL in the background, unless it has that or a change is in progress. */
   startResize(lease: ResizableLease, signal: AbortSignal): void {
     const { log } = this.#options;
+    // Another lease with that TTL would run out too.
+    const lapsedSeconds = lease.takeLapsedSeconds();
+    if (lapsedSeconds !== undefined) this.ttl.require(2 * lapsedSeconds);
+
     const ttlSeconds = this.ttl.choose(lease.writeTtlSeconds);
     const task = backgroundTask(log, "change the machine's TTL");
     if (this.#resizing !== undefined) return;
