@@ -28,6 +28,17 @@ export interface Endpoints {
 /** How long to wait for the proxies and first certificates, in milliseconds. */
 const INGRESS_MS = 60_000;
 const OUTDATED = "its proxy does not serve the current routes";
+const TAKEOVER_HINT =
+  "  hint: ingress takes the port as soon as it is free, even while a web server only restarts; " +
+  "to keep that server there, remove the routes";
+
+/** How far the proxies are with a project's routes. */
+interface IngressVerdict {
+  readonly isPending: boolean;
+  /** The machines on which something else has a port of ingress, among those that can run it. */
+  readonly blockedOn: "none" | "some" | "all";
+  readonly problems: string[];
+}
 
 /** Reads everything that the summary needs, in one round trip. */
 export async function readEndpoints(
@@ -80,6 +91,7 @@ export async function printSummary(
   for (const problem of new Set([...problems, ...unserved])) {
     warn(`warning: ${printable(problem)}; see flotilla ingress ls`);
   }
+  if (ingress.blockedOn !== "none" && !isTooEarly) warn(TAKEOVER_HINT);
   const untrusted = ownRoutes(endpoints.ingress, services).filter(
     ({ certificate }) => certificate?.needsAcme,
   );
@@ -97,7 +109,10 @@ export async function printSummary(
     const attached = plan.services.find((one) => one.service === service)?.instances ?? [];
     const own = states.filter(({ name }) => attached.includes(name));
     const ports = own.flatMap(({ name, machine }) => portsOf(name, machine));
-    const all = [...ingressUrls(unit, content), ...ports];
+    const urls = ingressUrls(unit, content).map((url) =>
+      ingress.blockedOn === "all" ? `${url} (ingress is waiting for its port)` : url,
+    );
+    const all = [...urls, ...ports];
     return all.length === 0 ? [] : `  ${service}: ${all.join(", ")}\n`;
   });
   if (plan.copy && lines.length === 0) {
@@ -127,8 +142,8 @@ function judgeIngress(
   { ingress, machines, states }: Endpoints,
   services: readonly ConvertedService[],
   isLimited: boolean,
-): { readonly isPending: boolean; readonly problems: string[] } {
-  if (ingress === undefined) return { isPending: false, problems: [] };
+): IngressVerdict {
+  if (ingress === undefined) return { isPending: false, blockedOn: "none", problems: [] };
   const { proxies } = ingress;
   const able = machines.filter((machine) => hasCapability(machine, "ingress")).length;
   const own = ownRoutes(ingress, services);
@@ -151,11 +166,12 @@ function judgeIngress(
     problems.push("no machine runs Caddy, so nothing serves the ingress");
   }
   // Waiting does not free a port that another program has.
-  const hopeful =
-    able - broken.filter(({ errorCode }) => errorCode === "ingress-port-taken").length;
+  const blocked = broken.filter(({ errorCode }) => errorCode === "ingress-port-taken").length;
+  const hopeful = able - blocked;
   const lacksCertificate = own.some(({ certificate }) => certificate?.state === "pending");
   const lacksUsers = own.some(({ users, closed }) => users?.checked === false && !closed);
   const serving = running.length - loading.length;
   const isPending = hopeful > 0 && (lacksCertificate || lacksUsers || serving < hopeful);
-  return { isPending, problems };
+  if (blocked === 0) return { isPending, blockedOn: "none", problems };
+  return { isPending, blockedOn: hopeful > 0 ? "some" : "all", problems };
 }
