@@ -52,6 +52,7 @@ suggest_npm() {
 
 download_archive() {
   download SHA256SUMS
+  [ -n "$(listed '')" ] || fail "$release/SHA256SUMS lists no file of Flotilla" "check that address"
   system="$(uname -s) $(uname -m)"
   case $system in
     "Linux x86_64") archive=$(listed '-linux-x64\.tar\.gz') ;;
@@ -109,11 +110,13 @@ clean_up() {
 }
 
 main() {
+  usage='usage: [FLOTILLA_RELEASE_URL=URL_OR_FOLDER] sh install.sh [--prefix DIRECTORY]'
   case "$#:${1:-}" in
+    1:-h | 1:--help) echo "$usage" && exit ;;
     0:) prefix=/usr/local ;;
     1:--prefix=?*) prefix=${1#--prefix=} ;;
     2:--prefix) prefix=${2:?--prefix needs a directory} ;;
-    *) fail "unknown arguments: $*" "usage: sh install.sh [--prefix DIRECTORY]" ;;
+    *) fail "unknown arguments: $*" "$usage" ;;
   esac
   case $prefix in
     /*) ;;

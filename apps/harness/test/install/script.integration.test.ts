@@ -148,6 +148,11 @@ describe("a failure", () => {
     await expectRefusal(/does not have its published checksum/);
   });
 
+  it("of a mirror that answers with a web page blames the address", async () => {
+    writeFileSync(join(release, "SHA256SUMS"), "<html>Please log in</html>\n");
+    await expectRefusal(/SHA256SUMS lists no file of Flotilla/);
+  });
+
   it("of the archive's Node names the npm package", async () => {
     publish("2.0.0", "exit 1");
     await expectRefusal(/Node does not run here.*npm install .*flotilla-2\.0\.0\.tgz/s);
@@ -174,6 +179,12 @@ describe("a failure", () => {
     }
     expect(await installed()).toBe("1.0.0 x64");
   });
+});
+
+it("prints its usage on request", async () => {
+  const { code, stdout } = await run("/bin/sh", [script, "--help"]);
+  expect(stdout).toMatch(/^usage: .*--prefix/);
+  expect(code).toBe(0);
 });
 
 it("keeps a command that npm has installed", async () => {
