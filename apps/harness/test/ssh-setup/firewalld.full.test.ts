@@ -74,7 +74,8 @@ describe.runIf(canRun)("set-up with firewalld", { timeout: 600_000 * PATIENCE },
   }
 
   async function expectOpenCluster(): Promise<void> {
-    expect(await openPorts(m1.host.networkPrefix, m2)).toEqual(PORTS);
+    // m2 has m1 in a zone of its own, which gets no web port from the set-up.
+    expect(await openPorts(m1.host.networkPrefix, m2)).toEqual([80, ...CLUSTER_PORTS]);
     expect(await openPorts(m2.host.networkPrefix, m1)).toEqual(PORTS);
     expect(await openPorts(fromLaptop, m1)).toEqual(WEB_PORTS);
     expect(await openPorts(fromLaptop, m2)).toEqual(WEB_PORTS);
@@ -115,11 +116,11 @@ describe.runIf(canRun)("set-up with firewalld", { timeout: 600_000 * PATIENCE },
       firewall-offline-cmd --new-ipset=peers --type=hash:net
       firewall-offline-cmd --ipset=peers --add-entry="$1"
       firewall-offline-cmd --zone=work --add-source=ipset:peers
-      firewall-offline-cmd --zone=work --add-port=80-443/tcp
+      firewall-offline-cmd --zone=work --add-port=79-80/tcp
       systemctl start firewalld`,
       m1.ip,
     );
-    expect(await openPorts(m1.host.networkPrefix, m2)).toEqual(WEB_PORTS);
+    expect(await openPorts(m1.host.networkPrefix, m2)).toEqual([80]);
     expect(await openPorts(fromLaptop, m2)).toEqual([80]);
 
     const { stdout } = await add("--open-ports");
@@ -145,7 +146,7 @@ describe.runIf(canRun)("set-up with firewalld", { timeout: 600_000 * PATIENCE },
     for (const step of ["true", "firewall-cmd --reload"]) {
       for (const { host } of [m1, m2]) await host.sh(step);
       expect(await openPorts(m2.host.networkPrefix, m1), step).toEqual([...WEB_PORTS, 2379]);
-      expect(await openPorts(m1.host.networkPrefix, m2), step).toEqual(WEB_PORTS);
+      expect(await openPorts(m1.host.networkPrefix, m2), step).toEqual([80]);
       expect(await openPorts(fromLaptop, m2), step).toEqual([80]);
     }
   });
