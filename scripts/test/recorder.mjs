@@ -1,8 +1,8 @@
 import { recordResults } from "./record.mjs";
 import TestReporter from "./reporter.mjs";
-import { readSource } from "./source.mjs";
+import { lastWriteTo, readSource } from "./source.mjs";
 
-/** Hashing the source after each of the many quick files would take minutes. */
+/** Hashing the source after each of the many quick files would take minutes. An edit causes a check at once. */
 const SOURCE_CHECK_INTERVAL_MS = 30_000;
 
 /**
@@ -14,6 +14,7 @@ export default class TestRecorder extends TestReporter {
   #outcomes = new Map();
   #isBuiltSource = this.#run.source.hash === process.env.TEST_SOURCE;
   #checkedAt = performance.now();
+  #writtenAt = lastWriteTo(this.#run.source);
 
   onTestModuleEnd(module) {
     super.onTestModuleEnd(module);
@@ -35,9 +36,11 @@ export default class TestRecorder extends TestReporter {
 
   #isSourceUnchanged() {
     const isDue = performance.now() - this.#checkedAt > SOURCE_CHECK_INTERVAL_MS;
-    if (this.#isBuiltSource && isDue) {
+    const writtenAt = lastWriteTo(this.#run.source);
+    if (this.#isBuiltSource && (isDue || writtenAt !== this.#writtenAt)) {
       this.#isBuiltSource = readSource().hash === this.#run.source.hash;
       this.#checkedAt = performance.now();
+      this.#writtenAt = writtenAt;
     }
     return this.#isBuiltSource;
   }

@@ -30,7 +30,7 @@ export function untrackedFiles(directory = root) {
 
 /**
  * Reads a checkout, with its uncommitted changes. Returns the hash of everything but its prose, the hash of each page,
- * and its untracked files. Returns undefined if git does not know the directory.
+ * all its paths, and its untracked files. Returns undefined if git does not know the directory.
  */
 export function readSource(directory = root) {
   const tracked = trackedFiles(directory);
@@ -44,8 +44,15 @@ export function readSource(directory = root) {
     directory,
     hash: hashOf(JSON.stringify(files.filter(({ path }) => !isProse(path)))),
     pages: files.filter(({ path }) => isProse(path)),
+    paths: files.map(({ path }) => path),
     untracked: untracked.filter((path) => !isProse(path)),
   };
+}
+
+/** Returns the time of the last write to one of a source's files. */
+export function lastWriteTo({ directory, paths }) {
+  const timeOf = (path) => lstatSync(join(directory, path), { throwIfNoEntry: false })?.ctimeMs;
+  return paths.reduce((latest, path) => Math.max(latest, timeOf(path) ?? 0), 0);
 }
 
 /**

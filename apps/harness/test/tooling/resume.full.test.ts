@@ -127,6 +127,18 @@ it("records nothing if the source has changed since the build", async () => {
   expect(takeRuns(checkout)).toEqual(["a"]);
 });
 
+it("does not count a pass for the source that was edited while the test ran", async () => {
+  const edit = 'it("passes", () => appendFileSync("../../packages/a/source.ts", "edited"));';
+  const checkout = Checkout.withScripts({
+    "packages/a/source.ts": "",
+    "packages/a/test/a.test.ts": testFile("a", edit),
+  });
+  await checkout.run("full");
+  checkout.write({ "packages/a/source.ts": "" });
+  await checkout.run("full", "--resume");
+  expect(takeRuns(checkout)).toEqual(["a", "a"]);
+});
+
 it("a shard keeps its files when it resumes", async () => {
   const names = ["a", "b", "c", "d"];
   const entries = names.map((name) => [`packages/a/test/${name}.test.ts`, testFile(name)]);
