@@ -1,5 +1,5 @@
 import { abortable } from "@flotilla/internal";
-import type { KeyValue } from "@flotilla/kv";
+import { type KeyValue, KvError } from "@flotilla/kv";
 
 type RenewOptions = Parameters<KeyValue["leaseKeepAlive"]>[1];
 
@@ -146,7 +146,9 @@ export class ResizableLease {
     } catch (error) {
       if (grant === this.#current || grant === this.#previous) throw error;
       if (grant !== this.#next) return;
-      if (grant.expiresAt <= this.#backend.now()) this.#lapsedSeconds = grant.ttlSeconds;
+      // A timeout may be a partition, which says nothing about the TTL.
+      const hasLapsed = KvError.is(error) && error.code === "lease-not-found";
+      if (hasLapsed) this.#lapsedSeconds = grant.ttlSeconds;
       this.#dropNext();
     }
   }
