@@ -427,3 +427,17 @@ it.runIf(canWriteToRun)("refuses waiting requests that a new route may protect",
   expect(other.closed).toBe(false);
   expect(rules.every(proxy.hasGate)).toBe(true);
 });
+
+it.runIf(canWriteToRun)("says that it will take another server's port, and does", async () => {
+  const state = await cluster();
+  const [port] = await freePorts(1);
+  const neighbour = createServer().listen(port, "127.0.0.1");
+  onTestFinished(() => void neighbour.close());
+  await state.put("unit", "a.service", { content: file("a.test 1"), hash: "a" });
+  const { record, config } = await startProxy(state, { http: `127.0.0.1:${port}` });
+  const { message } = await waitFor("the problem", () => record()?.problem);
+  expect(message).toContain("in use; ingress will take it as soon as it is free");
+
+  neighbour.close();
+  await waitFor("the routes", () => config().includes("a.test"));
+});

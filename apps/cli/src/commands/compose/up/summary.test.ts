@@ -36,10 +36,9 @@ it("names the machine whose port is taken, without polling", async () => {
   expect(printed).not.toContain("no machine runs Caddy");
 });
 
-it("says that ingress will take a port that is in use, and marks the addresses until then", async () => {
+it("marks the addresses while ingress lacks its port", async () => {
   const taken = { machine: "m1", error: "taken", errorCode: "ingress-port-taken" };
   const printed = await summary([taken], true);
-  expect(printed).toContain("hint: ingress takes the port as soon as it is free");
   expect(printed).toContain("web: https://shop.localhost/ (ingress is waiting for its port)");
 
   const otherFault = { ...taken, errorCode: "ingress-key-missing" };

@@ -28,15 +28,12 @@ export interface Endpoints {
 /** How long to wait for the proxies and first certificates, in milliseconds. */
 const INGRESS_MS = 60_000;
 const OUTDATED = "its proxy does not serve the current routes";
-const TAKEOVER_HINT =
-  "  hint: ingress takes the port as soon as it is free, even while a web server only restarts; " +
-  "to keep that server there, remove the routes";
 
 /** How far the proxies are with a project's routes. */
 interface IngressVerdict {
   readonly isPending: boolean;
-  /** The machines on which something else has a port of ingress, among those that can run it. */
-  readonly blockedOn: "none" | "some" | "all";
+  /** Something else has a port of ingress on every machine that can run it. */
+  readonly isBlocked: boolean;
   readonly problems: string[];
 }
 
@@ -91,7 +88,6 @@ export async function printSummary(
   for (const problem of new Set([...problems, ...unserved])) {
     warn(`warning: ${printable(problem)}; see flotilla ingress ls`);
   }
-  if (ingress.blockedOn !== "none" && !isTooEarly) warn(TAKEOVER_HINT);
   const untrusted = ownRoutes(endpoints.ingress, services).filter(
     ({ certificate }) => certificate?.needsAcme,
   );
@@ -110,7 +106,7 @@ export async function printSummary(
     const own = states.filter(({ name }) => attached.includes(name));
     const ports = own.flatMap(({ name, machine }) => portsOf(name, machine));
     const urls = ingressUrls(unit, content).map((url) =>
-      ingress.blockedOn === "all" ? `${url} (ingress is waiting for its port)` : url,
+      ingress.isBlocked ? `${url} (ingress is waiting for its port)` : url,
     );
     const all = [...urls, ...ports];
     return all.length === 0 ? [] : `  ${service}: ${all.join(", ")}\n`;
@@ -143,7 +139,7 @@ function judgeIngress(
   services: readonly ConvertedService[],
   isLimited: boolean,
 ): IngressVerdict {
-  if (ingress === undefined) return { isPending: false, blockedOn: "none", problems: [] };
+  if (ingress === undefined) return { isPending: false, isBlocked: false, problems: [] };
   const { proxies } = ingress;
   const able = machines.filter((machine) => hasCapability(machine, "ingress")).length;
   const own = ownRoutes(ingress, services);
@@ -172,6 +168,5 @@ function judgeIngress(
   const lacksUsers = own.some(({ users, closed }) => users?.checked === false && !closed);
   const serving = running.length - loading.length;
   const isPending = hopeful > 0 && (lacksCertificate || lacksUsers || serving < hopeful);
-  if (blocked === 0) return { isPending, blockedOn: "none", problems };
-  return { isPending, blockedOn: hopeful > 0 ? "some" : "all", problems };
+  return { isPending, isBlocked: blocked > 0 && hopeful <= 0, problems };
 }

@@ -15,7 +15,7 @@ import type { ClusterRoutes } from "../cluster-routes.js";
 import { ACCESS_LOG } from "../logs/log-files.js";
 import { loggerNames } from "../logs/serving-projects.js";
 import type { PortObstacle } from "../ports/cluster-check.js";
-import { bindProblem, type ProxyProblem } from "../ports/listen-address.js";
+import { bindProblem, type ProxyProblem, waitingProblem } from "../ports/listen-address.js";
 import {
   nextStartProblem,
   ownerProblem,
@@ -396,7 +396,7 @@ export class MachineProxy {
   ): Promise<ProxyProblem | undefined> {
     const added = listening.filter((address) => !session.listening.includes(address));
     // Caddy 2.6 keeps the other listeners of a load that fails to bind one.
-    const problem = this.#ownerProblem(added) ?? (await bindProblem(added));
+    const problem = this.#ownerProblem(added) ?? (await waitingProblem(added));
     if (problem !== undefined) return problem;
 
     // Without container networks, the daemon leaves the host's network settings alone.
