@@ -23,7 +23,8 @@ export function webServerWarning({ server, facts, servesIngress }: Plan): string
   if (!servesIngress || facts.ca !== undefined || facts.webPorts.length === 0) return [];
   return [
     `${server.label}: warning: another program listens on port ${facts.webPorts.join(" and ")}, which ingress needs; ` +
-      "to use ingress, stop it, or add --set ingress-http=:8080 --set ingress-https=:8443 and let it forward to those",
+      "to use ingress, stop it, or add --set ingress-http=127.0.0.1:8080 --set ingress-https=127.0.0.1:8443, " +
+      'let it forward to port 8080, and give the routes tls: "off"',
   ];
 }
 
