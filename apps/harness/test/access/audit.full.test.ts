@@ -42,7 +42,7 @@ it("keeps the audit trail and the times of events when machines are lost", async
         `${caller}: ${[action, target, details, outcome].filter(Boolean).join(" ")}`,
     );
   const expected = [
-    "anonymous: join w1 ok",
+    expect.stringMatching(/^anonymous: join w1 addresses\.ip=127\.0\.0\.1 .*ok$/),
     "the unix socket: tokens create ci role=deploy ok",
     'token "ci": units set app.service desired=launched ok',
     'token "ci": tokens get refused',
