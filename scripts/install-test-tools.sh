@@ -66,6 +66,7 @@ need lego lego
 [ -z "$full" ] || need sqlite3 sqlite3
 [ -z "$full" ] || [ -x /usr/sbin/mariadbd ] || missing="$missing mariadb-server"
 [ -z "$full" ] || need mergerfs mergerfs
+[ -z "$full" ] || need setfacl acl
 [ -z "$full" ] || need mkfs.xfs xfsprogs
 [ -z "$full" ] || [ -x /usr/bin/prometheus ] || missing="$missing prometheus"
 [ -z "$full" ] || [ -d /usr/lib/python3/dist-packages/docker ] || missing="$missing python3-docker"
