@@ -9,7 +9,6 @@ const modules = esm({
   "acme-worker": "src/features/ingress/certificates/acme/main.ts",
   "name-server": "src/features/names/main.ts",
   "store-proxy": "src/features/container-store/main.ts",
-  "docker-relay": "src/features/docker-api/sockets/main.ts",
   "volume-digest": "src/features/volumes/digest/main.ts",
   "live-copy": "src/features/volumes/live-copy/main.ts",
   precopy: "src/features/volumes/precopy/main.ts",

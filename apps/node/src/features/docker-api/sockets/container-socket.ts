@@ -2,13 +2,13 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, rmSync } from "node:fs";
 import type { Server } from "node:http";
-import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { anySignal } from "@flotilla/internal";
 import { replaceFileSync } from "@flotilla/internal/node";
 import { limited } from "../../../limited.js";
-import { DAEMON_SOCKET, MOUNTED_SOCKET, PIDS_FILE } from "./files.js";
+import { CONNECTIONS_MAX, DAEMON_SOCKET, MOUNTED_SOCKET, PIDS_FILE } from "./files.js";
 import { isListening } from "./probe.js";
+import RELAY from "./relay.pl?raw";
 
 /** The time limit for the relay's start, in milliseconds. */
 const START_MS = 60_000;
@@ -42,12 +42,11 @@ export class ContainerSocket {
   /** Starts the relay. Resolves once the socket can be mounted. */
   async startRelay(cancel: AbortSignal): Promise<void> {
     this.keepFor(0);
-    const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
-    const args = ["--max-semi-space-size=1", join(root, "dist/docker-relay.js")];
-    const child = spawn(process.execPath, args, {
+    const args = [MOUNTED_SOCKET, DAEMON_SOCKET, PIDS_FILE, String(CONNECTIONS_MAX)];
+    const child = spawn("perl", ["-e", RELAY, ...args], {
       detached: true,
       cwd: this.directory,
-      env: {},
+      env: { PATH: process.env["PATH"] },
       stdio: ["ignore", "pipe", "ignore"],
     });
     const settled = new AbortController();
