@@ -115,11 +115,7 @@ export async function startMachine(
   const directory = { ...own, machineId, commands: path } as DataDirectory;
   const parts = { ...replica, config, directory, store, keys, presence, log };
   const units = await startMachineUnits({ ...parts, startHost: startIdleHost });
-  const named = await publishMachineName({
-    ...parts,
-    machineId,
-    port: 1,
-  });
+  await publishMachineName({ endpoints: units.endpoints, config, machineId, port: 1 });
   return {
     id: machineId,
     view,
@@ -130,7 +126,7 @@ export async function startMachine(
       const unwatched = view[Symbol.asyncDispose]();
       await connection.close();
       const closed = closeAll([...units.closers], log);
-      await Promise.allSettled([unwatched, closed, presence.leave(), named.deregister()]);
+      await Promise.allSettled([unwatched, closed, presence.leave()]);
     },
   };
 }

@@ -25,7 +25,7 @@ import type { SuccessorPorts } from "./traffic/successor-ports.js";
 import { UnitTraffic, watchSuccessorPorts } from "./traffic/unit-traffic.js";
 import type { MachineUnitsOptions, Supervision, UnitContext } from "./unit-context.js";
 
-/** The interval between the agent's passes while nothing changes. */
+/** The interval between the agent's passes while it has work that no event announces. */
 const AGENT_INTERVAL_MS = 2_000;
 
 /**
@@ -45,6 +45,8 @@ export class MachineUnits {
   readonly leaving: LeavingUnits;
   readonly successorPorts: SuccessorPorts;
   readonly fences: UnitFences;
+  /** This machine's records in discovery. */
+  readonly endpoints: MachineEndpoints;
   readonly #context: UnitContext;
   readonly #runs: RunRecorder;
   readonly #health: UnitHealth;
@@ -93,7 +95,10 @@ export class MachineUnits {
     });
     this.#health = new UnitHealth(context, {
       runs: this.#runs,
-      onChange: (name) => this.#report(name),
+      onChange: (name) => {
+        this.#report(name);
+        this.#agent.resume();
+      },
       onStreakChange: (name) => this.#states.publisher.changed(name),
       onPodStarted: (containers) => this.relaunch(containers),
     });
@@ -132,13 +137,13 @@ export class MachineUnits {
         this.wake();
       },
     });
-    const endpoints = new MachineEndpoints({ store, presence, log });
-    this.#repairRecordsAfterReconnects(endpoints);
+    this.endpoints = new MachineEndpoints({ store, presence, log });
+    this.#repairRecordsAfterReconnects();
 
     // Let units start, and register those that are ready in discovery.
     presence.onBeat(() => startGate.lookAgain());
     startGate.decideBy((name) => this.#agent.mayStart(name));
-    this.#registrar = this.#traffic.startDiscovery(endpoints);
+    this.#registrar = this.#traffic.startDiscovery(this.endpoints);
   }
 
   /** Has the agent compare the units with the schedule again. */
@@ -302,14 +307,14 @@ export class MachineUnits {
   }
 
   /** Compares the published records with the store whenever the view begins a new watch. */
-  #repairRecordsAfterReconnects(endpoints: MachineEndpoints): void {
+  #repairRecordsAfterReconnects(): void {
     const { view } = this.#context;
     let knownWatches = view.watches;
     view.onChange(() => {
       if (view.watches === knownWatches) return;
       knownWatches = view.watches;
       this.#states.publisher.reconcile(view.states);
-      endpoints.verify();
+      this.endpoints.verify();
     });
   }
 

@@ -70,11 +70,9 @@ export class Registration {
   /** Publishes the machine's name, and asks the other machines whether they are up. */
   async announce(running: RunningParts): Promise<void> {
     const { context } = this.#core;
-    const { config, store, machineId } = context;
-    const { presence, api } = running;
-    const { port } = api.address;
-    const name = await publishMachineName({ config, store, machineId, presence, port });
-    this.#closers.push({ what: "machine name", close: () => name.deregister() });
+    const { config, machineId } = context;
+    const { endpoints } = running.units;
+    await publishMachineName({ endpoints, config, machineId, port: running.api.address.port });
 
     const stopRollCall = startRollCall(context, running);
     this.#closers.push({ what: "roll call", close: stopRollCall });

@@ -1,20 +1,29 @@
+import { resolve } from "@flotilla/discovery";
 import { startStore } from "@flotilla/kv";
-import { expect, it } from "vitest";
+import { pino } from "pino";
+import { expect, it, onTestFinished } from "vitest";
+import { MachineEndpoints } from "./machine-endpoints.js";
 import { publishMachineName } from "./machine-name.js";
 
-it("keeps the name on the machine's current lease, and never revokes that", async () => {
+it("keeps the name on the machine's current lease", async () => {
   await using member = await startStore();
   const store = member.local;
-  const presence = { lease: (await store.leaseGrant(600)).id };
+  const listeners = [];
+  const presence = {
+    lease: (await store.leaseGrant(600)).id,
+    onRegistered: (listener) => listeners.push(listener),
+  };
+  const endpoints = new MachineEndpoints({ store, presence, log: pino({ level: "silent" }) });
+  onTestFinished(() => endpoints.close());
   const config = { name: "a", "public-ip": "10.0.0.1", domain: "test.local", "machine-ttl": 1 };
-  await using name = await publishMachineName({ store, presence, config, machineId: "m", port: 1 });
-  const leaseOfName = async () => (await store.get(name.key))?.lease;
-  expect(await leaseOfName()).toBe(presence.lease);
+  const found = () => resolve(store, "a.machines", { domain: "test.local" });
+
+  await publishMachineName({ endpoints, config, machineId: "m", port: 1 });
+  expect(await found()).toMatchObject([{ host: "10.0.0.1", port: 1 }]);
 
   await store.leaseRevoke(presence.lease);
+  expect(await found()).toEqual([]);
   presence.lease = (await store.leaseGrant(600)).id;
-  await expect.poll(leaseOfName).toBe(presence.lease);
-
-  await name.deregister();
-  expect(await store.leaseKeepAlive(presence.lease)).toBe(600);
+  for (const listener of listeners) listener();
+  await expect.poll(found).toHaveLength(1);
 });
