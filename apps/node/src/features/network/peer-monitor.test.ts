@@ -18,19 +18,31 @@ function monitorOf(count) {
   return { monitor, targets, dead, probed };
 }
 
-it.each([30, 200])("probes all of %i machines with eight probes a second", async (count) => {
+it.each([30, 33, 200])("probes all of %i machines at about eight a second", async (count) => {
   const { probed } = monitorOf(count);
-  await vi.advanceTimersByTimeAsync(30_000);
-  expect(probed).toHaveLength(8 * 30);
+  await vi.advanceTimersByTimeAsync(600_000);
+  expect(probed.length / 600).toBeGreaterThan(7);
+  expect(probed.length / 600).toBeLessThan(8.5);
   expect(new Set(probed).size).toBe(count);
+});
+
+it("probes a cluster of 30 in one batch", async () => {
+  const { probed } = monitorOf(29);
+  await vi.advanceTimersByTimeAsync(500);
+  expect(probed).toHaveLength(29);
+  await vi.advanceTimersByTimeAsync(3_900);
+  expect(probed).toHaveLength(29);
 });
 
 it.each([
   [4, 2_010],
   [29, 5_510],
+  [33, 6_010],
 ])("notices the death and the return of one of %i machines within %i ms", async (count, ms) => {
-  const { monitor, dead } = monitorOf(count);
-  dead.add(`m${count - 1}`);
+  const { monitor, dead, probed } = monitorOf(count);
+  // The worst time to die is just after a probe.
+  await vi.advanceTimersByTimeAsync(500);
+  dead.add(probed[0]);
   await vi.advanceTimersByTimeAsync(ms);
   expect(monitor.unreachable).toEqual(dead);
 

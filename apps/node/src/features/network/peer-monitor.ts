@@ -7,8 +7,10 @@ export interface PeerMonitorOptions {
 }
 
 const INTERVAL_MS = 500;
-/** The machines whose turn it is in each interval. */
+/** A round of all machines takes one interval for every this many. */
 const TURNS = 4;
+/** Up to this many machines are probed together, because waking the process costs more than a probe. */
+const BATCH_MAX = 32;
 /** Consecutive unanswered probes after which a machine counts as unreachable. */
 const MISSES_MAX = 3;
 
@@ -45,9 +47,9 @@ export class PeerMonitor implements Disposable {
     }
 
     if (this.#queue.size > 0) {
-      this.#timer ??= setInterval(() => this.#takeTurns(), INTERVAL_MS).unref();
+      this.#timer ??= setTimeout(() => this.#takeTurns(), INTERVAL_MS).unref();
     } else {
-      clearInterval(this.#timer);
+      clearTimeout(this.#timer);
       this.#timer = undefined;
     }
   }
@@ -55,11 +57,17 @@ export class PeerMonitor implements Disposable {
   [Symbol.dispose](): void {
     this.#isClosed = true;
     this.#queue.clear();
-    clearInterval(this.#timer);
+    clearTimeout(this.#timer);
   }
 
+  /** Divides a round of all machines into as few equal batches as possible, and probes the next. */
   #takeTurns(): void {
-    for (const machine of [...this.#queue].slice(0, TURNS)) {
+    const machines = this.#queue.size;
+    const roundMs = Math.ceil(machines / TURNS) * INTERVAL_MS;
+    const batches = Math.ceil(machines / BATCH_MAX);
+    this.#timer = setTimeout(() => this.#takeTurns(), roundMs / batches).unref();
+
+    for (const machine of [...this.#queue].slice(0, Math.ceil(machines / batches))) {
       this.#queue.delete(machine);
       this.#queue.add(machine);
       if (!this.#checking.has(machine)) void this.#check(machine);
