@@ -2,6 +2,7 @@ import { messageOf, sleep } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { withLimit } from "../../limited.js";
 import { RetryDelay } from "../../retry-delay.js";
+import { untilSlotMs } from "./beat-slots.js";
 import { isDuplicate } from "./duplicate-machine.js";
 import type { Due } from "./lease-sizing.js";
 import { isLeaseLost, RETRY_MS } from "./machine-lease.js";
@@ -56,7 +57,9 @@ export class Heartbeats {
     const { signal } = this.#abort;
     while (!signal.aborted) {
       // The lease counts from when the last heartbeat was sent, so a slow answer shortens the pause.
-      const pauseMs = Math.max(RETRY_MS.first, Math.round(lease.intervalMs - lease.silentMs));
+      const leftMs = Math.round(lease.intervalMs - lease.silentMs);
+      const wantedMs = lease.hasGrown ? untilSlotMs(leftMs, lease.intervalMs, Date.now()) : leftMs;
+      const pauseMs = Math.max(RETRY_MS.first, wantedMs);
       const dueAt = performance.now() + pauseMs;
       await sleep(pauseMs, signal);
 
