@@ -6,6 +6,7 @@ import { sendJson } from "../../api/http-errors.js";
 import type { Router } from "../../api/router.js";
 import { backgroundTask } from "../../background-task.js";
 import type { CopyName } from "./copies.js";
+import { sectorsWritten } from "./disk-writes.js";
 import type { PeerContext } from "./routes/peer-routes.js";
 import { startProgram } from "./run-program.js";
 import type { VolumeDisk } from "./volume-disk.js";
@@ -29,6 +30,8 @@ export class VolumeSizes {
   #running: Promise<void> | undefined;
   #nextAt = 0;
   readonly #staleAt = new Map<string, number>();
+  /** By `NAME@ID`, how much had been written to the copy's disk when it was last measured in the background. */
+  readonly #sectorsWritten = new Map<string, number>();
   #refreshing: Promise<void> | undefined;
 
   constructor(disk: VolumeDisk, signal: AbortSignal, log: Logger) {
@@ -66,15 +69,26 @@ export class VolumeSizes {
         if (startedAt < (this.#staleAt.get(key) ?? 0)) continue;
         if (this.#signal.aborted) return;
         const task = backgroundTask(this.#log, `measure the volume ${copy.name}`);
-        await task.watch(this.#measureCopy(copy));
+        await task.watch(this.#measureIfWritten(key, copy));
         const pauseMs = (ageMs * (performance.now() - startedAt)) / (BUDGET_MS / byKey.size);
         this.#staleAt.set(key, startedAt + Math.max(ageMs, Math.min(pauseMs, STALE_MS_MAX)));
       }
     };
     for (const [key, at] of this.#staleAt) if (at < performance.now()) this.#staleAt.delete(key);
+    for (const key of this.#sectorsWritten.keys()) {
+      if (!byKey.has(key)) this.#sectorsWritten.delete(key);
+    }
     this.#refreshing ??= refresh().finally(() => {
       this.#refreshing = undefined;
     });
+  }
+
+  /** Walking the files would wake a disk that sleeps, and without a write their size is the same. */
+  async #measureIfWritten(key: string, copy: CopyName): Promise<void> {
+    const sectors = await sectorsWritten(this.#disk.pathOf(copy));
+    if (sectors !== undefined && sectors === this.#sectorsWritten.get(key)) return;
+    await this.#measureCopy(copy);
+    if (sectors !== undefined) this.#sectorsWritten.set(key, sectors);
   }
 
   async #measure(): Promise<void> {
