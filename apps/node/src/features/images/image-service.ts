@@ -10,7 +10,9 @@ import { JobError, toJobError } from "../../job-error.js";
 import type { AciExport, ExportEntry, JobOptions, Jobs, ServiceSettings } from "./jobs.js";
 
 /** The process exits after this long without a job, which returns its memory. */
-const IDLE_MS = 300_000;
+const IDLE_MS = 20_000;
+/** If it is needed again within this time, as for a frequent job, it waits as long from then on. */
+const RECURRING_MS = 300_000;
 /** A process that a build or a pull has grown to this size exits much sooner. A new one takes 0.2 s to start. */
 const GROWN_BYTES = 100 * 1024 * 1024;
 const GROWN_IDLE_MS = 4_000;
@@ -26,6 +28,7 @@ interface Running {
   /** Resolves to the reason. */
   readonly exited: Promise<string>;
   jobsStarted: number;
+  readonly idleMs: number;
 }
 
 /**
@@ -40,6 +43,8 @@ export class ImageService {
   #previous: Promise<unknown> | undefined;
   #jobs = 0;
   #idle: NodeJS.Timeout | undefined;
+  /** By `performance.now()`. */
+  #lastJobEndedAt = Number.NEGATIVE_INFINITY;
   #isClosed = false;
   /** When a job last failed for lack of disk space, by `performance.now()`. */
   outOfSpaceAt: number = Number.NEGATIVE_INFINITY;
@@ -112,13 +117,16 @@ export class ImageService {
   }
 
   #onLastJobDone(): void {
+    this.#lastJobEndedAt = performance.now();
     if ((this.#running?.jobsStarted ?? 0) >= JOBS_PER_PROCESS) this.#stop();
     else this.#idle = setTimeout(() => this.#onIdle(), GROWN_IDLE_MS).unref();
   }
 
   #onIdle(): void {
-    if (residentBytes(this.#running?.child.pid) >= GROWN_BYTES) this.#stop();
-    else this.#idle = setTimeout(() => this.#stop(), IDLE_MS).unref();
+    if (this.#running === undefined) return;
+    const { child, idleMs } = this.#running;
+    if (residentBytes(child.pid) >= GROWN_BYTES) this.#stop();
+    else this.#idle = setTimeout(() => this.#stop(), idleMs - GROWN_IDLE_MS).unref();
   }
 
   #start(): Running {
@@ -143,7 +151,8 @@ export class ImageService {
       throw new JobError("failed", `cannot start the image service: ${reason}`);
     });
     const ready = Promise.race([once(child.stdout, "data"), failed]);
-    return { child, exited, ready, jobsStarted: 0 };
+    const isRecurring = performance.now() - this.#lastJobEndedAt < RECURRING_MS;
+    return { child, exited, ready, jobsStarted: 0, idleMs: isRecurring ? RECURRING_MS : IDLE_MS };
   }
 
   #stop(): void {
