@@ -15,13 +15,26 @@ const START_UP_MS = 3_000;
 const GROWTH_AT_START = "--semi-space-growth-factor=1";
 const USUAL_GROWTH = "--semi-space-growth-factor=2";
 
+/**
+ * By Node's major version, because V8 complains about a flag that it lacks.
+ *
+ * Most of a daemon's code runs too rarely to repay optimization, so optimizing later saves CPU time while
+ * units start. After each burst of work, V8 would collect the whole heap two or three times. Only the
+ * first frees memory.
+ */
+const LASTING_FLAGS: Readonly<Record<number, readonly string[]>> = {
+  20: ["--interrupt-budget=1000000", "--memory-reducer-single-gc"],
+  24: ["--memory-reducer-gc-count=1"],
+  26: ["--memory-reducer-gc-count=1"],
+};
+
 /** Runs flotillad, and returns its exit code. The first daemon that comes up saves the code cache. */
 export async function launch(argv: readonly string[], environment: Environment): Promise<number> {
   let growth = GROWTH_AT_START;
   setFlagsFromString(growth);
-  // Most of a daemon's code runs too rarely to repay optimization. Optimizing later saves CPU time
-  // while units start. Only Node 20 has this flag.
-  if (process.versions.node.startsWith("20.")) setFlagsFromString("--interrupt-budget=1000000");
+  for (const flag of LASTING_FLAGS[Number.parseInt(process.versions.node, 10)] ?? []) {
+    setFlagsFromString(flag);
+  }
 
   const filename = join(import.meta.dirname, "bundle.cjs");
   const bundle = loadBundle<{ main: typeof main }>({
