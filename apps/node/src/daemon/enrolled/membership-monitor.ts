@@ -9,6 +9,7 @@ import type { ManagerAddresses } from "../../pki/protocol.js";
 import { isRenewalDue } from "../../pki/renewal-time.js";
 import { managersOf } from "../../state/membership/member-table.js";
 import { knownMembers, managerAddresses } from "../../state/membership/member-view.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { RunningNode } from "../running-node.js";
 import { checkBindable } from "../setup/network.js";
 import { adoptAccess } from "./adopt-access.js";
@@ -19,6 +20,8 @@ import { StoreSilence } from "./store-silence.js";
 import { waitForSuccessor } from "./successor.js";
 
 const INTERVAL_MS = 500;
+/** The interval while the node is healthy. A change of the members' records ends it. */
+const HEALTHY_INTERVAL_MS = 2_000;
 /** How often the only machine of a cluster looks at its address. */
 const ADDRESS_MS = 10_000;
 const BACKOFF_MS_MAX = 5_000;
@@ -82,7 +85,8 @@ export class MembershipMonitor {
         if (!signal.aborted) this.#report(error);
       }
       pauseMs = hasAsked ? Math.min(pauseMs * 1.5, BACKOFF_MS_MAX) : INTERVAL_MS;
-      await sleep(pauseMs, signal);
+      const healthy = !hasAsked && this.node?.isHealthy ? this.node : undefined;
+      await (healthy ? untilMembersChange(healthy.view, signal) : sleep(pauseMs, signal));
     }
     return undefined;
   }
@@ -196,4 +200,16 @@ export class MembershipMonitor {
     const certificateExpires = enrollment.certificate.validTo;
     log.warn({ reason, certificateExpires }, "cannot check in with the managers; retrying");
   }
+}
+
+/** Resolves when a member's record changes, or after {@link HEALTHY_INTERVAL_MS}. */
+async function untilMembersChange(view: ClusterView, signal: AbortSignal): Promise<void> {
+  const version = view.versionOf("member");
+  const ended = new AbortController();
+  const end = (): void => ended.abort();
+  const stopWatching = view.onChange(() => view.versionOf("member") !== version && end());
+  signal.addEventListener("abort", end);
+  if (!signal.aborted) await sleep(HEALTHY_INTERVAL_MS, ended.signal);
+  signal.removeEventListener("abort", end);
+  stopWatching();
 }

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { checkAddresses, checkDemotion, roleForToken, uniqueName } from "./admission.js";
-import { nextChange } from "./next-change.js";
+import { areSettled, nextChange } from "./next-change.js";
 import { isWanted, type Seat } from "./seats.js";
 
 function record(name, role = "manager", ip = "10.0.0.1") {
@@ -40,6 +40,25 @@ function settle(start: Seat[], up: bigint[], leader = 1n) {
   }
   throw new Error("the membership does not settle");
 }
+
+it("calls only those seats settled that need no change, whoever leads or has caught up", () => {
+  const kinds = [true, false].flatMap((voter) =>
+    ["manager", "worker"].map((role) => [voter, role]),
+  );
+  const tables = (size) =>
+    size === 0
+      ? [[]]
+      : tables(size - 1).flatMap((seats) => kinds.map((kind) => [...seats, seat(size, ...kind)]));
+  const settled = [1, 2, 3, 4].flatMap(tables).filter(areSettled);
+  expect(settled.map((seats) => seats.length)).toEqual([1, 3, 4]);
+
+  for (const seats of settled) {
+    for (let up = 1; up <= seats.length; up++) {
+      const inSync = new Set(seats.slice(0, up).map(({ id }) => id));
+      expect(nextChange({ seats, leader: 1n, inSync, runningManagers: new Set() })).toBeUndefined();
+    }
+  }
+});
 
 it("goes between one voter and three in a single step", () => {
   const joining = [seat(1, true), seat(2, false), seat(3, false)];

@@ -39,6 +39,11 @@ export function wantedVoters({
   return responding.length * 2 > voters.length ? voters : undefined;
 }
 
+/** Tells whether these seats need no change, whichever members lead or have caught up. */
+export function areSettled(seats: readonly Seat[]): boolean {
+  return seats.length !== 2 && seats.every((seat) => seat.voter && isWanted(seat));
+}
+
 /** Returns the next change that the leader should make, if any. */
 export function nextChange(situation: StoreSnapshot): StoreChange | undefined {
   const { seats, leader, inSync, runningManagers } = situation;

@@ -6,12 +6,12 @@ import { PassLoop } from "../../../pass-loop.js";
 import type { Members, MemberTable } from "../../../state/membership/member-table.js";
 import { knownMembers, runningManagers } from "../../../state/membership/member-view.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
-import { nextChange, type StoreChange } from "./next-change.js";
+import { areSettled, nextChange, type StoreChange } from "./next-change.js";
 import { type Seat, seatsOf } from "./seats.js";
 
 /** The time until a change is noticed. No event tells that another member has caught up. */
 const SOON_MS = 300;
-/** The interval of a store's only member, for which only the view's changes bring work. */
+/** The interval while the seats are settled. No event tells that the store has a new member. */
 const INTERVAL_MS = 2_000;
 const CHANGE_MS = 5_000;
 
@@ -65,10 +65,9 @@ export class VoterController implements AsyncDisposable {
 
   async #pass(): Promise<void> {
     const { member, table, view, log } = this.#options;
-    const { isLeader, members } = member.status();
-    if (members.length > 1) this.#wakeSoon();
-    if (!isLeader) return;
     const guess = this.#plan(knownMembers(view));
+    if (!areSettled(guess.seats) || guess.leaving.length > 0) this.#wakeSoon();
+    if (!member.status().isLeader) return;
     if (guess.change === undefined && guess.leaving.length === 0) return;
     // The view may lag, so the decision is made again on current records.
     const signal = limited(this.#abort.signal, CHANGE_MS);
