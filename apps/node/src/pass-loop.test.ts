@@ -1,5 +1,5 @@
 import pino from "pino";
-import { expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { PassLoop } from "./pass-loop.js";
 
 const log = pino({ level: "silent" });
@@ -60,4 +60,71 @@ it("a paced loop pauses in a burst of costly passes, and loses no wake", async (
   paced.wake();
   await expect.poll(() => passes.length, { timeout: 10_000 }).toBe(6);
   expect(passes[5].start - passes[4].end).toBeGreaterThan(150);
+});
+
+describe("a loop that may rest", () => {
+  /** Has an interval of 2 s, and has made its first pass. */
+  async function resting() {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const listeners = new Set();
+    const source = {
+      onChange(listener) {
+        listeners.add(listener);
+        return () => listeners.delete(listener);
+      },
+      change() {
+        for (const listener of listeners) listener();
+      },
+    };
+    const work = { isIdle: true, pass: vi.fn(async () => {}) };
+    const rest = { when: () => work.isIdle, until: [source] };
+    const made = new PassLoop({ task: "work", pass: work.pass, intervalMs: 2_000, log, rest });
+    onTestFinished(() => made[Symbol.asyncDispose]());
+    await vi.advanceTimersByTimeAsync(2_000);
+
+    async function passesIn(ms) {
+      work.pass.mockClear();
+      await vi.advanceTimersByTimeAsync(ms);
+      return work.pass.mock.calls.length;
+    }
+    return { loop: made, source, listeners, work, passesIn };
+  }
+
+  it("makes one pass a minute", async () => {
+    const { passesIn } = await resting();
+    expect(await passesIn(600_000)).toBe(10);
+  });
+
+  it("makes the next periodic pass after a change, and goes on while it has work", async () => {
+    const { source, work, passesIn } = await resting();
+    source.change();
+    expect(await passesIn(2_000)).toBe(1);
+    expect(await passesIn(10_000)).toBe(0);
+
+    work.isIdle = false;
+    source.change();
+    expect(await passesIn(10_000)).toBe(5);
+  });
+
+  it("does not miss a change during a pass", async () => {
+    const { loop, source, work, passesIn } = await resting();
+    work.pass.mockImplementationOnce(async () => source.change());
+    loop.wake();
+    expect(await passesIn(10_000)).toBe(1);
+  });
+
+  it("retries a failed pass at its usual interval", async () => {
+    const { loop, work, passesIn } = await resting();
+    work.pass.mockRejectedValue(new Error("again"));
+    loop.wake();
+    expect(await passesIn(10_000)).toBe(5);
+  });
+
+  it("leaves no timer or listener behind", async () => {
+    const { loop, listeners } = await resting();
+    await loop[Symbol.asyncDispose]();
+    loop.resume();
+    expect([vi.getTimerCount(), listeners.size]).toEqual([0, 0]);
+  });
 });

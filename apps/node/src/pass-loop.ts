@@ -2,6 +2,20 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
 import { backgroundTask } from "./background-task.js";
 
+/** Something that reports its changes, such as the view or the supervisor. */
+export interface ChangeSource {
+  /** Returns a function that unsubscribes. */
+  onChange(listener: () => void): () => void;
+}
+
+/** When a loop needs no periodic passes. It still makes one a minute. */
+export interface Rest {
+  /** Tells whether further passes would do nothing. Asked after each pass that has succeeded. */
+  readonly when: () => boolean;
+  /** All that can bring work without a wake. Each change resumes the loop. */
+  readonly until: readonly ChangeSource[];
+}
+
 export interface PassLoopOptions {
   /** Describes the work in logs and findings. It follows "cannot", and is unique in the daemon. */
   readonly task: string;
@@ -15,8 +29,12 @@ export interface PassLoopOptions {
    * the cost of a pass grows with the number of units.
    */
   readonly paced?: boolean;
+  /** Every wake of an idle process costs CPU time, so set this if the loop is mostly without work. */
+  readonly rest?: Rest;
 }
 
+/** The interval of a loop that rests. */
+const REST_MS = 60_000;
 /** A paced loop pauses for this many times the busy time of its last pass. */
 const PAUSE_FACTOR = 4;
 const PAUSE_MS_MIN = 4;
@@ -36,7 +54,11 @@ const EARLY_MS = 2;
  */
 export class PassLoop implements AsyncDisposable {
   readonly #options: PassLoopOptions;
+  readonly #stopWatching: readonly (() => void)[];
   #timer: NodeJS.Timeout | undefined;
+  #isResting = false;
+  /** Whether the loop was resumed since the last pass began. */
+  #hasNews = false;
   #running: Promise<void> | undefined;
   #again = false;
   #stopped = false;
@@ -44,6 +66,8 @@ export class PassLoop implements AsyncDisposable {
 
   constructor(options: PassLoopOptions) {
     this.#options = options;
+    const sources = options.rest?.until ?? [];
+    this.#stopWatching = sources.map((source) => source.onChange(() => this.resume()));
     this.#schedule();
   }
 
@@ -57,16 +81,30 @@ export class PassLoop implements AsyncDisposable {
     });
   }
 
+  /** Ends a rest, so that the next periodic pass takes place. */
+  resume(): void {
+    this.#hasNews = true;
+    this.#setResting(false);
+  }
+
   /** No pass runs any more once this resolves. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stopped = true;
+    for (const stop of this.#stopWatching) stop();
     clearTimeout(this.#timer);
     await this.#running;
   }
 
+  #setResting(isResting: boolean): void {
+    if (isResting === this.#isResting || this.#stopped) return;
+    this.#isResting = isResting;
+    clearTimeout(this.#timer);
+    this.#schedule();
+  }
+
   /** Loops wake at multiples of their interval, so an idle process wakes once for all of them. */
   #schedule(): void {
-    const { intervalMs } = this.#options;
+    const intervalMs = Math.max(this.#options.intervalMs, this.#isResting ? REST_MS : 0);
     const sinceMs = (performance.now() + EARLY_MS) % intervalMs;
     this.#timer = setTimeout(
       () => {
@@ -83,12 +121,15 @@ export class PassLoop implements AsyncDisposable {
       if (pauseMs >= PAUSE_MS_MIN) await delay(pauseMs);
       if (this.#stopped) return;
       this.#again = false;
+      this.#hasNews = false;
       const task = backgroundTask(this.#options.log, this.#options.task);
       try {
         await (this.#options.paced ? this.#pacedPass() : this.#options.pass());
         task.succeeded();
+        this.#setResting(!this.#hasNews && this.#options.rest?.when() === true);
       } catch (error) {
         task.failed(error);
+        this.#setResting(false);
         return;
       }
     }

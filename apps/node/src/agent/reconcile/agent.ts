@@ -59,6 +59,8 @@ export class Agent implements AsyncDisposable {
   readonly #loop: PassLoop;
   /** The last pass left a start pending, so a change on any machine may matter. */
   #isWaiting = true;
+  /** The last pass could not load a unit or a template. */
+  #hasFailed = false;
   /** The lease of the registration after which the view was last refreshed. */
   #currentFor: bigint | undefined;
   /** Units loaded since the start. */
@@ -69,13 +71,14 @@ export class Agent implements AsyncDisposable {
 
   constructor(options: AgentOptions) {
     this.#options = options;
-    const { intervalMs, log, view, machineId } = options;
+    const { intervalMs, log, view, supervisor, machineId } = options;
     this.#loop = new PassLoop({
       task: "reconcile this machine's units",
       pass: () => this.#reconcile(),
       intervalMs,
       log,
       paced: true,
+      rest: { when: () => this.#isSettled(), until: [view, supervisor] },
     });
     this.#stopListening = [
       view.onChange((concerned) => {
@@ -124,6 +127,11 @@ export class Agent implements AsyncDisposable {
   /** Schedules a reconcile. */
   wake(): void {
     this.#loop.wake();
+  }
+
+  /** Has the next periodic reconcile take place, even if the last one has found nothing to do. */
+  resume(): void {
+    this.#loop.resume();
   }
 
   /** Restarts those of the named units that should be running but have exited. */
@@ -244,6 +252,7 @@ export class Agent implements AsyncDisposable {
     const { view, presence } = this.#options;
     const lease = presence.lease;
     this.#isWaiting = true;
+    this.#hasFailed = false;
     if (lease === undefined) return view.isSaved ? this.#startOffline() : undefined;
     if (this.#currentFor !== lease) {
       await view.refresh({ signal: AbortSignal.timeout(presence.ttlSeconds * 1_000) });
@@ -290,6 +299,11 @@ export class Agent implements AsyncDisposable {
     for (const [name, worker] of this.#workers) {
       if (worker.loaded === undefined && !targets.has(name)) this.#workers.delete(name);
     }
+  }
+
+  /** Tells whether only a change of the view, or of a unit's state or health, can bring work. */
+  #isSettled(): boolean {
+    return !this.#isWaiting && !this.#hasFailed && !this.#options.hostUnits?.isInUse;
   }
 
   /** Starts the units of the saved view. Adopted units are neither replaced nor unloaded. */
@@ -357,6 +371,7 @@ export class Agent implements AsyncDisposable {
       await this.#templates.settle(needed);
       task.succeeded();
     } catch (error) {
+      this.#hasFailed = true;
       task.failed(error);
     }
   }
@@ -371,6 +386,7 @@ export class Agent implements AsyncDisposable {
         try {
           if (await worker.prepare(targets.get(name))) this.#loads++;
         } catch (error) {
+          this.#hasFailed = true;
           this.#options.log.warn(
             { unit: name, reason: messageOf(error) },
             "unit has not reached its desired state yet",

@@ -39,6 +39,11 @@ export class HostUnits {
     this.#options = options;
   }
 
+  /** Whether a unit on this machine names one of the host's, whose changes only a query can show. */
+  get isInUse(): boolean {
+    return this.#states.size > 0 || this.#isQuerying;
+  }
+
   isActive(unit: string): boolean {
     return this.#stateOf(unit) === "active";
   }

@@ -94,8 +94,11 @@ async function openAlerts(
     { task: "send alerts", pass: sendAlerts },
     { task: "watch for a lost quorum", pass: reportOutage },
   ];
+  const isUnused = (): boolean =>
+    hasLease() && outages.isIdle && view.records.alertReceiver.size === 0;
+  const rest = { when: isUnused, until: [view] };
   const loops = (member.isWorker ? [] : tasks).map(
-    (work) => new PassLoop({ ...work, intervalMs: PASS_MS, log }),
+    (work) => new PassLoop({ ...work, intervalMs: PASS_MS, log, rest }),
   );
   if (member.isWorker) outages.setReceivers([]);
 

@@ -257,8 +257,10 @@ describe("bounds", () => {
     expect(batch.reduce((sum, { entry }) => sum + (entry.count ?? 1), 0)).toBe(5_001);
     expect(batch.at(-1)?.entry.target).toBe("mine");
     queue.written(batch);
+    expect(queue.isEmpty).toBe(true);
     queue.add(record("refusals", "b", { target: "mine" }));
     expect(queue.peek(1_000)).toEqual([]);
+    expect(queue.isEmpty).toBe(false);
     now += 10_000;
     expect(queue.peek(1_000)).toMatchObject([{ entry: { id: batch.at(-1)?.entry.id, count: 2 } }]);
   });

@@ -31,6 +31,7 @@ export class AuditQueue {
   };
   /** The current window's entries, by lane and share and then by content. */
   readonly #window = new Map<string, Map<string, Counted>>();
+  readonly #listeners = new Set<() => void>();
   #windowStart = 0;
   #recountedAt = 0;
   #sequence = 0;
@@ -50,6 +51,20 @@ export class AuditQueue {
   add(record: AuditRecord): void {
     if (record.lane === "changes") this.#enqueue(record);
     else this.#count(record, DISTINCT_MAX[record.lane]);
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Calls `listener` after each {@link add}. Returns an unsubscribe function. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Whether everything is in the store, including the counts of repeated entries. */
+  get isEmpty(): boolean {
+    if (this.#dropped > 0 || LANES.some((lane) => this.#waiting[lane].size > 0)) return false;
+    const counted = [...this.#window.values()].flatMap((seen) => [...seen.values()]);
+    return counted.every(({ count, queuedCount }) => count === queuedCount);
   }
 
   /** Returns up to `limit` waiting entries, changes first. They wait until {@link written}. */

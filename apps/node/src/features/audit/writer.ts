@@ -32,6 +32,7 @@ export class AuditWriter {
       pass: () => this.flush(),
       intervalMs: PASS_MS,
       log,
+      rest: { when: () => queue.isEmpty, until: [queue] },
     });
   }
 

@@ -20,6 +20,7 @@ import { startTasks } from "./machine/tasks.js";
 import { BACKUP_KINDS } from "./records.js";
 import { resticVersion } from "./restic/program.js";
 import { backupRoutes } from "./routes.js";
+import { settingsOf } from "./settings.js";
 
 export { requireWholeRecovery } from "./recovery/losses.js";
 export { type Recovery, recover } from "./recovery/recover.js";
@@ -105,11 +106,21 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
         recorded = version;
         await startWhatIsDue(director, Date.now());
       };
-      loop = new PassLoop({ task: "schedule backups", pass, intervalMs: SCHEDULE_MS, log });
+      loop = new PassLoop({
+        task: "schedule backups",
+        pass,
+        intervalMs: SCHEDULE_MS,
+        log,
+        rest: { when: () => !engine.leading || !isInUse(view), until: [view] },
+      });
     },
     async close() {
       closing.abort(new NodeError("failed", `flotillad on ${config.name} is stopping`));
       await loop?.[Symbol.asyncDispose]();
     },
   };
+}
+
+function isInUse(view: FeatureContext["view"]): boolean {
+  return settingsOf(view) !== undefined || view.records.backupOperation.size > 0;
 }

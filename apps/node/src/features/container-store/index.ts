@@ -79,6 +79,7 @@ function maintainQuotas({ member, view, models, keys }: FeatureContext, log: Log
     intervalMs: QUOTA_MS,
     log,
     paced: true,
+    rest: { when: () => true, until: [view] },
   });
   view.onChange(() => loop.wake());
   return (): Promise<void> => {

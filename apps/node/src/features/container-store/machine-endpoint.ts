@@ -41,6 +41,7 @@ export class MachineEndpoint {
       pass: () => this.#update(),
       intervalMs: PASS_MS,
       log,
+      rest: { when: () => this.#isUnused(), until: [] },
     });
     network.onGateway(async (gateway) => {
       const url = `http://${gateway}:${STORE_PORT}`;
@@ -71,6 +72,7 @@ export class MachineEndpoint {
 
   async #prepare(unit: string, store: string) {
     this.#units.add(unit);
+    this.#loop.resume();
     await this.#update().catch((error: unknown) => {
       const message = `cannot start the store's endpoint: ${messageOf(error)}`;
       throw new NodeError("failed", message, { hint: ENDPOINT_HINT });
@@ -83,8 +85,12 @@ export class MachineEndpoint {
     return { environment };
   }
 
+  #isUnused(): boolean {
+    return this.#units.size === 0 && this.#process === undefined;
+  }
+
   async #update(): Promise<void> {
-    if (this.#units.size === 0 && this.#process === undefined) return;
+    if (this.#isUnused()) return;
     const { config, keys, directory } = this.#context;
     try {
       const secret = await this.#readSecret();

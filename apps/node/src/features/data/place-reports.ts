@@ -9,6 +9,8 @@ import { PlaceReporter, type ReporterContext } from "./machine/place-reporter.js
 
 const ROUTE = "POST /flotilla/v1/local/data-places";
 const INTERVAL_MS = 15_000;
+/** A new container's servers may need this long to start. */
+const SETTLE_MS = 30_000;
 /** A network file system may never answer. */
 const REFRESH_MS = 5_000;
 
@@ -28,11 +30,20 @@ export class PlaceReports implements AsyncDisposable {
     const { view, log, machineId } = this.#context;
     this.#reporter = new PlaceReporter(this.#context, units.supervisor);
     const pass = (): Promise<void> => this.refresh([machineId]);
+    let changedAt = performance.now();
+    units.supervisor.onChange(() => {
+      changedAt = performance.now();
+    });
     this.#loop = new PassLoop({
       task: "report the places of data",
       pass,
       intervalMs: INTERVAL_MS,
       log,
+      // Whatever acts on the places calls `refresh` first.
+      rest: {
+        when: () => performance.now() - changedAt > SETTLE_MS,
+        until: [units.supervisor],
+      },
     });
     router.on(ROUTE, async ({ response }) => {
       await pass();

@@ -391,7 +391,7 @@ async function openImages(
         log,
         expected,
       });
-      startUpkeep({ view, local, sweep, signal, log, replicator, collector });
+      startUpkeep({ view, supervisor, local, sweep, signal, log, replicator, collector });
       leader?.addController("images", new UnusedImages({ view, catalog, writer, signatures, log }));
       markStarted();
     },

@@ -1,6 +1,6 @@
 import { sleep } from "@flotilla/internal";
 import type { Logger } from "pino";
-import { PassLoop } from "../../pass-loop.js";
+import { type ChangeSource, PassLoop, type Rest } from "../../pass-loop.js";
 import { clusterSize } from "../../state/membership/cluster-size.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Collector } from "./garbage/collector.js";
@@ -10,6 +10,7 @@ import type { Replicator } from "./replicator.js";
 /** The parts that a machine's background work depends on. */
 export interface UpkeepOptions {
   readonly view: ClusterView;
+  readonly supervisor: ChangeSource;
   readonly local: LocalImages;
   readonly replicator: Replicator;
   readonly collector: Collector;
@@ -21,7 +22,7 @@ export interface UpkeepOptions {
 }
 
 const INTERVAL_MS = 5_000;
-/** The pause after a pass, so that a busy cluster causes few of them. */
+/** The least time between two passes, so that a busy cluster causes few of them. */
 const PAUSE_MS = 250;
 /** Every machine sees the changes of all others, so the pause grows with their number. */
 const PAUSE_MS_PER_MACHINE = 80;
@@ -30,7 +31,7 @@ const RETRY_MS = 10_000;
 
 /** Keeps this machine's images and writable layers in line with the cluster's state. */
 export function startUpkeep(options: UpkeepOptions): void {
-  const { view, local, replicator, collector, sweep, signal, log } = options;
+  const { view, supervisor, local, replicator, collector, sweep, signal, log } = options;
   let isChecked = false;
   // Two loops, so that a slow deletion never delays a rollout.
   const loops = [
@@ -40,10 +41,12 @@ export function startUpkeep(options: UpkeepOptions): void {
       isChecked = true;
       replicator.pass();
     }),
-    loop("delete unused images and layers", async () => {
+    loop(
+      "delete unused images and layers",
       // A sweep that fails on a full disk must not hold back the collection.
-      await sweep().finally(() => collector.collect());
-    }),
+      () => sweep().finally(() => collector.collect()),
+      { when: () => collector.isIdle, until: [view, supervisor] },
+    ),
   ];
   const stopWatching = view.onChange(() => {
     for (const each of loops) each.wake();
@@ -53,8 +56,13 @@ export function startUpkeep(options: UpkeepOptions): void {
     for (const each of loops) void each[Symbol.asyncDispose]();
   });
 
-  function loop(task: string, work: () => Promise<void>): PassLoop {
+  function loop(task: string, work: () => Promise<void>, rest?: Rest): PassLoop {
+    let endedAt = Number.NEGATIVE_INFINITY;
     const pass = async (): Promise<void> => {
+      const sizeMs = Math.min(clusterSize(view) * PAUSE_MS_PER_MACHINE, INTERVAL_MS);
+      const pauseMs = endedAt + Math.max(PAUSE_MS, sizeMs) - performance.now();
+      if (pauseMs > 0) await sleep(pauseMs, signal);
+      if (signal.aborted) return;
       try {
         if (view.connected) await work();
       } catch (error) {
@@ -62,9 +70,8 @@ export function startUpkeep(options: UpkeepOptions): void {
         await sleep(RETRY_MS, signal);
         throw error;
       }
-      const sizeMs = Math.min(clusterSize(view) * PAUSE_MS_PER_MACHINE, INTERVAL_MS);
-      await sleep(Math.max(PAUSE_MS, sizeMs), signal);
+      endedAt = performance.now();
     };
-    return new PassLoop({ task, pass, intervalMs: INTERVAL_MS, log });
+    return new PassLoop({ task, pass, intervalMs: INTERVAL_MS, log, ...(rest && { rest }) });
   }
 }

@@ -121,6 +121,8 @@ async function openSecrets(
     if (cached !== undefined) return cached;
     const value = await delivery.fetch(id, signal);
     await memory.write(id, value);
+    // No unit on this machine may need it.
+    pruning?.resume();
     return value;
   }
 
@@ -147,6 +149,7 @@ async function openSecrets(
         pass: prune,
         intervalMs: PRUNE_MS,
         log,
+        rest: { when: () => true, until: [view, parts.units.supervisor] },
       });
     },
     async close() {

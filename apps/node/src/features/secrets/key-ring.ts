@@ -80,6 +80,8 @@ export class KeyRing implements Sealer, AsyncDisposable {
       pass: () => this.#pass(),
       intervalMs: RETRY_MS,
       log,
+      // A manager's pass fails for as long as it lacks a key, and needs a lease to announce one.
+      rest: { when: () => lease() !== undefined, until: [view] },
     });
     this.#loop = loop;
     let seen = "";

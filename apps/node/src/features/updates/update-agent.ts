@@ -70,6 +70,7 @@ export class UpdateAgent implements AsyncDisposable {
       pass: () => this.#pass(),
       intervalMs: 5_000,
       log,
+      rest: { when: () => !this.#hasTurn(), until: [view] },
     });
     let seen: Update | undefined;
     this.#stopListening = view.onChange(() => {
@@ -83,6 +84,12 @@ export class UpdateAgent implements AsyncDisposable {
     this.#closing.abort();
     this.#stopListening();
     await this.#loop[Symbol.asyncDispose]();
+  }
+
+  #hasTurn(): boolean {
+    const { view, machineId } = this.#options;
+    const turn = latestUpdate(view)?.turns[machineId];
+    return turn !== undefined && turn.outcome === undefined;
   }
 
   async #pass(): Promise<void> {

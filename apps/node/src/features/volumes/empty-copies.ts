@@ -42,7 +42,15 @@ export function watchEmptyCopies(context: VolumeContext, local: LocalVolumes): A
     }
   }
 
-  return new PassLoop({ task: "mark empty volumes", pass, intervalMs: INTERVAL_MS, log });
+  const hasAnonymous = (): boolean =>
+    keptCopies(view).some(({ machine, unit }) => machine === machineId && unit !== undefined);
+  return new PassLoop({
+    task: "mark empty volumes",
+    pass,
+    intervalMs: INTERVAL_MS,
+    log,
+    rest: { when: () => !hasAnonymous(), until: [view] },
+  });
 }
 
 /** Tells whether a machine has a volume that is marked as empty and not yet discarded. */

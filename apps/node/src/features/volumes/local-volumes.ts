@@ -43,18 +43,17 @@ export class LocalVolumes implements AsyncDisposable {
 
   /** Starts the upkeep. `uses` must be complete by then. */
   start(): void {
-    const { view, log, machineId } = this.#context;
+    const { view, log } = this.#context;
     const loop = new PassLoop({
       task: "maintain this machine's volumes",
       pass: () => this.#upkeep(),
       intervalMs: UPKEEP_MS,
       log,
+      rest: { when: () => !this.#hasDiscarded(), until: [view] },
     });
     this.#loop = loop;
     view.onChange(() => {
-      for (const [key, { value }] of view.records.volumeCopy) {
-        if (value.discard && key.endsWith(machineId)) return loop.wake();
-      }
+      if (this.#hasDiscarded()) loop.wake();
     });
     loop.wake();
   }
@@ -207,6 +206,15 @@ export class LocalVolumes implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#loop?.[Symbol.asyncDispose]();
+  }
+
+  /** Tells whether a copy on this machine waits for its deletion. */
+  #hasDiscarded(): boolean {
+    const { view, machineId } = this.#context;
+    for (const [key, { value }] of view.records.volumeCopy) {
+      if (value.discard && key.endsWith(machineId)) return true;
+    }
+    return false;
   }
 
   async #upkeep(): Promise<void> {

@@ -53,6 +53,7 @@ export class ProxyListener {
       pass: () => this.#attempts.run(() => this.#update(api)),
       intervalMs: RETRY_MS,
       log,
+      rest: { when: () => true, until: [view] },
     });
     this.#loop = loop;
     view.onChange(() => {

@@ -38,6 +38,7 @@ export class Collector {
   readonly #options: CollectorOptions;
   readonly #now: () => number;
   #reported: DiskLevel = "ok";
+  #hasObsolete = false;
   /** When each obsolete or surplus copy was first noticed. */
   #noticed = new Map<string, number>();
   #pruned: { readonly atMs: number; readonly level: DiskLevel; readonly freeBytes: number };
@@ -46,6 +47,11 @@ export class Collector {
     this.#options = options;
     this.#now = options.now ?? (() => performance.now());
     this.#pruned = { atMs: this.#now(), level: "ok", freeBytes: 0 };
+  }
+
+  /** Whether the last collection found enough space, and left no obsolete copy for the next. */
+  get isIdle(): boolean {
+    return this.#pruned.level === "ok" && !this.#hasObsolete;
   }
 
   /** Publishes a change of the disk's level in the machine's record. */
@@ -69,6 +75,7 @@ export class Collector {
       local.obsolete(),
       surplusCopies(view, catalog, machineId, expected?.()),
     ];
+    this.#hasObsolete = obsolete.length > 0;
     const before = this.#noticed;
     const digests = [...obsolete, ...surplus.keys()];
     this.#noticed = new Map(digests.map((digest) => [digest, before.get(digest) ?? time]));

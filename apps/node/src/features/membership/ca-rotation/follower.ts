@@ -33,10 +33,16 @@ export class CaFollower {
     this.#options = options;
   }
 
+  /** Whether this machine has nothing to do until another rotation begins. */
+  get isIdle(): boolean {
+    const known = this.#options.view.records.authority.get(CURRENT_AUTHORITY);
+    return known === undefined || known.modRevision === this.#finished;
+  }
+
   async pass(): Promise<void> {
     const { view, store, keys, peers, directory, machineId, signal } = this.#options;
     const known = view.records.authority.get(CURRENT_AUTHORITY);
-    if (known === undefined || known.modRevision === this.#finished || !view.connected) return;
+    if (known === undefined || this.isIdle || !view.connected) return;
     const rotation = known.value;
     const enrollment = new Enrollment(directory.path);
     if (!(await this.#updateFiles(enrollment, rotation))) return;

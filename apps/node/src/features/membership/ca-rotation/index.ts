@@ -24,7 +24,8 @@ export function startCaRotation(
       part.pass().catch((error: unknown) => {
         if (!signal.aborted) throw error;
       });
-    return new PassLoop({ task: "rotate the CA", pass, intervalMs: PASS_MS, log });
+    const rest = { when: () => part.isIdle, until: [view] };
+    return new PassLoop({ task: "rotate the CA", pass, intervalMs: PASS_MS, log, rest });
   });
   let seen = 0;
   const stop = view.onChange(() => {

@@ -48,6 +48,13 @@ export class CaRotator {
     } else await this.#advance(force ? "force" : "proceed");
   }
 
+  /** Whether there is nothing to do until another rotation begins. */
+  get isIdle(): boolean {
+    const rotation = this.#options.view.records.authority.get(CURRENT_AUTHORITY)?.value;
+    if (rotation === undefined) return true;
+    return rotation.phase === "done" && this.#enrollment.ca === rotation.certificate;
+  }
+
   async pass(): Promise<void> {
     if (this.#options.view.connected) await this.#advance(undefined);
   }
@@ -83,9 +90,8 @@ export class CaRotator {
   async #advance(request: CaRotationState["request"]): Promise<void> {
     const { view, keys, store, log, signal } = this.#options;
     const known = view.records.authority.get(CURRENT_AUTHORITY);
-    if (known === undefined) return;
+    if (known === undefined || this.isIdle) return;
     const { value: rotation, modRevision } = known;
-    if (rotation.phase === "done" && this.#enrollment.ca === rotation.certificate) return;
     if (wantedAuthorities(this.#enrollment.authorities, rotation).length === 0) {
       // The store was restored, and its record describes other CAs than the managers have.
       const key = keys.of("authority", CURRENT_AUTHORITY);

@@ -31,14 +31,17 @@ export class KeyRotation implements AsyncDisposable {
   constructor(options: KeyRotationOptions) {
     const { view, log } = options;
     this.#options = options;
+    const isRotating = (): boolean =>
+      view.records.secretKey.get(CURRENT_KEY)?.value.rotation !== undefined;
     this.#loop = new PassLoop({
       task: "rotate the cluster key",
       pass: () => this.#pass(),
       intervalMs: PASS_MS,
       log,
+      rest: { when: () => !isRotating(), until: [view] },
     });
     const stop = view.onChange(() => {
-      if (view.records.secretKey.get(CURRENT_KEY)?.value.rotation) this.#loop.wake();
+      if (isRotating()) this.#loop.wake();
     });
     this.#closing.signal.addEventListener("abort", stop);
   }

@@ -51,6 +51,8 @@ export class Shipper implements AsyncDisposable {
     this.#lease = lease;
     this.#keeper = keeper;
     this.#isInUse = isInUse;
+    const { view, machineId } = context;
+    const isPrimary = (): boolean => standbyVolumes(view, machineId).length > 0;
     this.#loop = new PassLoop({
       task: "schedule transfers to standbys",
       pass: async () => {
@@ -59,11 +61,10 @@ export class Shipper implements AsyncDisposable {
       },
       intervalMs: 2_000,
       log: context.log,
+      rest: { when: () => !isPrimary() && this.#rounds.size === 0, until: [view] },
     });
-    const { view } = context;
     view.onChange(() => {
-      if (this.#rounds.size > 0 || view.records.standbyReport.has(context.machineId))
-        this.#loop.wake();
+      if (this.#rounds.size > 0 || view.records.standbyReport.has(machineId)) this.#loop.wake();
     });
   }
 

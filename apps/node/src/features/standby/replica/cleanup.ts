@@ -3,7 +3,7 @@ import { homeTopic } from "../../volumes/index.js";
 import type { StandbyContext } from "../context.js";
 import { SNAPSHOT_GROUP } from "../records.js";
 import { mayForget } from "../rules.js";
-import { stateOf } from "../state.js";
+import { standbyVolumes, stateOf } from "../state.js";
 import type { SnapshotKeeper } from "./keeper.js";
 import type { Receiver } from "./receiver.js";
 
@@ -19,6 +19,7 @@ export function startCleanup(
   const { pool } = context.volumes;
   /** By volume, the watch that last showed its record. A restored store may merely lack a record. */
   let seenIn = new Map<string, number>();
+  let hasSnapshots = false;
 
   function isNeedless(name: string): boolean {
     if (!view.connected || !view.canReadAll()) return false;
@@ -30,6 +31,7 @@ export function startCleanup(
   async function pass(): Promise<void> {
     if (!pool.isAvailable || !pool.exists) return;
     const names = new Set((await pool.list(SNAPSHOT_GROUP)).map(({ name }) => name));
+    hasSnapshots = names.size > 0;
     // A worker that is no longer a volume's standby has to ask for the primary's records.
     const isKnown = view.include("standby snapshots", [...names].map(homeTopic));
     for (const name of isKnown ? names : []) {
@@ -51,5 +53,6 @@ export function startCleanup(
     pass,
     intervalMs: INTERVAL_MS,
     log,
+    rest: { when: () => !hasSnapshots && standbyVolumes(view).length === 0, until: [view] },
   });
 }

@@ -56,7 +56,13 @@ export function startPromoter(context: StandbyContext, receiver: Receiver): Asyn
     }
   }
 
-  const loop = new PassLoop({ task: "promote standby copies", pass, intervalMs: 2_000, log });
+  const loop = new PassLoop({
+    task: "promote standby copies",
+    pass,
+    intervalMs: 2_000,
+    log,
+    rest: { when: () => view.records.volumeMove.size === 0, until: [view] },
+  });
   view.onChange(() => {
     if (view.records.volumeMove.size > 0) loop.wake();
   });
