@@ -314,7 +314,11 @@ export const isPlainSpan: IsPlain = (codes, from, to) => {
 };
 
 /** One of a few words. */
-export function isPlainWord(words: Iterable<string>): IsPlain {
-  const table = new WordTable(words);
-  return (codes, from, to) => table.has(codes, from, to);
+export function isPlainWord(words: readonly string[] | ReadonlySet<string>): IsPlain {
+  // Most keys are never used, and the tables of all would slow every program's start.
+  let table: WordTable | undefined;
+  return (codes, from, to) => {
+    table ??= new WordTable(words);
+    return table.has(codes, from, to);
+  };
 }

@@ -86,8 +86,8 @@ export class SectionRows {
 /** The sections of one kind of file, and their keys, by name. */
 export class SectionTable {
   readonly sections: Readonly<Record<string, SectionSpec>>;
-  /** Maps, so that names such as `constructor` find nothing. */
-  readonly #rows: ReadonlyMap<string, SectionRows>;
+  /** The sections that have been used. A service needs few of them, and each has hundreds of keys. */
+  readonly #rows = new Map<string, SectionRows>();
   readonly #slots = new Map<string, Map<string, Slot>>();
   /** A cache of the last section looked up, since consecutive lookups usually share it. */
   #lastSection = "";
@@ -96,14 +96,16 @@ export class SectionTable {
 
   constructor(sections: Readonly<Record<string, SectionSpec>>) {
     this.sections = sections;
-    this.#rows = new Map(
-      Object.entries(sections).map(([name, spec]) => {
-        const rows = Object.entries(spec.keys).map(
-          ([key, one]) => [key, this.#row(name, key, one)] as const,
-        );
-        return [name, new SectionRows(spec, new Map(rows))];
-      }),
-    );
+  }
+
+  #addSection(name: string): SectionRows | undefined {
+    const spec = this.section(name);
+    if (spec === undefined) return undefined;
+    const keys = new Map<string, KeyRow>();
+    for (const key in spec.keys) keys.set(key, this.#row(name, key, spec.keys[key]!));
+    const rows = new SectionRows(spec, keys);
+    this.#rows.set(name, rows);
+    return rows;
   }
 
   #row(section: string, key: string, spec: KeySpec): KeyRow {
@@ -126,16 +128,17 @@ export class SectionTable {
 
   /** The row of a key, if the section and the key are known. */
   key(section: string, key: string): KeySpec | undefined {
-    return this.#rows.get(section)?.keys.get(key)?.spec;
+    return this.rows(section)?.keys.get(key)?.spec;
   }
 
   /** Undefined for an unknown section. */
   rows(section: string): SectionRows | undefined {
-    return this.#rows.get(section);
+    return this.#rows.get(section) ?? this.#addSection(section);
   }
 
+  /** Undefined if no key sets it, or if no section with such a key has been used. */
   slot(section: string, key: string): Slot | undefined {
-    if (section !== this.#lastSection) {
+    if (section !== this.#lastSection || this.#lastSlots === undefined) {
       this.#lastSection = section;
       this.#lastSlots = this.#slots.get(section);
     }
@@ -144,7 +147,8 @@ export class SectionTable {
 
   /** The section of that name, if known. */
   section(name: string): SectionSpec | undefined {
-    return this.#rows.get(name)?.spec;
+    // Names such as `constructor` must find nothing.
+    return Object.hasOwn(this.sections, name) ? this.sections[name] : undefined;
   }
 
   get names(): readonly string[] {

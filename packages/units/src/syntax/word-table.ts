@@ -1,4 +1,6 @@
-import { BEYOND, type CharacterCodes, ownCharacterCodes, viewOf } from "./character-codes.js";
+import { type CharacterCodes, ownCharacterCodes, viewOf } from "./character-codes.js";
+
+const NON_ASCII = /[\u0080-\uffff]/;
 
 /**
  * A hash table of known words, with linear probing. It looks up a range of a text without
@@ -15,7 +17,7 @@ export class WordTable {
   readonly #starts: Uint32Array;
 
   constructor(words: Iterable<string>) {
-    this.#words = [...new Set(words)].filter((word) => !ownCharacterCodes(word).includes(BEYOND));
+    this.#words = [...new Set(words)].filter((word) => !NON_ASCII.test(word));
     // A power of two, for a load factor below 25%.
     const size = 2 ** Math.ceil(Math.log2(this.#words.length * 4 + 1));
     this.#mask = size - 1;
