@@ -16,6 +16,17 @@ export type Input<R extends Route> = CallOptions & {
   readonly accept?: number;
 } & (Routes[R] extends { takes: infer Body } ? { readonly body: Body } : unknown);
 
+/** The questions that a deployment asks. They change nothing, and are POST only for their body. */
+const READS_WITH_BODY: ReadonlySet<Route> = new Set<Route>([
+  "POST /flotilla/v1/deployments/:name/machines",
+  "POST /flotilla/v1/deployments/:name/plan",
+  "POST /flotilla/v1/docker-volumes",
+  "POST /flotilla/v1/docker-writers",
+  "POST /flotilla/v1/own-paths/check",
+  "POST /flotilla/v1/path-identity",
+  "POST /flotilla/v1/projects/:name/check",
+]);
+
 /** Calls a route that returns JSON or nothing. */
 export async function call<R extends Route>(
   connection: Connection,
@@ -25,6 +36,7 @@ export async function call<R extends Route>(
   const { parameters, query, ...rest } = input as Input<R> & { readonly body?: unknown };
   const method = route.slice(0, route.indexOf(" "));
   const path = pathOf(route, parameters, query);
-  const text = await readText(await connection.open({ ...rest, method, path }));
+  const request = { ...rest, method, path, ...(READS_WITH_BODY.has(route) && { isRead: true }) };
+  const text = await readText(await connection.open(request));
   return text === "" ? null : JSON.parse(text);
 }

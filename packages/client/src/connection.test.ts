@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
+import { call } from "./call.js";
 import { Connection, readText, STALE_HEADER } from "./connection.js";
 
 const GET = { method: "GET", path: "/flotilla/v1/units" };
@@ -65,6 +66,17 @@ it("checks a node's health once for concurrent changes, and again for a later on
   await Promise.all([put(), put(), put()]);
   await put();
   expect([first.checks.length, first.requests.length]).toEqual([2, 4]);
+});
+
+it("asks for a plan as for a read: without a health check, and of the node that has the store", async () => {
+  const nodes = [await node("isolated"), await node("starting"), await node("healthy")];
+  const connection = new Connection({ endpoints: nodes.map(({ url }) => url) });
+  const input = { parameters: { name: "shop" }, body: { action: "down" } } as const;
+  // These nodes answer with their state, which is no JSON.
+  await expect(call(connection, "POST /flotilla/v1/deployments/:name/plan", input)).rejects.toThrow(
+    "healthy",
+  );
+  expect(nodes.flatMap(({ checks }) => checks)).toEqual([]);
 });
 
 it("shares a connection among reads, never with a change, and replaces a closed one", async () => {

@@ -65,6 +65,8 @@ export interface Request {
   readonly accept?: number | undefined;
   /** The response may be huge. It gets a connection of its own, which is read in larger pieces. */
   readonly isBulk?: boolean;
+  /** It changes nothing, so it may be repeated and may share a connection. Default: only for GET. */
+  readonly isRead?: boolean;
 }
 
 /** A request that no node has seen, so that another may be asked. */
@@ -145,7 +147,7 @@ export class Connection {
           continue;
         }
         failures.push(`${endpoint.text}: ${reasonOf(error as Error)}`);
-        if (request.method === "GET" || error instanceof NotSent) continue;
+        if (isRead(request) || error instanceof NotSent) continue;
         const what =
           "the node received the request but did not answer; it may have been carried out";
         throw new ClientError("uncertain", what, {
@@ -162,7 +164,7 @@ export class Connection {
         this.#options.onStale?.({ endpoint: endpoint.text, isPartial: stale === "partial" });
       if ((status >= 200 && status < 300) || status === request.accept) return response;
       const refusal = ClientError.ofAnswer(status, await readText(response));
-      if (refusal.code === "store-unavailable" && request.method === "GET" && !isLast) {
+      if (refusal.code === "store-unavailable" && isRead(request) && !isLast) {
         // It is still starting. If no other node answers, its refusal is the result.
         lastRefusal ??= refusal;
         this.#deprioritize(endpoint);
@@ -202,7 +204,7 @@ export class Connection {
     request: Request,
     wantsStore: boolean,
   ): Promise<IncomingMessage> {
-    if (request.method !== "GET") {
+    if (!isRead(request)) {
       // The connection's handshakes run during the check.
       const checked = this.#checkHealth(endpoint, request.signal, wantsStore);
       const sent = this.#send(endpoint, request, false, checked);
@@ -211,10 +213,12 @@ export class Connection {
       return sent;
     }
     const dead = new AbortController();
-    const answered = new AbortController();
+    let probe: AbortController | undefined;
     const probeTimer = setTimeout(() => {
-      this.#checkHealth(endpoint, answered.signal, wantsStore).catch((error) => {
-        if (!answered.signal.aborted) dead.abort(error);
+      probe = new AbortController();
+      const { signal: answered } = probe;
+      this.#checkHealth(endpoint, answered, wantsStore).catch((error) => {
+        if (!answered.aborted) dead.abort(error);
       });
     }, SILENCE_MS);
     const { signal: given } = request;
@@ -228,7 +232,7 @@ export class Connection {
       throw dead.signal.aborted ? dead.signal.reason : error;
     } finally {
       clearTimeout(probeTimer);
-      answered.abort();
+      probe?.abort();
     }
   }
 
@@ -257,8 +261,7 @@ export class Connection {
   }
 
   #sendTo(endpoint: Endpoint, request: Request): Promise<IncomingMessage> {
-    const mayShare =
-      this.#options.keepAlive === true && request.method === "GET" && !request.isBulk;
+    const mayShare = this.#options.keepAlive === true && isRead(request) && !request.isBulk;
     return this.#send(endpoint, request, mayShare).catch((error: unknown) => {
       if (error instanceof Closed) return this.#send(endpoint, request, false);
       throw error;
@@ -342,6 +345,10 @@ export class Connection {
       allowed.then(write).catch((error: Error) => call.destroy(error));
     });
   }
+}
+
+function isRead(request: Request): boolean {
+  return request.isRead ?? request.method === "GET";
 }
 
 /** Makes a socket read into one buffer. That is safe because the HTTP parser copies what it keeps. */
