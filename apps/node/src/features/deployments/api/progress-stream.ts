@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { isActiveDeployment } from "@flotilla/client";
 import { filteredValue } from "../../../api/response-filter.js";
 import type { Call } from "../../../api/router.js";
@@ -50,7 +49,8 @@ export async function streamProgress(
 
     // Use at most a fifth of the daemon's time, and then wait for the next change.
     const sizeMs = Math.min(info.containers.length * PAUSE_MS_PER_CONTAINER, SIZE_PAUSE_MS_MAX);
-    await sleep(Math.max(PAUSE_MS, sizeMs, 4 * (performance.now() - beganMs)));
+    const pauseMs = Math.max(PAUSE_MS, sizeMs, 4 * (performance.now() - beganMs));
+    await pauseUnlessEnded(pauseMs, { project, id }, options);
     const changed = waitUntil(
       view,
       limited(signal, KEEPALIVE_MS),
@@ -58,4 +58,24 @@ export async function streamProgress(
     );
     await changed.catch(() => undefined);
   }
+}
+
+/** Pauses between two lines. The last line ends the user's command, so it does not wait. */
+function pauseUnlessEnded(
+  pauseMs: number,
+  { project, id }: Pick<StoredDeployment, "project" | "id">,
+  { view, deployments }: Pick<DeployerOptions, "view" | "deployments">,
+): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resume, pauseMs);
+    const stopListening = view.onChange(() => {
+      const stored = deployments.find(project, id);
+      if (stored !== undefined && !isActiveDeployment(stored.record)) resume();
+    });
+    function resume(): void {
+      clearTimeout(timer);
+      stopListening();
+      resolve();
+    }
+  });
 }
