@@ -1,12 +1,25 @@
 // Runs a CommonJS bundle from V8's code cache. Node's own compile cache needs Node 22, and leaves the cost
 // of finding and loading hundreds of modules.
-import { createRequire } from "node:module";
+import { isAscii } from "node:buffer";
+import {
+  closeSync,
+  fstatSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  readSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname } from "node:path";
+import { Script } from "node:vm";
 
-// An import of a built-in module evaluates all its lazy exports, which takes milliseconds.
-const require = createRequire(import.meta.url);
-const fs: typeof import("node:fs") = require("node:fs");
-const { dirname }: typeof import("node:path") = require("node:path");
-const { Script }: typeof import("node:vm") = require("node:vm");
+/** The text around a bundle that makes it a function. */
+const OPENING = "(function (module, require, __filename) {";
+const CLOSING = "\n})";
 
 export interface BundleOptions {
   /** The bundle's path. It must not call `import()`, which a cached script cannot do. */
@@ -31,13 +44,12 @@ export interface LoadedBundle<Exports> {
 /** Runs a bundle, from its cache if that was made for this file by this user and this Node. */
 export function loadBundle<Exports>(options: BundleOptions): LoadedBundle<Exports> {
   const { filename, cacheFile, checksum } = options;
-  const { ino, size, ctimeMs } = fs.statSync(filename);
+  const { ino, size, ctimeMs } = statSync(filename);
   // V8 compares only the length of the source.
   const headerOf = (code: Buffer): string =>
     `${process.version} ${ino} ${size} ${ctimeMs} ${checksum?.(code) ?? 0}\n`;
   const cachedData = cacheFile === undefined ? undefined : readCache(cacheFile, headerOf);
-  const source = `(function (module, require, __filename) {${fs.readFileSync(filename, "utf8")}\n})`;
-  const script = new Script(source, { filename, cachedData });
+  const script = new Script(readAsFunction(filename), { filename, cachedData });
   const module = { exports: {} as Exports };
   script.runInThisContext()(module, options.require, filename);
 
@@ -51,19 +63,38 @@ export function loadBundle<Exports>(options: BundleOptions): LoadedBundle<Export
   return { exports: module.exports, saveCache };
 }
 
+/** Returns a bundle as the source of a function. Joining strings would copy its megabytes twice more. */
+function readAsFunction(filename: string): string {
+  const descriptor = openSync(filename, "r");
+  try {
+    const source = Buffer.allocUnsafe(OPENING.length + fstatSync(descriptor).size + CLOSING.length);
+    const end = source.length - CLOSING.length;
+    for (let at = source.write(OPENING); at < end; ) {
+      const count = readSync(descriptor, source, at, end - at, null);
+      if (count === 0) throw new Error(`cannot read ${filename}: it was truncated meanwhile`);
+      at += count;
+    }
+    source.write(CLOSING, end);
+    // Node keeps a long Latin-1 string outside V8's heap, and does not decode it.
+    return source.toString(isAscii(source) ? "latin1" : "utf8");
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
 /** The file is executed, so it counts only if no other user can have written it. */
 function readCache(file: string, headerOf: (code: Buffer) => string): Buffer | undefined {
   try {
-    const descriptor = fs.openSync(file, "r");
+    const descriptor = openSync(file, "r");
     try {
-      const { uid, mode } = fs.fstatSync(descriptor);
+      const { uid, mode } = fstatSync(descriptor);
       if (uid !== process.getuid?.() || (mode & 0o077) !== 0) return undefined;
-      const data = fs.readFileSync(descriptor);
+      const data = readFileSync(descriptor);
       const codeStart = data.indexOf("\n") + 1;
       const code = data.subarray(codeStart);
       return data.toString("latin1", 0, codeStart) === headerOf(code) ? code : undefined;
     } finally {
-      fs.closeSync(descriptor);
+      closeSync(descriptor);
     }
   } catch {
     return undefined;
@@ -75,15 +106,15 @@ function writeCache(file: string, makeContent: () => Buffer): void {
   // Processes in different PID namespaces can share the directory.
   const unfinished = `${file}.${process.pid}.${process.hrtime.bigint()}`;
   try {
-    fs.mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-    const descriptor = fs.openSync(unfinished, "wx", 0o600);
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+    const descriptor = openSync(unfinished, "wx", 0o600);
     try {
-      fs.writeFileSync(descriptor, makeContent());
-      fs.fsyncSync(descriptor);
-      fs.renameSync(unfinished, file);
+      writeFileSync(descriptor, makeContent());
+      fsyncSync(descriptor);
+      renameSync(unfinished, file);
     } finally {
-      fs.closeSync(descriptor);
-      fs.rmSync(unfinished, { force: true });
+      closeSync(descriptor);
+      rmSync(unfinished, { force: true });
     }
   } catch {
     // The next start is only slower.
