@@ -6,6 +6,17 @@ export function toAscii(source: string): string {
   return source.replace(/[\u0080-\uffff]/g, escaped);
 }
 
+/**
+ * In a bundle, esbuild wraps each module in an object whose only key is the module's path. V8 would
+ * make a hidden class for each of them at every start, so this gives them all the same key.
+ */
+export const oneInitializerName: NonNullable<Options["plugins"]>[number] = {
+  name: "one-initializer-name",
+  renderChunk: (code) => ({
+    code: code.replace(/((?:__esm|__commonJS)\(\s*\{\s*)"[^"]*"/g, "$1initialize"),
+  }),
+};
+
 /** Inlines the programs that sources import as `./NAME.sh?raw`. Vitest does so by itself. */
 export const TEXT_LOADERS = {
   ".awk": "text",

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Options } from "tsup";
 import { PROTOBUF_NOTICE } from "../../packages/kv-client/tsup.config.js";
-import { TEXT_LOADERS, toAscii } from "../../tsup.base.js";
+import { oneInitializerName, TEXT_LOADERS, toAscii } from "../../tsup.base.js";
 
 type Plugin = NonNullable<Options["esbuildPlugins"]>[number];
 
@@ -76,6 +76,7 @@ export const bundle: Options = {
   footer: { js: URL_OF_PACKAGE },
   esbuildPlugins: [installedPlaces],
   plugins: [
+    oneInitializerName,
     {
       name: "licences",
       renderChunk: (code) => ({ code: toAscii([code, ...licencesIn(code)].join("\n")) }),
