@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { defineConfig, type Options } from "tsup";
-import { esm, TEXT_LOADERS, toAscii } from "../../tsup.base.js";
+import { esm, oneInitializerName, TEXT_LOADERS, toAscii } from "../../tsup.base.js";
 
 /** Third-party packages in the bundle. Their licences open it. */
 const LIBRARIES = ["commander", "valibot", "yaml"];
@@ -66,8 +66,18 @@ const directImports: NonNullable<Options["esbuildPlugins"]>[number] = {
 
 export default defineConfig([
   {
-    ...esm({ index: "src/index.ts", main: "src/main.ts", "load-main": "src/load-main.ts" }),
-    clean: ["!**/*.d.ts", "!bundle.cjs"],
+    ...esm({ index: "src/index.ts", main: "src/main.ts" }),
+    clean: ["!**/*.d.ts", "!*.cjs"],
+  },
+  // The loader is CommonJS, so that a command does not wait for Node's ES module loader.
+  {
+    entry: ["src/load-main.ts"],
+    format: "cjs",
+    target: "node20",
+    external: ["./main.js"],
+    esbuildOptions(options) {
+      options.conditions = ["@flotilla/source"];
+    },
   },
   // The same program as one script, which load-main.ts runs from V8's code cache.
   {
@@ -80,6 +90,7 @@ export default defineConfig([
     minifySyntax: true,
     minifyWhitespace: true,
     esbuildPlugins: [directImports],
+    plugins: [oneInitializerName],
     define: { "import.meta.url": "__filename" },
     banner: { js: LIBRARIES.map(licenceOf).join("\n") },
     esbuildOptions(options) {

@@ -52,7 +52,13 @@ export function stageModules(directory) {
 /** Writes the whole package, as npm installs it, into a directory. */
 export function stagePackage(directory) {
   const { name, version, description, license, type, engines, bin } = manifestOf(ROOT);
-  for (const file of ["LICENSE", "NOTICE", "README.md", ...Object.values(bin)]) {
+  for (const file of [
+    "LICENSE",
+    "NOTICE",
+    "README.md",
+    "bin/package.json",
+    ...Object.values(bin),
+  ]) {
     copyFile(join(ROOT, file), join(directory, file));
   }
   const manifest = {

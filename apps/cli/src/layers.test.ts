@@ -21,7 +21,7 @@ const LAYERS = [
   ["command-context.ts"],
   ["distribution", "input", "output", "saved-contexts", "unit-files"],
   ["options"],
-  ["errors.ts"],
+  ["errors.ts", "version.ts"],
 ];
 
 const moduleOf = (file) => file.split("/")[0];

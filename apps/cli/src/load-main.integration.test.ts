@@ -58,6 +58,31 @@ it("keeps a cache for each frequent verb of flotilla docker", () => {
   expect(readdirSync(join(cache, ".."))).toEqual(["docker-ps", "docker-up"]);
 });
 
+/** Returns Node's own modules that a command has loaded when it exits. */
+function builtInsOf(...words: string[]) {
+  const preload = join(home, "report.cjs");
+  writeFileSync(
+    preload,
+    'process.on("exit", () => console.log(process.moduleLoadList.join("\\n")));',
+  );
+  const args = ["--require", preload, COMMAND, ...words];
+  return execFileSync(process.execPath, args, { env: { HOME: home }, encoding: "utf8" });
+}
+
+it.each(["docker compose up", "list-machines", "--endpoint unix:///none list-units"])(
+  "starts %s without the ES module loader, DNS, TLS or compression",
+  (command) => {
+    const loaded = builtInsOf(...command.split(" "), "--help");
+    expect(loaded).toMatch(/^NativeModule http$/m);
+    expect(loaded).not.toMatch(/^NativeModule (.*esm\/translators|dns\/promises|tls|zlib)$/m);
+  },
+);
+
+it("builds a bundle whose modules share one hidden class", () => {
+  const bundle = readFileSync(join(COMMAND, "../../dist/bundle.cjs"), "utf8");
+  expect(bundle.match(/__esm\(\{initialize\(/g)?.length).toBeGreaterThan(500);
+});
+
 it.runIf(canChangeUser)("writes nothing into the home of another user", () => {
   chownSync(home, 1_000, 1_000);
   run();

@@ -1,17 +1,25 @@
-import { createRequire } from "node:module";
+// What bin/flotilla.js runs. It is built as CommonJS, so it has `require` and `__dirname`.
+import { statSync } from "node:fs";
+import { isAbsolute, join } from "node:path";
 import { loadBundle } from "@flotilla/internal/code-cache";
 import type { main } from "./main.js";
 import type { Environment } from "./options/global-options.js";
 
-// An import of a built-in module evaluates all its lazy exports, which takes milliseconds.
-const require = createRequire(import.meta.url);
-const fs: typeof import("node:fs") = require("node:fs");
-const { isAbsolute, join }: typeof import("node:path") = require("node:path");
-
 /** Each of these has its own cache, because a cache holds the functions that one run has called. */
-const FREQUENT_COMMANDS = ["ps", "exec", "run", "up", "down", "logs", "build"];
+const FREQUENT_COMMANDS = [
+  "ps",
+  "exec",
+  "run",
+  "up",
+  "down",
+  "logs",
+  "build",
+  "list-machines",
+  "list-unit-files",
+  "list-units",
+];
 /** Built-in modules that the bundle imports at its start, and that few commands use. */
-const DEFERRED = /^(?:node:)?(?:child_process|crypto|https|os|tls|zlib)$/;
+const DEFERRED = /^(?:node:)?(?:child_process|crypto|dns\/promises|https|os|tls|zlib)$/;
 
 function requireOnUse(name: string): unknown {
   if (!DEFERRED.test(name)) return require(name);
@@ -30,7 +38,7 @@ export async function loadMain(
     return (await import("./main.js")).main;
   }
   const bundle = loadBundle<{ main: typeof main }>({
-    filename: join(import.meta.dirname, "bundle.cjs"),
+    filename: join(__dirname, "bundle.cjs"),
     require: requireOnUse,
     cacheFile: cacheFileOf(argv, environment, user),
   });
@@ -46,7 +54,7 @@ function cacheFileOf(
 ): string | undefined {
   const base = XDG_CACHE_HOME || HOME;
   try {
-    if (!isAbsolute(base) || fs.statSync(base).uid !== user) return undefined;
+    if (!isAbsolute(base) || statSync(base).uid !== user) return undefined;
   } catch {
     return undefined;
   }

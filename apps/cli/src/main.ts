@@ -9,6 +9,9 @@ import { CliError, Exit, errorText, INTERRUPTED } from "./errors.js";
 import { type Environment, normalizeOptions, wantsDebug } from "./options/global-options.js";
 import { forStream } from "./output/printable.js";
 
+/** The listings that scripts poll. */
+const LISTS = ["list-machines", "list-unit-files", "list-units"];
+
 /** Runs one command. Resolves to the exit code: 0 done, 1 failed, 2 the command line is wrong. */
 export async function main(
   argv: readonly string[],
@@ -16,7 +19,7 @@ export async function main(
 ): Promise<number> {
   const watchFor = watchOutput();
   const topic = helpTopic(argv);
-  const program = await programFor(argv[0], environment, topic);
+  const program = await programFor(argv, environment, topic);
   program.hook("preAction", (_, command) => watchFor(command.name()));
   try {
     if (argv.length === 0 || topic !== undefined) program.outputHelp();
@@ -39,16 +42,21 @@ export async function main(
 
 /** An everyday command gets only its own group, because loading the others takes longer than it does. */
 async function programFor(
-  verb: string | undefined,
+  argv: readonly string[],
   environment: Environment,
   topic: HelpTopic | undefined,
 ): Promise<Command> {
+  const [verb = "", secondWord] = withoutClusterChoice(argv);
   if (verb === "compose") {
     const { addCompose } = await import("./commands/compose/index.js");
     return programWith([addCompose], environment);
   }
   if (verb === "docker") {
     const { addCompose } = await import("./commands/compose/index.js");
+    if (secondWord === "compose") {
+      const { addDockerGroup } = await import("./commands/docker/group.js");
+      return programWith([addCompose, addDockerGroup], environment);
+    }
     const { addDocker } = await import("./commands/docker/index.js");
     return programWith([addCompose, addDocker], environment);
   }
@@ -57,7 +65,16 @@ async function programFor(
     const { addTrust } = await import("./commands/trust/index.js");
     return programWith([addImages, addTrust], environment);
   }
+  if (LISTS.includes(verb)) {
+    const { addLists } = await import("./commands/lists.js");
+    return programWith([addLists], environment);
+  }
   return (await import("./program.js")).createProgram(environment, topic);
+}
+
+/** Drops a leading `--endpoint` or `--context`, and its value. */
+function withoutClusterChoice(argv: readonly string[]): readonly string[] {
+  return argv[0] === "--endpoint" || argv[0] === "--context" ? argv.slice(2) : argv;
 }
 
 function report(error: unknown, debug: boolean): number {

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import type { ContextOf } from "./command-context.js";
-import { programWith, version } from "./command-line/base-program.js";
+import { programWith } from "./command-line/base-program.js";
 import type { HelpTopic } from "./command-line/help.js";
 import { addAlerts } from "./commands/alert.js";
 import { addAudit } from "./commands/audit.js";
@@ -46,6 +46,7 @@ import { addVolumes } from "./commands/volumes/index.js";
 import { createOutput } from "./create-context.js";
 import type { Environment } from "./options/global-options.js";
 import { withFormat } from "./output/format-option.js";
+import { version } from "./version.js";
 
 /** Creates the command tree. `topic` selects the commands in its help. */
 export function createProgram(environment: Environment, topic?: HelpTopic): Command {

@@ -1,13 +1,10 @@
-import { createRequire } from "node:module";
 import { Command, Help } from "commander";
 import type { ContextOf } from "../command-context.js";
 import { createContext } from "../create-context.js";
 import { addGlobalOptions, type Environment, warnIgnored } from "../options/global-options.js";
+import { version } from "../version.js";
 import { type HelpTopic, programHelp } from "./help.js";
 import { warnOfRepeatedOptions } from "./repeated-options.js";
-
-/** The version of this package. */
-export const version: string = createRequire(import.meta.url)("@flotilla/cli/package.json").version;
 
 /** Adds commands to the program. */
 export type AddCommands = (program: Command, context: ContextOf, environment: Environment) => void;

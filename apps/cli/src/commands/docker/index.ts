@@ -1,30 +1,18 @@
 import { ClientError } from "@flotilla/client";
 import { type Command, Option } from "commander";
 import type { ContextOf } from "../../command-context.js";
-import { CliError, Exit } from "../../errors.js";
+import { CliError } from "../../errors.js";
 import { withBuildOptions } from "../../images/build-options.js";
 import { refuseDockerOptions } from "../../options/docker-options.js";
 import type { Environment } from "../../options/global-options.js";
 import { collect } from "../../options/repeatable-options.js";
 import { type VerbAction, verbAction } from "../../projects/verb-action.js";
+import { addDockerGroup } from "./group.js";
 import { LACKING, VERBS } from "./verbs.js";
-
-/** Docker's exit code for a wrong option. Other usage errors have the code 1. */
-const WRONG_OPTION = 125;
 
 /** Adds `flotilla docker`. The code of its verbs is loaded when they run. */
 export function addDocker(program: Command, context: ContextOf, environment: Environment): void {
-  const docker = program
-    .command("docker")
-    .description("run the plain commands of Docker's guides and scripts")
-    .helpOption("--help")
-    .exitOverride(({ exitCode, code }) => {
-      throw new Exit(exitCode && (/option/i.test(code) ? WRONG_OPTION : 1));
-    });
-  // `dockerArguments` passes it on to `flotilla compose`.
-  docker
-    .command("compose [arguments...]")
-    .description("flotilla compose, with Docker's names and IDs");
+  const docker = addDockerGroup(program);
   function add(usage: string, hidden = false): Command {
     const [, group, rest = ""] = /^(?:(\w+) (?=\w))?(.*)/.exec(usage) ?? [];
     if (group === undefined) return docker.command(rest, { hidden });
