@@ -20,6 +20,7 @@ export type Input<R extends Route> = CallOptions & {
 const READS_WITH_BODY: ReadonlySet<Route> = new Set<Route>([
   "POST /flotilla/v1/deployments/:name/machines",
   "POST /flotilla/v1/deployments/:name/plan",
+  "POST /flotilla/v1/docker-socket/plan",
   "POST /flotilla/v1/docker-volumes",
   "POST /flotilla/v1/docker-writers",
   "POST /flotilla/v1/own-paths/check",

@@ -58,6 +58,11 @@ export class StoredFiles {
     return this.#known[kind].has(name);
   }
 
+  /** Returns the names of the cluster's files of one kind, including those of other projects. */
+  names(kind: Kind): string[] {
+    return [...this.#known[kind]];
+  }
+
   /** Tells whether the cluster has all these files, and will keep them. */
   keepsAll(files: readonly StoredFile[]): boolean {
     return files.every(({ kind, name }) => this.#safe[kind].has(name));

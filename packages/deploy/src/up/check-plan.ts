@@ -35,8 +35,7 @@ export async function checkPlan(
   if (!hasMoved(context.environment ?? {}, project)) await data.warnOfDockerVolumes(services);
   await data.warnOfSplitPaths(services);
   data.warnOfUnsentPaths(plan.binds);
-  const names = services.map(({ service }) => service);
-  await warnOfUnknownNetworks(context, project, names);
+  await warnOfUnknownNetworks(context, read);
   if (plan.orphans.length > 0 && !settings.removeOrphans) {
     const list = plan.orphans.map(({ service }) => service).join(", ");
     const message = `not in the Compose file: ${list}; --remove-orphans removes them`;

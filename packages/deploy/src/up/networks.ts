@@ -1,6 +1,6 @@
-import type { Project } from "@flotilla/compose";
+import { recordedNetworks } from "@flotilla/client/docker";
 import type { DeployContext } from "../context.js";
-import { createdNetworks } from "../project/created-networks.js";
+import type { ReadProject } from "./read-project.js";
 
 /** Every cluster has these. */
 const PREDEFINED = ["bridge", "default", "host", "none"];
@@ -8,18 +8,18 @@ const PREDEFINED = ["bridge", "default", "host", "none"];
 /** Warns of the external networks of these services that nobody has created. Docker would refuse them. */
 export async function warnOfUnknownNetworks(
   { api, warn }: Pick<DeployContext, "api" | "warn">,
-  project: Project,
-  services: readonly string[],
+  { project, services, stored }: Pick<ReadProject, "project" | "services" | "stored">,
 ): Promise<void> {
+  const created = recordedNetworks(stored.names("config"));
   const external = services
-    .flatMap((service) => Object.keys(project.services[service]?.networks ?? {}))
+    .flatMap(({ service }) => Object.keys(project.services[service]?.networks ?? {}))
     .flatMap((key) => (project.networks[key]?.external ? project.networks[key].name : []))
-    .filter((name) => !PREDEFINED.includes(name));
+    .filter((name) => !PREDEFINED.includes(name) && !created.includes(name));
   if (external.length === 0) return;
-  const [{ networks = [] }, created] = await Promise.all([api.network(), createdNetworks(api)]);
+  const { networks = [] } = await api.network();
   for (const name of new Set(external)) {
     const known = networks.find((network) => network.name === name);
-    if (created.includes(name) || (known && !known.down)) continue;
+    if (known && !known.down) continue;
 
     const restrictions = known
       ? "it keeps the restrictions of the project that defines it"
