@@ -40,7 +40,8 @@ export function fetchAuthority(
 ): Promise<{ readonly ca: string; readonly api: string; readonly externalStore: boolean }> {
   return firstAnswer(token.apis, signal, async (api, attempt) => {
     // The connection cannot be verified yet, so the request carries nothing.
-    const options = { rejectUnauthorized: false, signal: attempt };
+    // Without `ca`, Node would parse all its root certificates for nothing.
+    const options = { ca: [], rejectUnauthorized: false, signal: attempt };
     const answer = await send<{ readonly certificate: string; readonly externalStore?: boolean }>(
       api,
       CA_ROUTE,
