@@ -5,6 +5,7 @@ import { bundle } from "./tsup.bundle.js";
 const modules = esm({
   index: "src/index.ts",
   launch: "src/daemon/launch.ts",
+  allocator: "src/daemon/allocator.ts",
   "image-service": "src/features/images/service/main.ts",
   "acme-worker": "src/features/ingress/certificates/acme/main.ts",
   "name-server": "src/features/names/main.ts",

@@ -32,8 +32,10 @@ export async function buildArchive(outputDirectory, node = process.execPath, pla
     // Unpacking this archive over an installation must clear what the set-up has noted there.
     await writeFile(join(library, "installed-release"), "");
     await mkdir(join(directory, "bin"));
+    const { allocatorExports } = await import("../../apps/node/dist/allocator.js");
     for (const [command, script] of Object.entries(bin)) {
-      await writeFile(join(directory, "bin", command), launcher(script), { mode: 0o755 });
+      const text = launcher(script, command === "flotillad" ? allocatorExports() : "");
+      await writeFile(join(directory, "bin", command), text, { mode: 0o755 });
     }
   });
 }
@@ -49,9 +51,9 @@ export async function buildArchiveWithLatestNode(outputDirectory, architecture) 
   }
 }
 
-function launcher(script) {
+function launcher(script, variables) {
   return `#!/bin/sh
-library=$(dirname "$(readlink -f "$0")")/../lib/flotilla
+${variables}library=$(dirname "$(readlink -f "$0")")/../lib/flotilla
 exec "$library/node" "$library/${script}" "$@"
 `;
 }

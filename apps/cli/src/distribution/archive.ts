@@ -7,6 +7,7 @@ import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { createGunzip, createGzip } from "node:zlib";
 import { packPath, TarReader } from "@flotilla/image/build/context";
+import { allocatorExports } from "@flotilla/internal/allocator";
 import { makeDirectories } from "@flotilla/internal/node";
 
 /** The files of Node's own archive, and their names beside the package. */
@@ -51,8 +52,9 @@ export async function buildArchive(root: string, node: Buffer | undefined): Prom
 }
 
 function command(name: string): string {
+  const variables = name === "flotillad" ? allocatorExports() : "";
   return `#!/bin/sh
-library=$(dirname "$(readlink -f "$0")")/../lib/flotilla
+${variables}library=$(dirname "$(readlink -f "$0")")/../lib/flotilla
 exec "$library/node" "$library/bin/${name}" "$@"
 `;
 }

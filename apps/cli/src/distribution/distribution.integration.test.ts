@@ -62,12 +62,12 @@ it("builds an archive whose commands run the package with the given Node", async
   const cwd = scratch();
   const sh = (script: string) => execFileSync("sh", ["-ec", script], { cwd, encoding: "utf8" });
   sh(`mkdir -p package/bin package/node_modules node-v24/bin out; echo program >package/bin/flotillad
-    printf '#!/bin/sh\\ncat "$1"; echo "$2"' >node-v24/bin/node; chmod +x node-v24/bin/node
+    printf '#!/bin/sh\\ncat "$1"; echo "$2 $MALLOC_MMAP_THRESHOLD_"' >node-v24/bin/node; chmod +x node-v24/bin/node
     touch node-v24/LICENSE node-v24/bin/npm; tar -czf node.tgz node-v24`);
   const build = () => buildArchive(join(cwd, "package"), readFileSync(join(cwd, "node.tgz")));
   writeFileSync(join(cwd, "archive"), await build());
   expect(sh("tar -xzf archive -C out --strip-components=1; out/bin/flotillad word")).toBe(
-    "program\nword\n",
+    "program\nword 131072\n",
   );
   expect(sh("LC_ALL=C ls out/lib/flotilla")).toBe("LICENSE.node\nbin\nnode\n");
   expect(await build()).toEqual(readFileSync(join(cwd, "archive")));

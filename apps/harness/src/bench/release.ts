@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { allocatorAssignments } from "@flotilla/internal/allocator";
 import { REPOSITORY } from "../cluster/executables.js";
 
 /** The exports of scripts/releases.mjs. */
@@ -36,10 +37,11 @@ export async function findRelease(release: string): Promise<string> {
 }
 
 /**
- * Returns the variables, as `NAME=VALUE`, that a build's systemd service gives its daemon. They change its memory and
+ * Returns the variables, as `NAME=VALUE`, that a build's daemon has once it is installed. They change its memory and
  * CPU time, so a benchmark that starts the daemon itself must set them. Releases before 0.6.0 have none.
  */
 export function serviceVariables(root: string): string[] {
-  const tunesAllocator = existsSync(join(root, "apps/node/src/daemon/allocator.ts"));
-  return tunesAllocator ? ["MALLOC_MMAP_THRESHOLD_=131072"] : [];
+  if (existsSync(join(root, "packages/internal/src/allocator.ts"))) return allocatorAssignments();
+  const isRelease060 = existsSync(join(root, "apps/node/src/daemon/allocator.ts"));
+  return isRelease060 ? ["MALLOC_MMAP_THRESHOLD_=131072"] : [];
 }

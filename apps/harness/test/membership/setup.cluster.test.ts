@@ -34,6 +34,8 @@ it("installs a service, waits for it, and can be repeated", async () => {
   expect(unit).toMatch(
     new RegExp(`^ExecStart="${process.execPath}" ".+flotillad.*" "--data-dir" "${n1.data}"$`, "m"),
   );
+  // A checkout has no launcher, and so no script that tunes the allocator.
+  expect(unit).toContain(' "MALLOC_MMAP_THRESHOLD_=131072"');
   n1.start();
   expect(await installing).toMatchObject({
     code: 0,

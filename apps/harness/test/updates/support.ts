@@ -8,6 +8,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import { allocatorExports } from "@flotilla/internal/allocator";
 import { createSigningKey, ociArchitecture, writeRelease } from "@flotilla/update";
 import { REPOSITORY } from "../../src/cluster/executables.js";
 import { freePorts, RealProcess, waitFor } from "../../src/index.js";
@@ -90,7 +91,7 @@ exec "${this.bin}/flotillad" "$@"
 
   /** Returns the path of an archive that runs the shell commands in `before` at every start. */
   archive(version: string, before = "", fill = (_top: string) => {}): string {
-    const top = cheapTree(this.root, before);
+    const top = cheapTree(this.root, `${allocatorExports()}${before}`);
     fill(top);
     const file = join(this.root, `flotilla-${version}-linux-${process.arch}.tar.gz`);
     execFileSync("tar", ["-czf", file, "-C", top, "."]);

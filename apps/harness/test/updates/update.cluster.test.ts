@@ -56,6 +56,21 @@ it("rolls a crashing release back on the canary, and refuses it from then on", a
   await expect(n1.api.updates.start({ version: "2.0.0" })).rejects.toThrow("has failed on n2");
 });
 
+it("gives a release's allocator setting to the daemon, and not to its units", async () => {
+  const content = GLOBAL_UNIT.replace("\n", "\nPassEnvironment=MALLOC_MMAP_THRESHOLD_\n");
+  await n1.api.put("heir.service", { content, desired: "launched" });
+  const units = Object.values(await n1.pidsOf("heir.service", 2));
+  const childOf = (pid) => readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim();
+  const settingOf = (pid) =>
+    /MALLOC_MMAP_THRESHOLD_=(\d+)/.exec(readFileSync(`/proc/${pid}/environ`, "utf8"))?.[1];
+
+  // The installation sets nothing, and its launcher has run since before the update.
+  const launcher = childOf(n2.daemon.pid);
+  expect(settingOf(launcher)).toBeUndefined();
+  expect(settingOf(childOf(launcher))).toBe("131072");
+  expect(units.map(settingOf)).toEqual([undefined, undefined]);
+});
+
 it("refuses a downgrade and a release for another architecture", async () => {
   await site.publish("0.9.0");
   await expect(n1.api.updates.start({ version: "0.9.0" })).rejects.toThrow("is older than 1.0.0");

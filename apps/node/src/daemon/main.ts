@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
+import { dropAllocatorVariables } from "@flotilla/internal/allocator";
 import { CommanderError } from "commander";
 import type { Logger } from "pino";
 import { unknownVariables } from "../config/load-config.js";
@@ -10,7 +11,6 @@ import { raiseCpuPriority } from "../cpu-priority.js";
 import { NodeError } from "../errors.js";
 import { notifyReady, takeNotifySocket } from "../notify-ready.js";
 import { protectFromOom } from "../oom-score.js";
-import { dropAllocatorVariables } from "./allocator.js";
 import { type Environment, type Invocation, parseArguments } from "./arguments.js";
 import { compactHeapSoon } from "./compact-heap.js";
 import { type ConfigSource, configSource } from "./config-source.js";
@@ -33,6 +33,9 @@ export async function main(
   environment: Environment,
   onStarted: () => void,
 ): Promise<number> {
+  // A launcher that `init` starts must not pass them to another release, which would take them for
+  // the operator's.
+  dropAllocatorVariables(process.env);
   const delegated = await runCurrentRelease(argv, environment);
   if (delegated !== undefined) return delegated;
   let invocation: Invocation;
@@ -147,7 +150,6 @@ async function run(
 ): Promise<number> {
   const { unknown, onUp } = options;
   const notifySocket = takeNotifySocket();
-  dropAllocatorVariables(process.env);
   protectFromOom();
   // Imported late, so that a bad option, --help and --version need not load the whole daemon.
   const [{ pino }, { createNode }] = await Promise.all([import("pino"), import("./node.js")]);

@@ -1,4 +1,5 @@
 import { hostname } from "node:os";
+import { allocatorAssignments } from "@flotilla/internal/allocator";
 import type { Plan, PlannedCluster, PlannedUnit } from "../plan.js";
 import { once, type Target } from "./target.js";
 
@@ -30,7 +31,7 @@ StartLimitIntervalSec=0
 [Service]
 ExecStart=${[...flotillad, ...flags].map(quote).join(" ")}
 ExecReload=/bin/kill -HUP $MAINPID
-Environment=MALLOC_MMAP_THRESHOLD_=131072
+Environment=${allocatorAssignments().join(" ")}
 Restart=always
 RestartSec=1
 KillMode=process

@@ -3,26 +3,33 @@ import { existsSync, mkdirSync, readdirSync, realpathSync, rmSync } from "node:f
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { messageOf } from "@flotilla/internal";
+import { allocatorAssignments } from "@flotilla/internal/allocator";
 import { OPTIONS } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import { findProgram } from "../../find-program.js";
 import { readIfPresent, writeDurably } from "../../pki/files.js";
-import { ALLOCATOR_VARIABLES } from "../allocator.js";
 import { pathOf as setupPath } from "./saved-setup.js";
 
 const MARKER = "# Written by flotillad init or join. Change it with: systemctl edit";
 /** Longer than TimeoutStopSec=. */
 const SYSTEMCTL_MS = 180_000;
 
-/** Returns the text of the service unit that runs `command`, as long as `setupFile` exists. */
-export function serviceUnit(command: readonly string[], path: string, setupFile: string): string {
+/**
+ * Returns the text of the service unit that runs `command`, as long as `setupFile` exists. It gets `path`
+ * as its PATH, and `variables`, which are `NAME=VALUE`.
+ */
+export function serviceUnit(
+  command: readonly string[],
+  path: string,
+  setupFile: string,
+  variables: readonly string[] = [],
+): string {
   // A condition's path cannot be quoted, so a path with a line break gets no condition.
   const condition = /[\r\n]/.test(setupFile)
     ? ""
     : `# With an emptied data directory, flotillad would start a new cluster of one.
 ConditionPathExists=${setupFile.replaceAll("%", "%%")}
 `;
-  const allocator = Object.entries(ALLOCATOR_VARIABLES).map((pair) => pair.join("="));
   return `${MARKER}
 [Unit]
 Description=Flotilla
@@ -38,9 +45,7 @@ NotifyAccess=all
 TimeoutStartSec=infinity
 ExecStart=${command.map((word, i) => quote(i === 0 ? word : word.replaceAll("$", "$$$$"))).join(" ")}
 ExecReload=/bin/kill -HUP $MAINPID
-Environment=${quote(`PATH=${path}`)}
-# glibc returns large buffers to the system. Units do not inherit this.
-Environment=${allocator.join(" ")}
+Environment=${[`PATH=${path}`, ...variables].map(quote).join(" ")}
 Restart=always
 RestartSec=1
 # The machine was removed from the cluster.
@@ -116,6 +121,8 @@ export class Service {
       });
     }
     const program = launcher ?? [process.execPath, realpathSync(process.argv[1] ?? "")];
+    // With a launcher, each release sets its own, and would take these for the operator's.
+    const variables = launcher === undefined ? allocatorAssignments() : [];
     try {
       mkdirSync(dirname(this.#file), { recursive: true });
       writeDurably(
@@ -124,6 +131,7 @@ export class Service {
           [...program, "--data-dir", this.#dataDirectory],
           this.#path,
           setupPath(this.#dataDirectory),
+          variables,
         ),
         0o644,
       );

@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { allocatorExports } from "@flotilla/internal/allocator";
 import { DirectorySlots, installLauncher, type Slots } from "@flotilla/update";
 import { findInstallation, ownScript } from "../../installation.js";
 import { writeDurably } from "../../pki/files.js";
@@ -34,7 +35,8 @@ export async function setUpSlots(dataDirectory: string): Promise<string | undefi
 function wrapPackage(tree: string): string {
   const command = [process.execPath, ownScript()].map(shellWord).join(" ");
   mkdirSync(join(tree, "bin"), { recursive: true });
-  writeDurably(join(tree, "bin/flotillad"), `#!/bin/sh\nexec ${command} "$@"\n`, 0o755);
+  const script = `#!/bin/sh\n${allocatorExports()}exec ${command} "$@"\n`;
+  writeDurably(join(tree, "bin/flotillad"), script, 0o755);
   return tree;
 }
 
