@@ -1,4 +1,5 @@
 import { INGRESS_UNIT } from "@flotilla/client";
+import { waitFor } from "@flotilla/test-support";
 import { pino } from "pino";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startBackupState } from "../../../../test/support/backup-state.js";
@@ -124,4 +125,34 @@ it("keeps the last backend in a Caddy of 0.5.0 until its requests can wait", asy
 
   vi.advanceTimersByTime(500);
   await expect.poll(() => written).toEqual([]);
+});
+
+it("retries a failed load, and then leaves an idle machine alone", async () => {
+  const cluster = await startBackupState();
+  await cluster.unit("web", "", "Ingress=shop.test 80 tls=off");
+  const routes = new ClusterRoutes(cluster.view, cluster.models);
+  vi.spyOn(BackendFiles.prototype, "update").mockResolvedValue();
+  vi.mocked(traitsOf).mockResolvedValue({ dropsUnderscores: false, knowsProxies: false });
+  vi.mocked(readConfig).mockRejectedValue(new Error("not ready"));
+  vi.mocked(loadConfig).mockResolvedValue();
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval", "performance"] });
+  onTestFinished(() => vi.useRealTimers());
+  const proxy = new MachineProxy({
+    ...cluster,
+    routes,
+    machineId: "m1",
+    http: "127.0.0.1:0",
+    https: "127.0.0.1:0",
+    log: pino({ level: "silent" }),
+  });
+  onTestFinished(() => proxy.close());
+  const caddy = { name: INGRESS_UNIT, active: "active", mainPid: 7 };
+  const published = () => cluster.view.records.ingressProxy.get("m1")?.value;
+  proxy.start({ list: () => [caddy], onChange: () => () => undefined }, () => 0n);
+  await waitFor("the problem", () => published()?.problem);
+
+  vi.mocked(readConfig).mockResolvedValue({});
+  vi.advanceTimersByTime(2_000);
+  await waitFor("the routes", () => published().routes !== "");
+  await waitFor("the end of polling", () => vi.getTimerCount() === 0);
 });
