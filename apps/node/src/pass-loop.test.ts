@@ -107,17 +107,23 @@ describe("a loop that may rest", () => {
     expect(await passesIn(10_000)).toBe(5);
   });
 
-  it("does not miss a change during a pass", async () => {
-    const { loop, source, work, passesIn } = await resting();
-    work.pass.mockImplementationOnce(async () => source.change());
+  it("makes one periodic pass after a wake", async () => {
+    const { loop, passesIn } = await resting();
     loop.wake();
     expect(await passesIn(10_000)).toBe(1);
   });
 
+  it("does not miss a change during a pass", async () => {
+    const { source, work, passesIn } = await resting();
+    work.pass.mockImplementationOnce(async () => source.change());
+    source.change();
+    expect(await passesIn(10_000)).toBe(2);
+  });
+
   it("retries a failed pass at its usual interval", async () => {
-    const { loop, work, passesIn } = await resting();
+    const { work, passesIn } = await resting();
     work.pass.mockRejectedValue(new Error("again"));
-    loop.wake();
+    await passesIn(60_000);
     expect(await passesIn(10_000)).toBe(5);
   });
 

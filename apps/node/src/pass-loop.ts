@@ -10,7 +10,7 @@ export interface ChangeSource {
 
 /** When a loop needs no periodic passes. It still makes one a minute. */
 export interface Rest {
-  /** Tells whether further passes would do nothing. Asked after each pass that has succeeded. */
+  /** Tells whether further passes would do nothing. Asked after a periodic pass that has succeeded. */
   readonly when: () => boolean;
   /** All that can bring work without a wake. Each change resumes the loop. */
   readonly until: readonly ChangeSource[];
@@ -57,7 +57,7 @@ export class PassLoop implements AsyncDisposable {
   readonly #stopWatching: readonly (() => void)[];
   #timer: NodeJS.Timeout | undefined;
   #isResting = false;
-  /** Whether the loop was resumed since the last pass began. */
+  /** Whether the loop was woken or resumed since the last periodic pass was due. */
   #hasNews = false;
   #running: Promise<void> | undefined;
   #again = false;
@@ -71,14 +71,10 @@ export class PassLoop implements AsyncDisposable {
     this.#schedule();
   }
 
+  /** Starts a pass, or another after the present one. It also ends a rest. */
   wake(): void {
-    if (this.#stopped) return;
-    this.#again = true;
-    this.#running ??= this.#work().finally(() => {
-      this.#running = undefined;
-      // A wake during a failed pass, or after the loop's last check, also needs another pass.
-      if (this.#again) this.wake();
-    });
+    this.resume();
+    this.#requestPass();
   }
 
   /** Ends a rest, so that the next periodic pass takes place. */
@@ -95,6 +91,16 @@ export class PassLoop implements AsyncDisposable {
     await this.#running;
   }
 
+  #requestPass(): void {
+    if (this.#stopped) return;
+    this.#again = true;
+    this.#running ??= this.#work().finally(() => {
+      this.#running = undefined;
+      // A wake during a failed pass, or after the loop's last check, also needs another pass.
+      if (this.#again) this.#requestPass();
+    });
+  }
+
   #setResting(isResting: boolean): void {
     if (isResting === this.#isResting || this.#stopped) return;
     this.#isResting = isResting;
@@ -109,7 +115,8 @@ export class PassLoop implements AsyncDisposable {
     this.#timer = setTimeout(
       () => {
         this.#schedule();
-        this.wake();
+        this.#hasNews = false;
+        this.#requestPass();
       },
       Math.round(intervalMs - sinceMs + EARLY_MS),
     );
@@ -121,7 +128,6 @@ export class PassLoop implements AsyncDisposable {
       if (pauseMs >= PAUSE_MS_MIN) await delay(pauseMs);
       if (this.#stopped) return;
       this.#again = false;
-      this.#hasNews = false;
       const task = backgroundTask(this.#options.log, this.#options.task);
       try {
         await (this.#options.paced ? this.#pacedPass() : this.#options.pass());

@@ -4,11 +4,11 @@ import type { Logger } from "pino";
 import { backgroundTask } from "../../../background-task.js";
 import type { Config } from "../../../config/options.js";
 import { withLimit } from "../../../limited.js";
+import { PassLoop } from "../../../pass-loop.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { isTrial } from "../../../state/membership/trial.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
-import { type PassOutcome, SettlingLoop } from "../settling-loop.js";
 import { AddressLease } from "./address-lease.js";
 import { placeAddress, shouldHold } from "./decisions.js";
 import { hasUsableArping, type Link, readLinks } from "./links.js";
@@ -44,18 +44,21 @@ export class MachineAddresses {
   /** The last settings that could be read, by address. */
   readonly #wanted = new Map<string, Records["ingressAddress"]>();
   readonly #closing = new AbortController();
-  readonly #loop: SettlingLoop;
+  readonly #loop: PassLoop;
   readonly #stopListening: () => void;
   #host = { links: [] as Link[], hasArping: false, readAt: Number.NEGATIVE_INFINITY };
   #healthyAt = performance.now();
+  /** The last pass found no floating address in the cluster. */
+  #isUnused = false;
 
   constructor(options: MachineAddressesOptions) {
     this.#options = options;
-    this.#loop = new SettlingLoop({
+    this.#loop = new PassLoop({
       task: "check the floating addresses",
       pass: () => this.#pass(),
       intervalMs: PASS_MS,
       log: options.log,
+      rest: { when: () => this.#isUnused, until: [options.view] },
     });
     this.#stopListening = options.view.onChange(() => this.#loop.wake());
     this.#loop.wake();
@@ -73,23 +76,14 @@ export class MachineAddresses {
     await Promise.all(held.map((one) => (isHandover ? one.handOver(signal) : one.release(signal))));
   }
 
-  async #pass(): Promise<PassOutcome> {
-    const { view } = this.#options;
+  async #pass(): Promise<void> {
+    const { view, log } = this.#options;
     const wanted = this.#updateWanted();
     const holders = view.records.ingressHolder;
     const claimed = [...holders.keys()].map((key) => key.split("/")[0] ?? "");
     const addresses = [...new Set([...wanted.keys(), ...claimed, ...this.#leases.keys()])];
-    if (addresses.length === 0 && view.records.ingressCandidate.size === 0) return "settled";
-    await this.#update(addresses, wanted);
-    // Leases need renewals, and the host's links change without notice.
-    return "repeat";
-  }
-
-  /** Reconciles each of the addresses, and reports this machine's fitness for the wanted ones. */
-  async #update(
-    addresses: readonly string[],
-    wanted: ReadonlyMap<string, Records["ingressAddress"]>,
-  ): Promise<void> {
+    this.#isUnused = addresses.length === 0 && view.records.ingressCandidate.size === 0;
+    if (this.#isUnused) return;
     await this.#observeHost();
     const health = this.#health();
     if (health.state === "ready") this.#healthyAt = performance.now();
@@ -107,7 +101,7 @@ export class MachineAddresses {
     const failed = results.find((result) => result.status === "rejected");
     if (this.#closing.signal.aborted) return;
 
-    const task = backgroundTask(this.#options.log, "update floating addresses");
+    const task = backgroundTask(log, "update floating addresses");
     if (failed === undefined) return task.succeeded();
     task.failed(failed.reason);
     setTimeout(() => this.#loop.wake(), RETRY_MS).unref();

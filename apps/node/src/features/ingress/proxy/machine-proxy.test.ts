@@ -1,5 +1,4 @@
 import { INGRESS_UNIT } from "@flotilla/client";
-import { waitFor } from "@flotilla/test-support";
 import { pino } from "pino";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startBackupState } from "../../../../test/support/backup-state.js";
@@ -131,11 +130,11 @@ it("retries a failed load, and then leaves an idle machine alone", async () => {
   const cluster = await startBackupState();
   await cluster.unit("web", "", "Ingress=shop.test 80 tls=off");
   const routes = new ClusterRoutes(cluster.view, cluster.models);
-  vi.spyOn(BackendFiles.prototype, "update").mockResolvedValue();
+  const update = vi.spyOn(BackendFiles.prototype, "update").mockResolvedValue();
   vi.mocked(traitsOf).mockResolvedValue({ dropsUnderscores: false, knowsProxies: false });
   vi.mocked(readConfig).mockRejectedValue(new Error("not ready"));
   vi.mocked(loadConfig).mockResolvedValue();
-  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval", "performance"] });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   onTestFinished(() => vi.useRealTimers());
   const proxy = new MachineProxy({
     ...cluster,
@@ -149,10 +148,14 @@ it("retries a failed load, and then leaves an idle machine alone", async () => {
   const caddy = { name: INGRESS_UNIT, active: "active", mainPid: 7 };
   const published = () => cluster.view.records.ingressProxy.get("m1")?.value;
   proxy.start({ list: () => [caddy], onChange: () => () => undefined }, () => 0n);
-  await waitFor("the problem", () => published()?.problem);
+  // This wait advances the fake clock.
+  await vi.waitUntil(() => published()?.problem, 20_000);
 
   vi.mocked(readConfig).mockResolvedValue({});
-  vi.advanceTimersByTime(2_000);
-  await waitFor("the routes", () => published().routes !== "");
-  await waitFor("the end of polling", () => vi.getTimerCount() === 0);
+  await vi.advanceTimersByTimeAsync(2_000);
+  await vi.waitUntil(() => published().routes !== "", 20_000);
+
+  update.mockClear();
+  await vi.advanceTimersByTimeAsync(50_000);
+  expect(update.mock.calls.length).toBeLessThan(5);
 });

@@ -7,6 +7,7 @@ import type { KeyValue } from "@flotilla/kv";
 import type { PreparationHook, Supervisor } from "@flotilla/supervisor";
 import type { Logger } from "pino";
 import { limited } from "../../../limited.js";
+import { PassLoop } from "../../../pass-loop.js";
 import { Serial } from "../../../serial.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord } from "../../../state/records.js";
@@ -26,7 +27,6 @@ import { PROXY_SETTINGS } from "../records.js";
 import { servedRule } from "../revoked-routes.js";
 import { type Route, routeName, rulesByHost } from "../route-table.js";
 import { routesDigest } from "../routes-digest.js";
-import { type PassOutcome, SettlingLoop } from "../settling-loop.js";
 import { BackendFiles, makeReadable } from "./backend-files.js";
 import { narrowedFolders, planBackends } from "./backend-plan.js";
 import { type CaddyTraits, loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
@@ -121,7 +121,7 @@ export class MachineProxy {
   /** A test of a port must not coincide with another one, or with Caddy's binding of it. */
   readonly #bindings = new Serial();
   readonly #closing = new AbortController();
-  #loops: SettlingLoop[] = [];
+  #loops: PassLoop[] = [];
   /** Caddy's process ID while its unit is active, otherwise 0. */
   #pid = 0;
   /** Caddy's unit is starting, running or stopping. */
@@ -161,7 +161,8 @@ export class MachineProxy {
       { task: "update the proxy's backends", pass: () => this.#updateBackends() },
       { task: "configure the proxy", pass: () => this.#configure(lease) },
     ];
-    this.#loops = tasks.map((work) => new SettlingLoop({ ...work, intervalMs: RETRY_MS, log }));
+    const rest = { when: () => lease() !== undefined && !this.#needsPolling(), until: [] };
+    this.#loops = tasks.map((work) => new PassLoop({ ...work, intervalMs: RETRY_MS, log, rest }));
     const wake = (): void => {
       for (const loop of this.#loops) loop.wake();
     };
@@ -176,7 +177,6 @@ export class MachineProxy {
       for (const stop of stops) stop?.();
     });
     supervisor.list().forEach(follow);
-    wake();
   }
 
   /** The reason why Caddy does not serve the cluster's routes. Undefined if it does, or none exist. */
@@ -247,12 +247,11 @@ export class MachineProxy {
     this.#files.forget();
   }
 
-  async #updateBackends(): Promise<PassOutcome> {
+  async #updateBackends(): Promise<void> {
     const pid = this.#pid;
-    if (pid === 0) return "settled";
+    if (pid === 0) return;
     try {
       await this.#writeBackends();
-      return "settled";
     } finally {
       const isFirst = this.#suppliedPid !== pid;
       this.#suppliedPid = pid;
@@ -289,40 +288,37 @@ export class MachineProxy {
     }
   }
 
-  async #configure(lease: () => bigint | undefined): Promise<PassOutcome> {
+  async #configure(lease: () => bigint | undefined): Promise<void> {
     const pid = this.#pid;
     // A new Caddy that listened before it has backends would answer 503, and keep clients from other machines.
-    if (pid !== 0 && pid !== this.#suppliedPid) return "repeat";
+    if (pid !== 0 && pid !== this.#suppliedPid) return;
 
     if (this.#session?.pid !== pid) this.#session = undefined;
     if (pid !== 0 && pid !== this.#drainedPid && performance.now() >= this.#retryAt) {
-      const loadedBefore = this.#session?.loaded;
       const problem = await this.#load(pid).catch((error: unknown) => ({
         code: "ingress-config-failed" as const,
         message: `cannot configure Caddy: ${messageOf(error).slice(0, 500)}`,
         hint: `see flotilla journal ${INGRESS_UNIT}`,
       }));
-      if (this.#closing.signal.aborted) return "settled";
+      if (this.#closing.signal.aborted) return;
       if (problem !== undefined && problem.message !== this.#problem?.message) {
         this.#options.log.warn({ reason: problem.message }, "ingress is not up to date");
       }
       const hadProblem = this.#problem !== undefined;
       this.#problem = problem;
-      // The backends depend on the problem and on the loaded routes.
-      const hasReloaded = this.#session?.loaded !== loadedBefore;
-      if (hadProblem || problem !== undefined || hasReloaded) this.#loops[0]?.wake();
+      // The backends depend on it, and less urgently on the loaded routes.
+      if (hadProblem || problem !== undefined) this.#loops[0]?.wake();
+      else this.#loops[0]?.resume();
       if (problem !== undefined) this.#retryAt = performance.now() + RETRY_MS / 2;
     }
-    const currentLease = lease();
-    await this.#publish(pid, currentLease);
-    return currentLease === undefined || this.#needsPolling() ? "repeat" : "settled";
+    await this.#publish(pid, lease());
   }
 
   /** Nothing announces the end of a problem, or a change of the CAs that the dashboard's route trusts. */
   #needsPolling(): boolean {
     const { routes } = this.#options;
     if (this.#pid === 0) return false;
-    if (this.#problem !== undefined) return true;
+    if (this.#pid !== this.#suppliedPid || this.#problem !== undefined) return true;
     return routes.table().routes.some((route) => routes.isDashboard(route));
   }
 
