@@ -3,8 +3,7 @@ import { registryKeys } from "../../state/keys.js";
 import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { UnitModels } from "../../state/units/unit-models.js";
 import { ClusterView } from "../../state/view/cluster-view.js";
-import { waitForBacklog } from "./backlog.js";
-import { WINDOW_UNITS } from "./placement-window.js";
+import { BACKLOG_UNITS, waitForBacklog } from "./backlog.js";
 
 const keys = registryKeys("/flotilla");
 
@@ -15,7 +14,7 @@ it("delays a submission only while the leader has too many units to place", asyn
   view.showSaved([]);
   const planner = new ClusterPlanner(view, new UnitModels());
   const put = (key: string, value: unknown) => view.assume(key, JSON.stringify(value));
-  for (let i = 0; i <= WINDOW_UNITS; i++) {
+  for (let i = 0; i <= BACKLOG_UNITS; i++) {
     put(keys.unit(`u${i}.service`), { content: "[Service]\nExecStart=/bin/true\n", hash: "h" });
     put(keys.desired(`u${i}.service`), { state: "launched" });
   }

@@ -3,8 +3,8 @@ import type { ClusterView } from "../../state/view/cluster-view.js";
 import { isDeferred } from "./decisions.js";
 
 /** The default number of units whose machines have yet to act on a decision. */
-export const WINDOW_UNITS = 1_000;
-/** A machine that does not act holds up the others for this long, in milliseconds. */
+export const WINDOW_UNITS = 400;
+/** A machine that does not act holds up the others for this many milliseconds, or for its TTL if that is longer. */
 export const ACTION_MS = 10_000;
 
 /**
@@ -30,7 +30,8 @@ export class PlacementWindow {
     for (const [unit, { action, at }] of this.#pending) {
       const isLoaded = states.get(unit)?.has(action.machine) ?? false;
       const isDone = isLoaded === (action.type === "schedule") || !machines.has(action.machine);
-      if (isDone || this.#now() - at >= ACTION_MS) this.#pending.delete(unit);
+      const ttlMs = 1_000 * (machines.get(action.machine)?.value.ttlSeconds ?? 0);
+      if (isDone || this.#now() - at >= Math.max(ACTION_MS, ttlMs)) this.#pending.delete(unit);
     }
     return this.#pending.size <= this.#size / 2;
   }
