@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { createRuntime } from "@flotilla/container";
 import { startStore } from "@flotilla/kv";
 import { createSupervisor } from "@flotilla/supervisor";
@@ -139,6 +140,21 @@ it("restarts units stopped during a partition, and their dependents", async () =
   await expect.poll(active).toEqual(["alone.service"]);
   cutOff(false);
   await expect.poll(active).toHaveLength(5);
+});
+
+it("soon retries an unload that has failed after a while", async () => {
+  let stops = 0;
+  async function beforeStop() {
+    if (++stops > 1) return;
+    // Several periodic passes see the unload in progress.
+    await delay(500);
+    throw new Error("not now");
+  }
+  const { active, loaded, put } = await startMachine({ "web.service": "" }, { beforeStop });
+  await expect.poll(active).toHaveLength(1);
+  await put("web.service", "", "other");
+  // A resting agent would take up to a minute.
+  await expect.poll(loaded, { timeout: 15_000 }).toEqual([]);
 });
 
 it("starts a unit when those that it needs, or comes after, are up on other machines", async () => {

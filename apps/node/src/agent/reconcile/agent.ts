@@ -303,7 +303,9 @@ export class Agent implements AsyncDisposable {
 
   /** Tells whether only a change of the view, or of a unit's state or health, can bring work. */
   #isSettled(): boolean {
-    return !this.#isWaiting && !this.#hasFailed && !this.#options.hostUnits?.isInUse;
+    if (this.#isWaiting || this.#hasFailed || this.#options.hostUnits?.isInUse) return false;
+    // Nothing announces that an unload has failed.
+    return ![...this.#workers.values()].some(({ isLeaving }) => isLeaving);
   }
 
   /** Starts the units of the saved view. Adopted units are neither replaced nor unloaded. */
