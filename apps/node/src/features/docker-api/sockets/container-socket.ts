@@ -47,18 +47,24 @@ export class ContainerSocket {
       detached: true,
       cwd: this.directory,
       env: { PATH: process.env["PATH"] },
-      stdio: ["ignore", "pipe", "ignore"],
+      stdio: ["ignore", "pipe", "pipe"],
     });
     const settled = new AbortController();
     const signal = anySignal([limited(cancel, START_MS), settled.signal]);
-    const exited = once(child, "exit", { signal }).then(([code, name]) => {
-      throw new Error(`its relay exited with ${name ?? `status ${code}`}`);
+    let stderr = "";
+    child.stderr.setEncoding("utf8").on("data", (text: string) => {
+      stderr += text;
+    });
+    const exited = once(child, "close", { signal }).then(([code, name]) => {
+      const reason = stderr.trim() || `it exited with ${name ?? `status ${code}`}`;
+      throw new Error(`its relay failed: ${reason}`);
     });
     try {
       await Promise.race([once(child.stdout, "data", { signal }), exited]);
     } finally {
       settled.abort();
       child.stdout.destroy();
+      child.stderr.destroy();
       child.unref();
     }
   }

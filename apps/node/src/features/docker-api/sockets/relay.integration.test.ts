@@ -98,6 +98,12 @@ it("exits once its socket is removed", async () => {
   const client = dial();
   await once(client, "data");
   rmSync(socket.source);
-  await once(client, "end");
-  expect(await socket.isAlive()).toBe(false);
+  expect(await text(client)).toBe("");
+});
+
+it("says why it cannot start", async () => {
+  const { socket } = await relay(() => {});
+  await expect(socket.startRelay(new AbortController().signal)).rejects.toThrow(
+    "its relay failed: cannot bind docker.sock: Address already in use",
+  );
 });
