@@ -42,7 +42,7 @@ export class PlaceReports implements AsyncDisposable {
       // Whatever acts on the places calls `refresh` first.
       rest: {
         when: () => performance.now() - changedAt > SETTLE_MS,
-        until: [units.supervisor],
+        until: [view, units.supervisor],
       },
     });
     router.on(ROUTE, async ({ response }) => {

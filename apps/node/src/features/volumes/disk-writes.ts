@@ -14,7 +14,9 @@ export async function sectorsWritten(path: string): Promise<number | undefined> 
     const major = (dev >> 8n) & 0xfffn;
     const minor = (dev & 0xffn) | ((dev >> 12n) & 0xfff00n);
     const counters = await readFile(`/sys/dev/block/${major}:${minor}/stat`, "utf8");
-    return Number(counters.trim().split(/\s+/)[WRITE_SECTORS]);
+    const sectors = Number(counters.trim().split(/\s+/)[WRITE_SECTORS]);
+    // The count stays 0 if the device keeps no statistics.
+    return sectors > 0 ? sectors : undefined;
   } catch {
     return undefined;
   }

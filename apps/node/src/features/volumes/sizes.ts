@@ -87,8 +87,8 @@ export class VolumeSizes {
   async #measureIfWritten(key: string, copy: CopyName): Promise<void> {
     const sectors = await sectorsWritten(this.#disk.pathOf(copy));
     if (sectors !== undefined && sectors === this.#sectorsWritten.get(key)) return;
-    await this.#measureCopy(copy);
-    if (sectors !== undefined) this.#sectorsWritten.set(key, sectors);
+    const bytes = await this.#measureCopy(copy);
+    if (sectors !== undefined && bytes >= 0) this.#sectorsWritten.set(key, sectors);
   }
 
   async #measure(): Promise<void> {
