@@ -1,4 +1,4 @@
-// What bin/flotilla.js runs. It is built as CommonJS, so it has `require` and `__dirname`.
+// bin/flotilla.js runs this file. It is built as CommonJS, so it has `require` and `__dirname`.
 import { statSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
 import { loadBundle } from "@flotilla/internal/code-cache";

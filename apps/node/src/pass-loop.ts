@@ -12,7 +12,7 @@ export interface ChangeSource {
 export interface Rest {
   /** Tells whether further passes would do nothing. Asked after a periodic pass that has succeeded. */
   readonly when: () => boolean;
-  /** All that can bring work without a wake. Each change resumes the loop. */
+  /** The sources whose changes can bring work without a wake. Each change resumes the loop. */
   readonly until: readonly ChangeSource[];
 }
 

@@ -16,7 +16,7 @@ export type Input<R extends Route> = CallOptions & {
   readonly accept?: number;
 } & (Routes[R] extends { takes: infer Body } ? { readonly body: Body } : unknown);
 
-/** The questions that a deployment asks. They change nothing, and are POST only for their body. */
+/** The read-only requests of a deployment. They are POST only for their body. */
 const READS_WITH_BODY: ReadonlySet<Route> = new Set<Route>([
   "POST /flotilla/v1/deployments/:name/machines",
   "POST /flotilla/v1/deployments/:name/plan",

@@ -18,8 +18,8 @@ const MISSES_MAX = 3;
  * Notices that a machine has died or is partitioned. The store notices a death only when the lease
  * expires, and never notices a partition that spares the store.
  *
- * The machines take turns, as in SWIM, so the rate of probes does not grow with the cluster. One that
- * misses a probe is probed again at once. Detection takes 1.5 s, plus the wait for the machine's turn.
+ * A round of all machines takes longer in a larger cluster, so the rate of probes does not grow. A machine
+ * that misses a probe is probed again at once. Detection takes 1.5 s, plus the wait for its turn.
  */
 export class PeerMonitor implements Disposable {
   readonly unreachable: Set<string> = new Set();
