@@ -39,6 +39,7 @@ function instantSupervisor() {
     start: setState("active"),
     stop: setState("inactive"),
     stopsWith: () => [],
+    onChange: () => () => undefined,
   };
 }
 
