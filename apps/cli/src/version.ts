@@ -1,7 +1,4 @@
 import { createRequire } from "node:module";
 
-/**
- * The version of this package. The path is the same from src/ and from dist/. Resolving the package's
- * name instead would take milliseconds.
- */
-export const version: string = createRequire(import.meta.url)("../package.json").version;
+/** The version of this package. */
+export const version: string = createRequire(import.meta.url)("@flotilla/cli/package.json").version;
