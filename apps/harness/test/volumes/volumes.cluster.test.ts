@@ -192,7 +192,7 @@ exec /usr/bin/env PATH=/usr/bin:/bin ${program} "$@"
     // The first copy is made while the unit runs, so the unit can still write to the original.
     const gate = `${to.data}.gate`;
     const hold = `[ -e "$2/payload" ] || { cp ${damage}.ran ${damage}; exit; }
-stat -c %.9W "$2/payload" > ${gate}
+stat -c %.9W "$2/payload" > ${gate}.new && mv ${gate}.new ${gate}
 while [ -e ${gate} ]; do sleep 0.05; done`;
     writeFileSync(damage, hold);
     writeFileSync(join(await pathOf("pg"), "early"), "");
