@@ -92,6 +92,20 @@ it("keeps the image of a checkpoint from prune and disk pressure, but not that o
   expect((await world.deploy({ action: "rollback", data: true, revision: 1 })).phase).toBe("done");
 });
 
+it.each([false, true])("keeps the images of old revisions from a prune (all: %s)", async (all) => {
+  const world = await startWorld();
+  const images = new CatalogWriter(world);
+  for (const [version, digest] of [SECOND, THIRD, digestOf("4")].entries()) {
+    await build(world, digest);
+    await world.up([service("web", { version: version + 1 })]);
+  }
+  await world.put("image", digestOf("5"), { platforms: [], size: 1 });
+  const { deleted } = await images.prune(all);
+  expect(deleted).toContain(digestOf("5"));
+  expect(deleted).not.toContain(SECOND);
+  expect((await images.remove(SECOND)).deleted).toEqual([SECOND]);
+});
+
 it("keeps a volume that a running deployment is about to mount", async () => {
   const world = await startShop();
   await world.addVolume("shop_new", "m1");

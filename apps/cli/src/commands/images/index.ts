@@ -137,7 +137,7 @@ function addManagement(image: Command, act: Act): void {
     .description("remove tags, and images that have no other; images in use are refused")
     .action(act(removeImages));
   withFormat(image.command("prune"))
-    .description("remove images that have no tag and that no unit uses")
+    .description("remove images that have no tag and that no unit or rollback needs")
     .option("-a, --all", "also remove unused images that have tags, and the build cache")
     .option("-f, --force", "accepted for Docker compatibility; prune never asks")
     .action(act((context, { all = false }: { all?: boolean }) => pruneImages(context, all)));

@@ -9,7 +9,7 @@ import { refuseUnreadable } from "../../state/view/unreadable.js";
 import { deleteOp, isThere, putOp, touchOp, unchanged } from "../../state/writes/registry.js";
 import type { Catalog, FoundImage } from "./catalog.js";
 import type { ImageSummary } from "./jobs.js";
-import { neededImages } from "./pins.js";
+import { historicImages, neededImages } from "./pins.js";
 import { explicitValue, forgetImage, forgetProjectTags, setProjectTags } from "./project-tags.js";
 import { displayName } from "./references.js";
 
@@ -221,7 +221,7 @@ export class CatalogWriter {
     throw new NodeError("failed", `cannot remove ${name}: too many concurrent changes`);
   }
 
-  /** Removes the images that nothing needs and, unless `all` is set, that have no tag. */
+  /** Removes the images that neither a unit nor a rollback needs and, unless `all` is set, that have no tag. */
   async prune(all: boolean): Promise<Removed> {
     const { catalog, view, keys } = this.#options;
     await view.refresh();
@@ -231,7 +231,8 @@ export class CatalogWriter {
       const isKept = (): boolean =>
         !view.records.image.has(digest) ||
         (!all && catalog.isTagged(digest)) ||
-        neededImages(view).has(digest);
+        neededImages(view).has(digest) ||
+        historicImages(view).has(digest);
       let removed: Removed | undefined;
       for (let attempt = 0; attempt < ATTEMPTS && !removed && !isKept(); attempt++) {
         removed = await this.#delete({ digest });

@@ -76,3 +76,14 @@ export function neededImages(view: ClusterView): Map<string, Claim[]> {
   }
   return needed;
 }
+
+/** Returns the images of the revisions that `flotilla rollback --to` and `compose rollback` offer. */
+export function historicImages(view: ClusterView): Set<string> {
+  const { rollouts, units } = view;
+  const retained = claimsByName(view, "image").keys();
+  const revisions = [...rollouts].flatMap(([name, { value }]) =>
+    [name, ...value.units].some((unit) => units.has(unit)) ? (value.history ?? []) : [],
+  );
+  const pinned = revisions.flatMap(({ content }) => [...pinnedImages(content).values()]);
+  return new Set([...pinned, ...retained]);
+}

@@ -126,7 +126,7 @@ function unreadableClaims(view: ClusterView, resource: Resource): ReferenceClaim
   }));
 }
 
-/** Tells whether a claim yields to disk pressure and to an explicit request. */
+/** Tells whether a claim yields to disk pressure, and to a request that names the resource. */
 export function isWeak({ type }: Claim): boolean {
   return type === "revision";
 }

@@ -1,10 +1,9 @@
 import type { Logger } from "pino";
 import type { Controller } from "../../../engine/engine.js";
-import { claimsByName } from "../../../state/data/claims.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { type Catalog, hasProjectTag } from "../catalog.js";
 import type { CatalogWriter } from "../catalog-writer.js";
-import { neededImages, pinnedImages } from "../pins.js";
+import { historicImages, neededImages } from "../pins.js";
 import { digestsOfProjects } from "../project-tags.js";
 import type { SignatureStore } from "../trust/signature-store.js";
 import { isUnderPressure } from "./disk-level.js";
@@ -102,15 +101,4 @@ export class UnusedImages implements Controller {
     this.#seen = seen;
     return due;
   }
-}
-
-/** Returns the images of the revisions that `flotilla rollback --to` and `compose rollback` offer. */
-function historicImages(view: ClusterView): Set<string> {
-  const { rollouts, units } = view;
-  const retained = claimsByName(view, "image").keys();
-  const revisions = [...rollouts].flatMap(([name, { value }]) =>
-    [name, ...value.units].some((unit) => units.has(unit)) ? (value.history ?? []) : [],
-  );
-  const pinned = revisions.flatMap(({ content }) => [...pinnedImages(content).values()]);
-  return new Set([...pinned, ...retained]);
 }
