@@ -63,6 +63,7 @@ describe.runIf(canRunNetworkCluster)("a machine", { timeout: 600_000 }, () => {
     await expect.poll(codes, SLOW).toBe("0 3 0 5 0 4");
     const status = () => app.ok("flotilla docker inspect -f '{{.State.Status}}' retried");
     await expect.poll(status, SLOW).toBe("exited\n");
+    expect(await app.ok("flotilla docker inspect -f '{{.RestartCount}}' retried")).toBe("2\n");
     for (const reboot of [losePower, () => cluster.machines[0].restartDaemon("SIGTERM")]) {
       await reboot();
       await expect.poll(codes, SLOW).toBe("0 3 255 5 0 4");

@@ -35,6 +35,17 @@ it("dates an exit by the end of the run, and not by a later reboot", () => {
   expect(describeContainer({ unit: UNIT, status: "failed", state }, facts).finishedAt).toBe(20);
 });
 
+it.each([
+  ["below on-failure:2", "infinity", 1, 1],
+  ["when on-failure:2 has refused another", "infinity", 3, 2],
+  ["if the limit applies only to a window", "10s", 7, 7],
+])("counts the restarts %s", (_, interval, restarts, expected) => {
+  const content = `\nRestart=on-failure\nStartLimitIntervalSec=${interval}\nStartLimitBurst=3\n`;
+  const container = { unit: UNIT, status: "failed", state: { mainPid: 0, restarts } };
+  const facts = { content, section: SECTION, config: {}, volumes: [] };
+  expect(inspectContainer(describeContainer(container, facts)).RestartCount).toBe(expected);
+});
+
 it("shows the settings that the container has, and none that are unknown", () => {
   const content = "\nRestart=on-failure\nStartLimitBurst=4\nTasksMax=50\nPid=host\n";
   const section = { ...SECTION, addedCapabilities: ["net_admin"] };

@@ -71,13 +71,21 @@ export function inspectContainer(
     // No file has its log in Docker's format, and it has no SELinux labels.
     ...each("", "LogPath MountLabel ProcessLabel"),
     State: stateObject(details),
-    RestartCount: state?.restarts ?? 0,
+    RestartCount: restartCountOf(details),
     Mounts: [...details.mounts, ...fileMounts(details)].map((mount) => mountObject(mount, details)),
     Config: configObject(details, secretVariables),
     HostConfig: { ...hostConfigObject(details), PortBindings: portBindings(details, Ports) },
     NetworkSettings: { ...addresses, Ports, Networks },
     Flotilla: { Unit: unit.name, Machine: state?.machine },
   };
+}
+
+/** Like systemd, a unit also counts the restart that its start limit has refused. Docker does not. */
+function restartCountOf(details: DockerDetails): number {
+  const restarts = details.state?.restarts ?? 0;
+  if (settingOf(details, "StartLimitIntervalSec") !== "infinity") return restarts;
+  const starts = Number(settingOf(details, "StartLimitBurst"));
+  return starts > 0 ? Math.min(restarts, starts - 1) : restarts;
 }
 
 function stateObject(details: DockerDetails): ContainerInspection["State"] {
