@@ -5,6 +5,7 @@ import * as v from "valibot";
 import { dryRun } from "../engine/placement/dry-run.js";
 import { mayRebalance } from "../engine/placement/rebalance.js";
 import { NodeError } from "../errors.js";
+import { hasOneMachine } from "../state/membership/roster.js";
 import { clusterState, jobFrom, machineOf } from "../state/placement/cluster-state.js";
 import type { Desired } from "../state/records.js";
 import { runOf, startsAgain } from "../state/runs/run.js";
@@ -136,7 +137,8 @@ function planUnit(
   refuseRunningTemplate(unit, desired);
   // Warnings and errors about a stored template can quote parts of its lines.
   const checkable = goal.content ?? visibleContent(content, caller);
-  const found = content === known ? [] : checkUnit(unit, checkable);
+  const canMove = !hasOneMachine(view);
+  const found = content === known ? [] : checkUnit(unit, checkable, { canMove });
   // A redacted value causes warnings that the real one does not.
   const warnings = checkable === content ? found : [];
   const after = { hash: unitHash(content), desired };

@@ -16,6 +16,7 @@ import * as v from "valibot";
 import { waitForBacklog } from "../engine/placement/backlog.js";
 import { NodeError } from "../errors.js";
 import { dataLossWarning, standbyWarnings, stickyHint } from "../state/data/local-data.js";
+import { hasOneMachine } from "../state/membership/roster.js";
 import type { ClusterPlanner } from "../state/placement/cluster-planner.js";
 import { departuresOf } from "../state/placement/departures.js";
 import { staysPut, whyItStays } from "../state/placement/ties.js";
@@ -119,7 +120,7 @@ async function putUnit(
     warnings.push(...(await stopIfActivated(name.name, desired, options)));
     await registry.setDesired(name.name, desired);
   } else {
-    warnings.push(...checkUnit(name, content));
+    warnings.push(...checkUnit(name, content, { canMove: !hasOneMachine(view) }));
     const warn = (line: string): void => void warnings.push(line);
     const { project } = call.caller;
     const pinned = await resolveUnit(resolvers, name.name, content, warn, { project });
@@ -141,9 +142,10 @@ function templateContent(name: UnitName, view: ClusterView): string | undefined 
 
 /**
  * Checks a file that a client submits. Throws NodeError `bad-unit` with every diagnostic when the
- * cluster could not run the unit, and `not-allowed` if its name is reserved.
+ * cluster could not run the unit, and `not-allowed` if its name is reserved. Without `canMove`, it
+ * does not warn of data that a failover would leave behind.
  */
-export function checkUnit(name: UnitName, content: string): string[] {
+export function checkUnit(name: UnitName, content: string, { canMove = true } = {}): string[] {
   refuseDashboardUnit("write", name.name);
   const { model, warnings } = checkFile(name, content);
   const pod = model.container?.pod?.unit;
@@ -168,6 +170,7 @@ export function checkUnit(name: UnitName, content: string): string[] {
   for (const one of [{ model, content }, ...containers]) {
     warnings.push(...standbyWarnings(one.model, one.content));
   }
+  if (!canMove) return warnings;
   // A unit with MachineOf= may follow one that stays; `doctor` can tell.
   if (model.fleet.machineOf.length > 0 || model.flotilla.sticky !== undefined || staysPut(model))
     return warnings;

@@ -1,7 +1,7 @@
 import { type KnownFinding, machineDown, unitDown, type VolumeInfo } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import { dataLossWarning, stickyHint } from "../../state/data/local-data.js";
-import { nameOfMachine } from "../../state/membership/roster.js";
+import { hasOneMachine, nameOfMachine } from "../../state/membership/roster.js";
 import { modelOf, staysPut, tieOf, volumesOf } from "../../state/placement/ties.js";
 import {
   allModels,
@@ -24,6 +24,7 @@ export function clusterFindings(context: VolumeContext & AdviceContext): KnownFi
   const { view } = context;
   const findings: KnownFinding[] = [];
   const anonymous = keptCopies(view).filter(({ unit }) => unit !== undefined);
+  const canMove = !hasOneMachine(view);
   for (const model of allModels(context)) {
     const where = model.name.name;
     if ((view.desired.get(where)?.value.state ?? "inactive") === "inactive") continue;
@@ -33,7 +34,7 @@ export function clusterFindings(context: VolumeContext & AdviceContext): KnownFi
     );
     const content = view.units.get(where)?.value.content ?? "";
     const what = dataLossWarning(model, content, paths);
-    if (what === undefined || followsFixedUnit(model, context)) continue;
+    if (what === undefined || !canMove || followsFixedUnit(model, context)) continue;
     findings.push({
       severity: "warning",
       code: "stateful-unit-can-move",
