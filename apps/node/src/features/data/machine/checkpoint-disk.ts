@@ -42,6 +42,8 @@ interface SpaceCheck {
 }
 
 const GROUP = "checkpoint";
+/** The directory with the SQLite journals that cannot stay beside their replaced database. */
+const JOURNALS = "replaced-journals";
 /** A snapshot needs only metadata. */
 const SNAPSHOT_BYTES = 16 << 20;
 const ROLLBACK = "for the checkpoint and its rollback";
@@ -311,6 +313,11 @@ export class CheckpointDisk {
     return (await typeOf(directory)) === "missing" ? undefined : directory;
   }
 
+  /** Deletes the journals that an attempt has moved aside. */
+  deleteJournals(id: string, signal: AbortSignal): Promise<void> {
+    return erase(join(this.#dataDirectory, JOURNALS, id), signal);
+  }
+
   /**
    * Makes a committed target usable: it reports the new volume copy, or puts the files in place. No unit
    * may use the target meanwhile. It can be repeated. Returns the paths that keep replaced files, apart
@@ -424,7 +431,7 @@ export class CheckpointDisk {
   }
 
   #journalsOf(id: string, { name }: Target): string {
-    return join(this.#dataDirectory, "replaced-journals", id, hashOf(name));
+    return join(this.#dataDirectory, JOURNALS, id, hashOf(name));
   }
 
   #directoryOf(id: string): string {

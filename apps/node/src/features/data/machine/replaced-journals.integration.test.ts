@@ -44,11 +44,12 @@ async function commit(content: string, more = {}) {
     log,
     machineId: "m2",
     writerStops: { block: () => {} },
-    disk: new CheckpointDisk({}, `${root}/node`),
+    disk: new CheckpointDisk({ disk: { pool: {} } }, `${root}/node`),
     layerOf: () => `${root}/layer`,
     closing: signal,
   });
-  return { cluster, log, path, sh, settle: () => sessions.run("settle", ID, record, signal) };
+  const settle = (changes = {}) => sessions.run("settle", ID, { ...record, ...changes }, signal);
+  return { cluster, log, part, path, sh, settle };
 }
 
 it.for(["new", "old"])(
@@ -75,4 +76,15 @@ it("moves the log aside in a rollback, but not the next one at a late request", 
   sh(LEAVE_LOG);
   await settle();
   expect(sh("ls layer")).toBe("app.db-shm\napp.db-wal");
+});
+
+it("deletes a rollback's log with the checkpoint of the replaced file, and no sooner", async () => {
+  const { part, sh, settle } = await commit("new");
+  const discarded = { state: "discarded", parts: [part] };
+  await settle();
+  await settle(discarded);
+  expect(sh("ls node/replaced-journals")).toBe(ID);
+
+  await settle({ ...discarded, staged: undefined });
+  expect(sh("ls node/replaced-journals")).toBe("");
 });

@@ -185,9 +185,8 @@ export class Sessions {
         // Read the record that blocks the units, so that they stay stopped if this session ends.
         if (restore) await view.refresh({ signal });
         const stop = await capture.stop();
-        // Publish the stops, or the deployment would take a stopped writer for a failed or ready one.
-        if (parts.length > 0)
-          await Promise.all([disk.flush(parts), stop && writerStops.published()]);
+        // Publish the stops, or a deployment or a restore would take a stopped writer for a failed or ready one.
+        await Promise.all([disk.flush(parts), stop && writerStops.published()]);
         return {};
       }
       case "freeze":
@@ -240,7 +239,11 @@ export class Sessions {
       }
     }
 
-    if (state === "discarded") await disk.delete(id, parts, closing);
+    if (state === "discarded") {
+      // Journals go with the checkpoint that has their databases. Otherwise those stay on the disk.
+      if (parts.length > 0 && !staged?.committed) await disk.deleteJournals(id, closing);
+      await disk.delete(id, parts, closing);
+    }
     return { earlier, journals };
   }
 
