@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { shellProject } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
 import { startNetworkCluster } from "../network/cluster.js";
-import { untilRunIn } from "../observe.js";
+import { runIn, untilRunIn } from "../observe.js";
 import { untilFinished } from "../support.js";
 import { canBackUp, passwordFile } from "./support.js";
 
@@ -36,7 +36,7 @@ it.runIf(canBackUp)(
     await cluster.ok("backup", "run");
     await inApp(DAMAGE);
     await cluster.ok("backup", "restore", "--project", "shop");
-    expect(await inApp(DESCRIBE)).toBe(saved);
+    expect(await runIn(cluster.api, "shop-app@1", DESCRIBE)).toBe(saved);
 
     // All machines see the project's folder, so the test deletes it with its machine.
     await cluster.powerOff();

@@ -41,6 +41,7 @@ import { requireSettings } from "../settings.js";
 import { type Director, incompleteSnapshots } from "./director.js";
 import type { Operation } from "./operations.js";
 import { isInPlace, planRestore, type Step, unitsOf } from "./plan-restore.js";
+import { awaitRestarts, expectedToRun, type RestartedUnit } from "./restarted-units.js";
 import { disksOf } from "./restore-disks.js";
 import { withJournals } from "./restore-journals.js";
 import { isNamed, isOfProject, resolveName } from "./select-restore.js";
@@ -69,7 +70,7 @@ function restorableAmong(
 
 /**
  * Restores a volume or a project, wholly or not at all. Units are stopped only once all of the data has
- * arrived. Throws if another operation has the data.
+ * arrived, and it resolves when they run again. Throws if another operation has the data.
  */
 export async function restore(
   director: Director,
@@ -84,7 +85,10 @@ export async function restore(
   const snapshots = restorableAmong(director, all, request.backup);
   await director.data.places.refresh();
   const sources = await withEnclosed(director, restic, snapshots, request);
-  return await restoreSnapshots(director, restic, sources, all, request, report);
+  const done = await restoreSnapshots(director, restic, sources, all, request, report);
+  // The claim on the data has ended, so a slow start holds up no other operation.
+  await awaitRestarts(director, done.restarted, { signal: closing, report });
+  return done.restored;
 }
 
 /** Gives the requested items the files that were saved with data around them, as by an earlier release. */
@@ -109,6 +113,13 @@ async function withEnclosed(
   return [...byItem.values()];
 }
 
+/** The outcome of {@link restoreSnapshots}. */
+interface Restore {
+  readonly restored: RestoredData[];
+  /** The units that should now start on the restored data. */
+  readonly restarted: readonly RestartedUnit[];
+}
+
 /** Restores those of the snapshots that a request names. `all` is the whole repository. */
 export async function restoreSnapshots(
   director: Director,
@@ -117,7 +128,7 @@ export async function restoreSnapshots(
   all: readonly Snapshot[],
   request: PostBackupRestore,
   report: Report,
-): Promise<RestoredData[]> {
+): Promise<Restore> {
   const { view, operations, projects } = director;
   const { credentials, lineage } = requireSettings(view);
   const items = listItems(director);
@@ -167,6 +178,10 @@ export async function restoreSnapshots(
       // A deleted volume becomes the project's again. Otherwise the next deployment adopts it.
       await projects.ownership.claim(project!, type, name).catch(() => undefined);
     }
+    const restarted = expectedToRun(
+      director,
+      steps.flatMap((step) => usersOf(director, map, step)),
+    );
     const { earlier, missing } = await replaceAll(director, steps, request, operation);
     await view.refresh();
     for (const { project, service } of jobsOn(director, steps)) {
@@ -175,13 +190,26 @@ export async function restoreSnapshots(
       const text = `the restored data may lack the work of job ${service}; the next ${next} runs it again`;
       await report({ type: "warning", text });
     }
-    return steps.map((step) => {
+    const restored = steps.map((step) => {
       const kept = earlier.get(`${step.machine}/${step.link ?? step.name}`);
-      const restored = describe(director, step, kept);
+      const data = describe(director, step, kept);
       const lacking = missing.get(step);
-      return lacking ? { ...restored, missing: lacking } : restored;
+      return lacking ? { ...data, missing: lacking } : data;
     });
+    return { restored, restarted };
   });
+}
+
+/** Lists the units that stop for a step, or that follow its data to another machine. */
+function usersOf(director: Director, map: DataMap, step: Step): RestartedUnit[] {
+  const mounts = restartedOthers(map, replacedBy(targetOf(step)), () => false);
+  const followers = hasFollowers(step) ? unitsOf(director, [step]) : [];
+  const units = [...mounts.map(({ unit }) => unit), ...followers];
+  return units.map((unit) => ({ unit, machine: step.machine }));
+}
+
+function hasFollowers(step: Step): boolean {
+  return step.type === "path" || !isInPlace(step);
 }
 
 /** The outcome of {@link replaceAll}. */
@@ -206,9 +234,7 @@ async function replaceAll(
   const followersOf = (machine: string): string[] =>
     unitsOf(
       director,
-      steps.filter(
-        (step) => step.machine === machine && (step.type === "path" || !isInPlace(step)),
-      ),
+      steps.filter((step) => step.machine === machine && hasFollowers(step)),
     );
   const { repository } = requireSettings(view);
   const missing = new Map<Step, MissingFiles>();

@@ -1,0 +1,86 @@
+// Waits for the units that a restore has stopped to run on the restored data.
+
+import { type ContainerStatus, containerStatus } from "@flotilla/client";
+import { isOneOf } from "@flotilla/internal";
+import { UnitReader } from "../../../api/unit-info.js";
+import { UnplacedReasons } from "../../../engine/placement/unplaced-reasons.js";
+import { modelOf } from "../../../state/placement/ties.js";
+import { runOf } from "../../../state/runs/run.js";
+import { isBatchOrOneOff } from "../../data/index.js";
+import { waitUntil } from "../../volumes/index.js";
+import type { Job } from "../context.js";
+import type { Director } from "./director.js";
+
+/** A unit, and the machine that has its data. */
+export interface RestartedUnit {
+  readonly unit: string;
+  readonly machine: string;
+}
+
+type Context = Pick<Director, "view" | "models" | "planner" | "now">;
+
+/** How long units may take to start. This outlasts the first health checks of a chain of dependencies. */
+export const START_MS = 120_000;
+/** How long a unit may fit no machine. One that also needs other lost data would wait in vain. */
+export const UNPLACED_MS = 10_000;
+
+const ON_ITS_WAY: readonly ContainerStatus[] = ["stopping", "pending", "starting", "restarting"];
+
+/** Selects the services that run, or wait to run. Jobs and stopped units do not start after a restore. */
+export function expectedToRun(
+  { view, models }: Pick<Context, "view" | "models">,
+  users: readonly RestartedUnit[],
+): RestartedUnit[] {
+  const distinct = new Map(users.map((user) => [`${user.machine}/${user.unit}`, user]));
+  return [...distinct.values()].filter(({ unit, machine }) => {
+    const model = modelOf(unit, view, models);
+    if (model === undefined || isBatchOrOneOff(model)) return false;
+    return isOneOf(runOf(view, unit, machine).type, ["running", "waiting"]);
+  });
+}
+
+/**
+ * Resolves once each unit runs and has passed its health check, or has failed, or the time is up. It warns
+ * of those that do not run, and does not reject for them: the data is restored either way.
+ */
+export async function awaitRestarts(
+  context: Context,
+  units: readonly RestartedUnit[],
+  { signal, report }: Job,
+): Promise<void> {
+  const { view, models, planner, now } = context;
+  const reader = new UnitReader(view, models, new UnplacedReasons(view, planner));
+  const since = now();
+  const isAwaited = (restarted: RestartedUnit): boolean => {
+    const status = statusOf(context, reader, restarted);
+    if (status === "unplaced") return now() - since < UNPLACED_MS;
+    return isOneOf(status, ON_ITS_WAY) && now() - since < START_MS;
+  };
+
+  const awaited = new Set(units.filter(isAwaited).map(({ unit }) => unit));
+  if (awaited.size > 0) {
+    await report({ type: "status", text: `waiting for ${[...awaited].join(", ")} to start` });
+  }
+  await waitUntil(view, signal, () => !units.some(isAwaited));
+
+  for (const restarted of units) {
+    const status = statusOf(context, reader, restarted);
+    if (isOneOf(status, ["running", "healthy", "stopped"])) continue;
+    const { unit } = restarted;
+    const text = `the data is restored, but the status of ${unit} is ${status}; flotilla explain ${unit} shows why`;
+    await report({ type: "warning", text });
+  }
+}
+
+/** A unit that was destroyed meanwhile counts as stopped. */
+function statusOf(
+  { view }: Context,
+  reader: UnitReader,
+  { unit, machine }: RestartedUnit,
+): ContainerStatus {
+  const info = reader.info(unit);
+  if (info === undefined) return "stopped";
+  const place = info.global ? machine : info.target;
+  const state = reader.states(unit).find((reported) => reported.machine === place);
+  return containerStatus({ ...info, run: runOf(view, unit, place) }, state);
+}
