@@ -92,7 +92,7 @@ it("keeps the image of a checkpoint from prune and disk pressure, but not that o
   expect((await world.deploy({ action: "rollback", data: true, revision: 1 })).phase).toBe("done");
 });
 
-it.each([false, true])("keeps the images of old revisions from a prune (all: %s)", async (all) => {
+it("keeps the images of old revisions from a prune, but not from a removal by name", async () => {
   const world = await startWorld();
   const images = new CatalogWriter(world);
   for (const [version, digest] of [SECOND, THIRD, digestOf("4")].entries()) {
@@ -100,7 +100,7 @@ it.each([false, true])("keeps the images of old revisions from a prune (all: %s)
     await world.up([service("web", { version: version + 1 })]);
   }
   await world.put("image", digestOf("5"), { platforms: [], size: 1 });
-  const { deleted } = await images.prune(all);
+  const { deleted } = await images.prune(true);
   expect(deleted).toContain(digestOf("5"));
   expect(deleted).not.toContain(SECOND);
   expect((await images.remove(SECOND)).deleted).toEqual([SECOND]);

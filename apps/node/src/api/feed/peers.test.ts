@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { activeOn, feedWorld, liveWorkers, unitRecords } from "../../../test/support/feed-world.js";
 import { serve } from "../../../test/support/serve.js";
 import { Catalog } from "../../features/images/catalog.js";
@@ -140,6 +140,24 @@ describe("an image", () => {
     expect((await local.locate(DIGEST)).holders).toEqual(["m3", "m4"]);
     await view.refresh();
     expect(machinesOf(view)).toEqual([]);
+  });
+
+  it("is not given up by a worker while no manager answers", async () => {
+    const { addWorker, write } = await cluster({ ...liveWorkers(["m3"]), ...copies(["m3"]) });
+    const { view } = await addWorker("w");
+    const service = { run: vi.fn() };
+    const parts = { view, machineId: "w", catalog: new Catalog(view, "w"), service };
+    const logins = { for: async () => ({}) };
+    const local = new LocalImages({ ...parts, logins, directory: "/nonexistent" });
+
+    const connection = vi.spyOn(view, "connected", "get").mockReturnValue(false);
+    const asked = vi.spyOn(view, "including");
+    const fetched = local.fetch(DIGEST);
+    await expect.poll(() => asked.mock.calls.length + service.run.mock.calls.length).toBe(2);
+    connection.mockRestore();
+    await write(liveWorkers(["w"]));
+    await fetched;
+    expect(service.run.mock.lastCall[1].image.holders).toEqual(["m3"]);
   });
 
   it("is copied and dropped by the same workers as if they followed all machines", async () => {

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { CredentialsByRegistry } from "@flotilla/client";
 import type { KeyValue } from "@flotilla/kv";
 import { toJobError } from "../../job-error.js";
+import { limited } from "../../limited.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type Records } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -40,6 +41,8 @@ export interface FetchOptions extends JobOptions {
 
 /** The longest error that a copy record holds, in characters. */
 const ERROR_LIMIT = 1_000;
+/** How long a worker waits for a busy manager to name the machines that have an image. */
+const SOURCES_MS = 120_000;
 
 /** This machine's copies of images, and the records that announce them. */
 export class LocalImages {
@@ -66,7 +69,7 @@ export class LocalImages {
   /** Fetches an image from other machines or its registry, unless this machine has it. */
   async fetch(digest: string, options: FetchOptions = {}): Promise<void> {
     const { askManager } = this.#options;
-    const image = await this.locate(digest, options.reference);
+    const image = await this.#awaitSources(digest, options);
     try {
       await this.download(image, options);
     } catch (error) {
@@ -76,6 +79,18 @@ export class LocalImages {
       const manager = await askManager(digest, options).catch(() => Promise.reject(error));
       await this.download({ digest, holders: [manager] }, options);
     }
+  }
+
+  /** Like `locate`, but a manager's silence does not count as the answer that no machine has the image. */
+  async #awaitSources(digest: string, options: FetchOptions): Promise<ImageLocation> {
+    const { view, catalog } = this.#options;
+    const { reference, signal = new AbortController().signal } = options;
+    const image = await this.locate(digest, reference);
+    const hasSource = image.holders.length > 0 || image.origin !== undefined;
+    if (hasSource || existsSync(this.blobPath(digest))) return image;
+
+    const read = (): ImageLocation => catalog.locate(digest, reference);
+    return view.including([sourcesTopic(digest)], read, limited(signal, SOURCES_MS));
   }
 
   /** Fetches an image from exactly these places, unless this machine has it. */

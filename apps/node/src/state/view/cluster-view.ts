@@ -145,13 +145,13 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
 
   /**
    * Calls `read` while a worker's view has further topics. If no manager sends them in time, it
-   * reads the view as it is.
+   * reads the view as it is. With `limit`, it waits until that aborts, even while it has no manager.
    */
-  async including<T>(topics: readonly string[], read: () => T): Promise<T> {
-    if (!this.isPartial || !this.connected) return read();
+  async including<T>(topics: readonly string[], read: () => T, limit?: AbortSignal): Promise<T> {
+    if (!this.isPartial || (!this.connected && limit === undefined)) return read();
     const owner = `read ${++this.#reads}`;
     try {
-      await this.#until(0, () => this.include(owner, topics), undefined).catch(() => undefined);
+      await this.#until(0, () => this.include(owner, topics), limit).catch(() => undefined);
       return read();
     } finally {
       this.include(owner, []);
