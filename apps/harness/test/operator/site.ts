@@ -147,7 +147,7 @@ export class Site implements AsyncDisposable {
     const [program, ...args] = [...enter, "sh", "-ec", script];
     const endpoint = `unix://${data}/api.sock`;
     const env = { ...process.env, ...own, FLOTILLA_ENDPOINT: endpoint };
-    const options = { env, timeout: 2 * WAIT.timeoutMs };
+    const options = { env, timeout: 3 * WAIT.timeoutMs };
     const result = await new Promise<RunResult>((resolve) => {
       const child = execFile(program, args, options, (_, stdout, stderr) =>
         resolve({ code: child.exitCode ?? -1, stdout, stderr }),

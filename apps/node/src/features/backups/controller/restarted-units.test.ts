@@ -15,10 +15,10 @@ async function startApp(lines = "") {
   const clock = { ms: 0 };
 
   /** Starts the wait. `lines` gets its reports, and then "end". */
-  function wait() {
+  function wait(signal = new AbortController().signal) {
     const lines = [];
     const report = async ({ text }) => void lines.push(text);
-    const job = { signal: new AbortController().signal, report };
+    const job = { signal, report };
     const ended = awaitRestarts({ ...cluster, now: () => clock.ms }, [APP], job);
     return { lines, ended: ended.then(() => lines.push("end")) };
   }
@@ -50,6 +50,14 @@ it.each([
   await publish({ ...state, changedAt: 2 });
   await ended;
   expect(lines[1]).toContain(`the data is restored, but the status of app.service is ${status};`);
+});
+
+it("only warns if the manager stops meanwhile", async () => {
+  const { publish, wait } = await startApp();
+  await publish(PREPARING);
+  const { lines, ended } = wait(AbortSignal.abort());
+  await ended;
+  expect(lines[1]).toContain("the data is restored, but");
 });
 
 it("soon gives up on a unit that fits no machine", async () => {

@@ -40,8 +40,8 @@ export function expectedToRun(
 }
 
 /**
- * Resolves once each unit runs and has passed its health check, or has failed, or the time is up. It warns
- * of those that do not run, and does not reject for them: the data is restored either way.
+ * Resolves once each unit runs and has passed its health check, or has failed, or the wait is cut off. It
+ * warns of those that do not run, and does not reject for them: the data is restored either way.
  */
 export async function awaitRestarts(
   context: Context,
@@ -61,7 +61,12 @@ export async function awaitRestarts(
   if (awaited.size > 0) {
     await report({ type: "status", text: `waiting for ${[...awaited].join(", ")} to start` });
   }
-  await waitUntil(view, signal, () => !units.some(isAwaited));
+  try {
+    await waitUntil(view, signal, () => !units.some(isAwaited));
+  } catch (error) {
+    // A manager that stops must still report the result, or a script would restore again.
+    if (!signal.aborted) throw error;
+  }
 
   for (const restarted of units) {
     const status = statusOf(context, reader, restarted);
