@@ -2,13 +2,13 @@ import type { Client } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { concurrently } from "@flotilla/internal";
 import { anonymousWarning, mayLeaveData } from "./anonymous.js";
-import type { DataGroup } from "./groups.js";
+import type { DataFacts, DataGroup } from "./groups.js";
 import { hasStandby, standbyLosses } from "./standby-loss.js";
 
 /** Describes the data that a failover of these services would leave behind. */
 export async function failoverWarnings(
   api: Client,
-  groups: readonly DataGroup[],
+  { groups, facts }: { readonly groups: readonly DataGroup[]; readonly facts: DataFacts },
   services: readonly ConvertedService[],
   hasImage: (reference: string) => boolean,
 ): Promise<string[]> {
@@ -26,9 +26,24 @@ export async function failoverWarnings(
     imageVolumes.set(reference, Object.keys(image?.config["Volumes"] ?? {}));
   });
 
-  return movable.flatMap(({ member, group }) => {
+  const ofStandbys: string[] = [];
+  const ofOthers: string[] = [];
+  for (const { member, group } of movable) {
     const paths = imageVolumes.get(member.image.reference) ?? [];
-    if (hasStandby(group)) return standbyLosses(member, group, paths);
-    return anonymousWarning(member, paths) ?? [];
-  });
+    if (hasStandby(group)) {
+      ofStandbys.push(...standbyLosses(member, group, paths));
+      continue;
+    }
+    const warning = anonymousWarning(member, paths);
+    if (warning !== undefined) ofOthers.push(warning);
+  }
+
+  // Only a standby says that the user of a single machine plans for failovers.
+  const canMove = ofOthers.length > 0 && (await hasSecondMachine(api, facts));
+  return canMove ? [...ofStandbys, ...ofOthers] : ofStandbys;
+}
+
+/** A machine that is down counts, because it can return. */
+async function hasSecondMachine(api: Client, { machines }: DataFacts): Promise<boolean> {
+  return machines.length > 1 || (await api.downMachines()).length > 0;
 }

@@ -156,8 +156,7 @@ export class ProjectData extends PathData<Conversion> {
     services: readonly ConvertedService[],
     hasImage: (reference: string) => boolean,
   ): Promise<void> {
-    const { groups } = this.#cluster;
-    const warnings = await failoverWarnings(this.context.api, groups, services, hasImage);
+    const warnings = await failoverWarnings(this.context.api, this.#cluster, services, hasImage);
     for (const warning of warnings) this.warnOnce(warning);
   }
 }
