@@ -24,7 +24,7 @@ export const START_MS = 120_000;
 /** How long a unit may fit no machine. One that also needs other lost data would wait in vain. */
 export const UNPLACED_MS = 10_000;
 
-const ON_ITS_WAY: readonly ContainerStatus[] = ["stopping", "pending", "starting", "restarting"];
+const ON_ITS_WAY = ["stopping", "pending", "starting", "restarting"] as const;
 
 /** Selects the services that run, or wait to run. Jobs and stopped units do not start after a restore. */
 export function expectedToRun(
