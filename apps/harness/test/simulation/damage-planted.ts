@@ -123,4 +123,5 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
   localPaths: { name: `shop/${MACHINE}` },
   dataPlaces: { name: MACHINE },
   dockerGrant: { name: "shop/web" },
+  dashboardProxy: { name: "cluster" },
 };
