@@ -70,6 +70,8 @@ export GIT_TERMINAL_PROMPT=0
 quadlet() {
   fetch "quadlet/${1%/*}" "$1" "$2" "" &
   wait $! || echo "could not fetch $1" >&2
+  # A folder's tree reaches the root of its checkout, so each copy must look like one.
+  [ ! -d "$target/quadlet/${1%/*}" ] || mkdir -p "$target/quadlet/${1%/*}/.git"
 }
 quadlet albandiguer/homelab-quadlets 48d49f723a7186e68e7b34ab4c06e01f4ab9d56e
 quadlet containers/appstore eb33c3bc5ba76673c2cd99f8178330af4f3c72cb # Apache-2.0

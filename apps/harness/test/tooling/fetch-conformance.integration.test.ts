@@ -43,6 +43,7 @@ it("fetches only the folders that are not beside the checkout", () => {
   expect(status, stderr).toBe(0);
   expect(readdirSync(own)).toEqual(["quadlet"]);
   expect(readdirSync(join(own, "quadlet/containers/web"))).toEqual(["web.container"]);
+  expect(readdirSync(join(own, "quadlet/containers"))).toEqual([".git", "web"]);
   expect(fetch("--missing").stdout).toBe("");
   expect(fetch("--path", "quadlet").stdout).toBe(`${own}/quadlet\n`);
   expect(fetch("--path", "raft").stdout).toBe(`${beside}/raft\n`);
