@@ -95,7 +95,11 @@ describe.runIf(canSsh)("shared SSH connections", { timeout: 180_000 }, () => {
       expect(fs.readlinkSync(`/proc/${master}/fd/${fd}`)).not.toMatch(/^(pipe|socket):/);
     }
     expect(fs.statSync(directory()).mode & 0o777).toBe(0o700);
-    expect(fs.readFileSync("/proc/net/unix", "utf8")).not.toContain(`${temporary}/flotilla-tunnel`);
+    // An accepted socket has its listener's path, and lasts until the server has closed the channel.
+    await waitFor(
+      "the tunnels to close",
+      () => !fs.readFileSync("/proc/net/unix", "utf8").includes(`${temporary}/flotilla-tunnel`),
+    );
   });
 
   it("serve the steps of the set-up too", async () => {
