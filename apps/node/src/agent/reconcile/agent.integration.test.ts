@@ -102,6 +102,8 @@ async function startMachine(
   onTestFinished(() => agent[Symbol.asyncDispose]());
   return {
     put,
+    /** Does what the state publisher does after a claim. */
+    wake: () => agent.wake(),
     /** Writes what `flotilla stop` and `flotilla start` write. */
     async desire(name: string, state: "loaded" | "launched"): Promise<void> {
       await store.put(keys.desired(name), encodeRecord("desired", { state, run: "next" }));
@@ -184,7 +186,7 @@ it("starts a unit when those that it needs, or comes after, are up on other mach
 
 it("does not start a unit that would pull in one not yet claimed for this machine", async () => {
   const claimed = new Set(["alone.service", "web.service", "page.service", "keeper.service"]);
-  const { active, loaded } = await startMachine(
+  const { active, loaded, wake } = await startMachine(
     {
       "alone.service": "",
       "db.service": "[Unit]\nWants=web.service",
@@ -199,6 +201,7 @@ it("does not start a unit that would pull in one not yet claimed for this machin
   await new Promise((resolve) => setTimeout(resolve, 300));
   expect(active()).toEqual(["alone.service"]);
   claimed.add("db.service");
+  wake();
   await expect.poll(active).toHaveLength(5);
 });
 
