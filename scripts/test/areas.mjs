@@ -145,6 +145,7 @@ export const AREAS = {
     sources: [daemon("engine state"), packages("scheduler"), harness("engine-soak failover")],
     tests: [
       harnessTests("engine failover fleet simulation disk/placement compatibility planned/budget"),
+      harnessTests("folders/reboot"),
     ],
   },
   "the store": {

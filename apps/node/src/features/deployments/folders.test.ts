@@ -2,7 +2,9 @@ import { withPodContainers } from "@flotilla/units";
 import { describe, expect, it } from "vitest";
 import { service, startWorld, TENANT } from "../../../test/support/deployment-world.js";
 import { folderUnit } from "../../../test/support/folder-units.js";
+import { timedRunOf } from "../../state/runs/launch.js";
 import { planAdoption } from "../projects/adoption.js";
+import { ManualRunController } from "./controller/manual-runs.js";
 
 const container = (name: string, lines = "", more = {}) =>
   folderUnit(`${name}.service`, `[Container]\nImage=localhost/base\n${lines}`, more);
@@ -53,6 +55,46 @@ describe("a folder's pod", () => {
       expect(launched(world)).not.toContain("dump.service");
     },
   );
+});
+
+describe("a job that follows its group", () => {
+  const FOLLOWER = "[Service]\nType=oneshot\n[X-Fleet]\nMachineOf=app.service";
+  const job = (more = {}, lines = "") => container("job", `${FOLLOWER}\n${lines}`, more);
+
+  async function deployed(unit) {
+    const world = await startWorld();
+    world.more.controllers = () => [new ManualRunController(world)];
+    await world.changeLeader();
+    await world.up([container("app"), unit]);
+    return world;
+  }
+  async function runsOnce(world) {
+    await new ManualRunController(world).run(world.view.engine.modRevision);
+    return timedRunOf(world.view, "job.service") !== undefined;
+  }
+
+  it("runs once if a command starts it", async () => {
+    const world = await deployed(job({ onDemand: true }));
+    await world.deploy({ action: "start", services: ["job"] });
+    expect(await runsOnce(world)).toBe(true);
+  });
+
+  it("runs at each boot once the folder starts it, also after a run by hand", async () => {
+    const world = await deployed(job({ onDemand: true }));
+    await world.deploy({ action: "start", services: ["job"] });
+    expect(await runsOnce(world)).toBe(true);
+
+    await world.up([container("app"), job()]);
+    expect(launched(world)).toContain("job.service");
+    expect(await runsOnce(world)).toBe(false);
+  });
+
+  it("counts as a service with RemainAfterExit=", async () => {
+    const world = await deployed(job({ onDemand: true }, "[Service]\nRemainAfterExit=yes"));
+    await world.deploy({ action: "start", services: ["job"] });
+    expect(launched(world)).toContain("job.service");
+    expect(await runsOnce(world)).toBe(false);
+  });
 });
 
 it("restores a unit that has failed after it was stopped with a removed job", async () => {

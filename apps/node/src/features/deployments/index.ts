@@ -34,6 +34,7 @@ import { DeclarationController } from "./controller/declarations.js";
 import { DeploymentController } from "./controller/deployment-controller.js";
 import { clusterEffects } from "./controller/effects.js";
 import { IdlePodController } from "./controller/idle-pods.js";
+import { ManualRunController } from "./controller/manual-runs.js";
 import { copyGrants } from "./copies/plan-copy.js";
 import { copyResolver } from "./copies/rules.js";
 import { deploymentFindings } from "./findings.js";
@@ -165,6 +166,8 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     engine.addController("route holds", holdController({ store, keys, view, deployments }));
     const idlePods = new IdlePodController({ store, keys, view, models, log, deployments });
     engine.addController("idle pods", idlePods);
+    const manualRuns = new ManualRunController({ store, keys, view, models, log, deployments });
+    engine.addController("manual runs", manualRuns);
 
     const effects = clusterEffects(context, { ownership, revisions, coordinator, pullAhead });
     const controller = new DeploymentController({

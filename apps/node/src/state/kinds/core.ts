@@ -55,7 +55,7 @@ const schemas = {
     exited: v.exactOptional(v.string()),
     /** The leader's copy of the latest `run` in the unit's state. It outlives the machine. */
     lastRun: v.exactOptional(RunSchema),
-    /** This run is of a timer's job. `timer` is present if an elapse has launched it: see `timedRunOf`. */
+    /** This run happens once. `timer` is present if an elapse has launched it: see `timedRunOf`. */
     timed: v.exactOptional(fields({ run: v.string(), timer: v.exactOptional(v.string()) })),
     /** An automatic update of this project and revision has stopped this run: see `updateStopOf`. */
     updateStop: v.exactOptional(

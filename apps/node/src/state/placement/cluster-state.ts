@@ -5,13 +5,14 @@ import { initFacts, withInitNeed } from "../capabilities/container-init.js";
 import { engineFacts, withEngineNeeds } from "../capabilities/docker-engine.js";
 import { withFacts } from "../capabilities/machine-facts.js";
 import type { Desired, MachineRecord } from "../records.js";
-import { isClusterTimer, launchOf, triggeredBy } from "../runs/launch.js";
+import { isClusterTimer, isManualRun, launchOf, triggeredBy } from "../runs/launch.js";
 import {
   holdsNothing,
   isCompletedJob,
   isStoppedAfterExit,
   runOf,
   staysFinished,
+  type UnitRun,
 } from "../runs/run.js";
 import { portClaimsOf } from "../units/port-claims.js";
 import type { ParsedUnit, UnitModels } from "../units/unit-models.js";
@@ -91,9 +92,8 @@ export function jobOf(
   const failure = view.failures.get(name)?.value;
   const failedOn = failure?.launch === launchOf(view, name) ? (failure?.on ?? []) : [];
   const run = runOf(view, name);
-  // Its followers can run only beside it, so it still needs a machine. It does not run there again.
-  const isCompletedLeader = isCompletedJob(run) && isFollowed(name, view, models);
-  const finished = holdsNothing(run) && !isCompletedLeader;
+  const isNeeded = isNeededByGroup(name, run, parsed, view, models);
+  const finished = holdsNothing(run) && !isNeeded;
   const hasExited = staysFinished(run) || isStoppedAfterExit(view, name);
   const isOver = timer === undefined && !finished && hasExited;
   // With `max_replicas_per_node: 1`, a replica's room is its machine.
@@ -103,11 +103,27 @@ export function jobOf(
   const priority = podFile ? models.get(pod, podFile).placement.priority : undefined;
   return {
     ...(isOver ? withoutReservations(job) : withRequestTime(job, excludesSiblings, view)),
-    ...(isOver && (excludesSiblings || isCompletedLeader) && { exited: true }),
+    ...(isOver && (excludesSiblings || isNeeded) && { exited: true }),
     ...(priority === undefined ? {} : { priority }),
     ...(failedOn.length === 0 ? {} : { failedOn }),
     ...(finished ? { finished } : {}),
   };
+}
+
+/** Tells whether a job that has succeeded still needs the machine of its group. It does not run there again. */
+function isNeededByGroup(
+  name: string,
+  run: UnitRun,
+  { folder, model }: ParsedUnit,
+  view: ClusterView,
+  models: UnitModels,
+): boolean {
+  // Its followers can run only beside it.
+  if (isCompletedJob(run)) return isFollowed(name, view, models);
+
+  // After a run by hand, the group's other units must still be able to start it, as through Requires=.
+  const isInGroup = folder !== undefined && model?.fleet.machineOf.length !== 0;
+  return holdsNothing(run) && isManualRun(view, name) && isInGroup;
 }
 
 /**

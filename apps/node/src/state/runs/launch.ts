@@ -51,12 +51,18 @@ export function isClusterTimer({ timer, fleet }: UnitModel): boolean {
 }
 
 /**
- * Returns the mark of a unit's current run, if that is one run of a timer's job. Its end is then recorded,
- * whatever the outcome, and no reboot, move or new file repeats it.
+ * Returns the mark of a unit's current run, if that is one run of a timer's job, or of a folder's job that a
+ * command has started. Its end is then recorded, whatever the outcome, and no reboot, move or new file repeats it.
  */
 export function timedRunOf(view: ClusterView, unit: string): Records["desired"]["timed"] {
   const { state, run = "", timed } = view.desired.get(unit)?.value ?? {};
   return state === "launched" && timed?.run === run ? timed : undefined;
+}
+
+/** Tells whether a unit's current run has that mark, and a command has launched it instead of a timer. */
+export function isManualRun(view: ClusterView, unit: string): boolean {
+  const mark = timedRunOf(view, unit);
+  return mark !== undefined && mark.timer === undefined;
 }
 
 /**

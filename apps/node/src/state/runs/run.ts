@@ -55,7 +55,7 @@ export function isCompletedJob(run: UnitRun): run is Extract<UnitRun, { as: "job
 
 /**
  * Tells whether a run has given up its place. The scheduler leaves such a unit where it is, and counts
- * none of its rules, so no operation may wait for it to leave its machine. Only a job that others follow is placed again.
+ * none of its rules, so no operation may wait for it to leave its machine. Only a job that its group needs is placed again.
  */
 export function holdsNothing(run: UnitRun): boolean {
   return run.type === "succeeded" && (run.as === "job" || run.as === "container");

@@ -14,7 +14,7 @@ import type { Container, ProjectUnit } from "./project-reader.js";
 import { inDependencyOrder, type ProjectState } from "./project-state.js";
 import { isBlockedByNoRecreate, Regrouping } from "./regrouping.js";
 import type { UnattendedUp } from "./request.js";
-import { findDisabled, Retirement } from "./retirement.js";
+import { findDisabled, findEnabled, Retirement } from "./retirement.js";
 import { withTakersFirst } from "./route-moves.js";
 import {
   mustBecomeReady,
@@ -85,10 +85,11 @@ export function planUp(target: Target, present: ProjectState): Program {
   const unitsOf = (leaving: readonly string[]): ProjectUnit[] =>
     findOrphans(leaving, names, present).filter((unit) => !regrouped.includes(unit));
   const orphans = unitsOf(remove);
-  // An update deploys the stored files, so it disables nothing.
+  // An update deploys the stored files, so it enables and disables nothing.
   const disabled = target.update ? [] : findDisabled(services, order, present);
+  const enabled = target.update ? [] : findEnabled(services, order, present);
   const retired = unitsOf(retire);
-  const retirement = new Retirement({ retired, disabled, regrouped }, present);
+  const retirement = new Retirement({ retired, disabled, enabled, regrouped }, present);
 
   // Decide what happens to each service.
   const state = retirement.stateAfterStop();

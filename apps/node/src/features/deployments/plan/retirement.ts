@@ -16,6 +16,8 @@ export interface Ending {
   readonly retired: readonly ProjectUnit[];
   /** See {@link findDisabled}. */
   readonly disabled: readonly ProjectUnit[];
+  /** See {@link findEnabled}. */
+  readonly enabled: readonly ProjectUnit[];
   /** They stop later, when they join or leave a pod. */
   readonly regrouped: readonly ProjectUnit[];
 }
@@ -36,6 +38,20 @@ export function findDisabled(
     .filter(({ name }) => !order.isTimed(name));
 }
 
+/** Returns the jobs that have run once on demand, and that the folder now starts. They need a new run. */
+export function findEnabled(
+  services: readonly Wanted[],
+  order: StartOrder,
+  { units }: ProjectState,
+): ProjectUnit[] {
+  const started = services
+    .filter(({ desired, onDemand }) => desired === undefined && !onDemand)
+    .map(({ unit }) => unit);
+  return units.filter(
+    ({ name, runsOnce }) => runsOnce && started.includes(name) && !order.isTimed(name),
+  );
+}
+
 /**
  * Stops units before any service changes, because a successor may need their ports or their data. The units
  * that systemd would stop with them stop too, and the services start those again.
@@ -45,12 +61,13 @@ export class Retirement {
   readonly #stopped: readonly ProjectUnit[];
   readonly #state: ProjectState;
 
-  constructor({ retired, disabled, regrouped }: Ending, state: ProjectState) {
+  constructor({ retired, disabled, enabled, regrouped }: Ending, state: ProjectState) {
     this.#disabled = disabled;
     this.#state = state;
-    this.#stopped = withDependants([...retired, ...disabled, ...regrouped], state).filter(
-      (unit) => unit.desired === "launched" && !regrouped.includes(unit),
-    );
+    this.#stopped = withDependants(
+      [...retired, ...disabled, ...enabled, ...regrouped],
+      state,
+    ).filter((unit) => unit.desired === "launched" && !regrouped.includes(unit));
   }
 
   /** Returns the project as the services find it. */
