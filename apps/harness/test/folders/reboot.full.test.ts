@@ -7,6 +7,12 @@ import { untilFinished } from "../support.js";
 import { writeFolder } from "./support.js";
 
 const ENABLED = "[Install]\nWantedBy=default.target";
+const MIGRATES = "[Unit]\nRequires=migrate.service\nAfter=migrate.service";
+const MANAGER_AND_WORKER = {
+  machines: 2,
+  workers: 1,
+  flags: ["--machine-ttl=10", "--ingress=false"],
+};
 
 const container = (command: string, rest: string): string =>
   `[Container]\nImage=${BUSYBOX}\nRunInit=true\nVolume=pages:/data\nExec=${command}\n${rest}\n`;
@@ -14,10 +20,16 @@ const server = (rest = ""): string => container("sleep 3600", `${ENABLED}\n${res
 const job = (name: string, rest = ""): string =>
   container(`sh -c 'echo run >>/data/${name}'`, `[Service]\nType=oneshot\n${rest}`);
 
+/** Waits until the cluster has recorded a job's success, and not only its machine. */
+const untilRecorded = ({ api }, name: string) =>
+  waitFor(`the success of ${name}`, async () => {
+    const { run } = await api.unit(`${name}.service`);
+    return run.type === "succeeded" && run.as !== "local";
+  });
+
 /** Starts a folder whose group runs on a worker. */
 async function startFolder(files: Record<string, string>) {
-  const flags = ["--machine-ttl=10", "--ingress=false"];
-  const cluster = untilFinished(await startNetworkCluster({ machines: 2, workers: 1, flags }));
+  const cluster = untilFinished(await startNetworkCluster(MANAGER_AND_WORKER));
   const { api } = cluster;
   const worker = cluster.machines[1];
   await cluster.loadBusybox();
@@ -25,36 +37,31 @@ async function startFolder(files: Record<string, string>) {
   const folder = writeFolder(join(cluster.root, "cms"), files);
   await cluster.ok("start", folder);
 
-  const untilSucceeded = (name: string) =>
-    waitFor(`the success of ${name}`, async () => {
-      const { run } = await api.unit(`${name}.service`);
-      return run.type === "succeeded" && run.as !== "local";
-    });
   async function reboot() {
     await worker.powerOff();
     await waitFor("the end of the lease", async () => (await api.machines()).length === 1);
     await worker.powerOn();
   }
-  return { cluster, folder, untilSucceeded, reboot };
+  return { cluster, folder, reboot };
 }
 
 describe.runIf(canRunNetworkCluster)("after a reboot", { timeout: 600_000 }, () => {
   it("a group returns although its leader is a job that has completed, which is not repeated", async () => {
-    const { cluster, untilSucceeded, reboot } = await startFolder({
+    const { cluster, reboot } = await startFolder({
       "repair.container": job("repair"),
       "web.container": server(),
     });
     expect((await cluster.api.unit("web.service")).content).toContain("MachineOf=repair.service");
     await cluster.ok("start", "repair");
-    await untilSucceeded("repair");
+    await untilRecorded(cluster, "repair");
 
     await reboot();
     await prints(cluster, "web", "cat /data/repair", "run");
   });
 
   it("a job that follows its group runs again only if it is enabled or required", async () => {
-    const { cluster, folder, untilSucceeded, reboot } = await startFolder({
-      "app.container": server("[Unit]\nRequires=migrate.service\nAfter=migrate.service"),
+    const { cluster, folder, reboot } = await startFolder({
+      "app.container": server(MIGRATES),
       "import.container": job("import"),
       "migrate.container": job("migrate"),
       "repair.container": job("repair"),
@@ -64,7 +71,7 @@ describe.runIf(canRunNetworkCluster)("after a reboot", { timeout: 600_000 }, () 
       prints(cluster, "app", "cd /data; echo $(grep -c run import migrate repair)", counts);
     const runByHand = async (name: string) => {
       await cluster.ok("start", name);
-      await untilSucceeded(name);
+      await untilRecorded(cluster, name);
     };
 
     await runByHand("import");
@@ -79,4 +86,57 @@ describe.runIf(canRunNetworkCluster)("after a reboot", { timeout: 600_000 }, () 
     await runByHand("repair");
     await hasRuns("import:3 migrate:3 repair:2");
   });
+
+  it("a pod repeats no job that a command or a timer has run, and neither does its start", async () => {
+    const inPod = "[Container]\nPod=site.pod";
+    const { cluster, reboot } = await startFolder({
+      "site.pod": `[Pod]\n${ENABLED}\n`,
+      "app.container": server(inPod),
+      "repair.container": job("repair", `${inPod}\nStartWithPod=false`),
+      "dump.container": job("dump", `${inPod}\nStartWithPod=false`),
+      "dump.timer": "[Timer]\nOnActiveSec=0\nAccuracySec=1ms\n",
+    });
+    const hasRuns = (counts: string) =>
+      prints(cluster, "app", "cd /data; echo $(grep -c run dump repair)", counts);
+    await cluster.ok("start", "repair", "dump.timer");
+    await untilRecorded(cluster, "repair");
+    await untilRecorded(cluster, "dump");
+
+    await reboot();
+    await hasRuns("dump:1 repair:1");
+    await cluster.ok("start", "site-pod");
+    await cluster.ok("start", "repair");
+    await untilRecorded(cluster, "repair");
+    await hasRuns("dump:1 repair:2");
+  });
 });
+
+it.runIf(canRunNetworkCluster)(
+  "a job that has run by hand fails over with the unit that requires it",
+  { timeout: 600_000 },
+  async () => {
+    const cluster = untilFinished(await startNetworkCluster(MANAGER_AND_WORKER));
+    const { api } = cluster;
+    const [manager, worker] = cluster.machines;
+    await cluster.loadBusybox();
+    const stateless = (unit: string) => unit.replace("Volume=pages:/data", "Tmpfs=/data");
+    const folder = writeFolder(join(cluster.root, "cms"), {
+      "app.container": stateless(server(MIGRATES)),
+      "migrate.container": stateless(job("migrate")),
+    });
+    await cluster.ok("cordon", manager.name);
+    await cluster.ok("start", folder);
+    await cluster.ok("uncordon", manager.name);
+    await cluster.ok("start", "migrate");
+    await untilRecorded(cluster, "migrate");
+    const { target: before } = await api.unit("app.service");
+
+    await worker.powerOff();
+    await waitFor("the failover", async () => {
+      const { run, target } = await api.unit("app.service");
+      return run.type === "running" && target !== before;
+    });
+    const [app, migrate] = [await api.unit("app.service"), await api.unit("migrate.service")];
+    expect(migrate.target).toBe(app.target);
+  },
+);

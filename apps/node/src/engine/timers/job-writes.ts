@@ -6,7 +6,7 @@ import { jobOf } from "../../state/placement/cluster-state.js";
 import { recordDeparture } from "../../state/placement/departures.js";
 import { isOfLastElapse } from "../../state/placement/timer-rules.js";
 import { encodeRecord, type Records, type TimerRecord } from "../../state/records.js";
-import { timedRunOf } from "../../state/runs/launch.js";
+import { startsWithPod, timedRunOf } from "../../state/runs/launch.js";
 import { runOf } from "../../state/runs/run.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -94,7 +94,7 @@ export function recordEnd(
 function mayBeTimed(unit: string, { view, models }: JobContext): boolean {
   const file = view.units.get(unit)?.value;
   const { isComposeService, isOneOff, model } = (file && models.get(unit, file)) ?? {};
-  return !isComposeService && !isOneOff && !model?.pod && !model?.container?.pod;
+  return !isComposeService && !isOneOff && !model?.pod && !(model && startsWithPod(model));
 }
 
 function putDesired(

@@ -5,7 +5,7 @@ import { initFacts, withInitNeed } from "../capabilities/container-init.js";
 import { engineFacts, withEngineNeeds } from "../capabilities/docker-engine.js";
 import { withFacts } from "../capabilities/machine-facts.js";
 import type { Desired, MachineRecord } from "../records.js";
-import { isClusterTimer, isManualRun, launchOf, triggeredBy } from "../runs/launch.js";
+import { isClusterTimer, launchOf, timedRunOf, triggeredBy } from "../runs/launch.js";
 import {
   holdsNothing,
   isCompletedJob,
@@ -121,9 +121,12 @@ function isNeededByGroup(
   // Its followers can run only beside it.
   if (isCompletedJob(run)) return isFollowed(name, view, models);
 
+  const mark = timedRunOf(view, name);
+  if (mark === undefined || model === undefined || !holdsNothing(run)) return false;
+  if (model.container?.pod) return true;
+
   // After a run by hand, the group's other units must still be able to start it, as through Requires=.
-  const isInGroup = folder !== undefined && model?.fleet.machineOf.length !== 0;
-  return holdsNothing(run) && isManualRun(view, name) && isInGroup;
+  return mark.timer === undefined && folder !== undefined && model.fleet.machineOf.length > 0;
 }
 
 /**

@@ -59,10 +59,9 @@ export function timedRunOf(view: ClusterView, unit: string): Records["desired"][
   return state === "launched" && timed?.run === run ? timed : undefined;
 }
 
-/** Tells whether a unit's current run has that mark, and a command has launched it instead of a timer. */
-export function isManualRun(view: ClusterView, unit: string): boolean {
-  const mark = timedRunOf(view, unit);
-  return mark !== undefined && mark.timer === undefined;
+/** Tells whether a unit is a container that each start of its pod starts, so that no run of it is a single one. */
+export function startsWithPod({ container }: UnitModel): boolean {
+  return container?.pod?.startsWithPod === true;
 }
 
 /**

@@ -3,11 +3,12 @@ import { Attempts } from "../../../engine/attempts.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { encodeRecord } from "../../../state/records.js";
-import { timedRunOf } from "../../../state/runs/launch.js";
+import { startsWithPod, timedRunOf } from "../../../state/runs/launch.js";
 import { isFromFolder } from "../../../state/units/unit-models.js";
 import { TrackedNames } from "../../../state/view/tracked-names.js";
 import { unreadableOfUnit } from "../../../state/view/unreadable.js";
 import { putOp, unchanged } from "../../../state/writes/registry.js";
+import { isOnDemand } from "../../projects/index.js";
 import { isJob } from "../plan/is-job.js";
 import type { DeploymentControllerOptions } from "./options.js";
 
@@ -50,7 +51,7 @@ export class ManualRunController implements Controller {
     }
 
     const { model, folder } = models.get(name, file);
-    if (model === undefined || !isJob({ model }) || model.container?.pod) return undefined;
+    if (model === undefined || !isJob({ model }) || startsWithPod(model)) return undefined;
     return model.fleet.machineOf.length > 0 ? folder : undefined;
   }
 
@@ -60,12 +61,12 @@ export class ManualRunController implements Controller {
     if (folder === undefined || unreadableOfUnit(view, name)) return false;
 
     const { applied, pending } = view.records.declaration.get(folder)?.value ?? {};
-    const isOnDemand = applied?.services.find(({ unit }) => unit === name)?.settings?.onDemand;
+    const spec = applied?.services.find(({ unit }) => unit === name);
+    if (spec === undefined || !isOnDemand(spec.service, spec.settings)) return false;
+
     // A deployment may have enabled the job. The declaration says so only once it is concluded.
-    const isDeploying = (): boolean =>
-      pending !== undefined ||
-      deployments.list(folder).some(({ record }) => isActiveDeployment(record));
-    return isOnDemand === true && !isDeploying();
+    const isDeploying = deployments.list(folder).some(({ record }) => isActiveDeployment(record));
+    return pending === undefined && !isDeploying;
   }
 
   async #mark(name: string, leadership: number): Promise<void> {

@@ -3,8 +3,8 @@ import { NodeError } from "../../../errors.js";
 import type { ProjectUnit } from "./project-reader.js";
 import {
   conditionsOf,
-  groupWithPod,
   isCompleted,
+  isDeployedOnDemand,
   type ProjectState,
   serviceNamed,
   servicesBefore,
@@ -85,10 +85,7 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
 /** Tells whether a `start` or `restart` leaves a unit on demand alone, because it does not name it. */
 function staysIdle(unit: ProjectUnit, request: LifecycleRequest, state: ProjectState): boolean {
   const isNamed = request.units !== undefined || request.services?.includes(unit.service);
-  if (request.action === "stop" || isNamed) return false;
-  const { onDemand, onDemandMembers = [] } =
-    state.settings()[groupWithPod(unit, state.units)] ?? {};
-  return onDemand === true || onDemandMembers.includes(unit.service);
+  return request.action !== "stop" && !isNamed && isDeployedOnDemand(unit, state);
 }
 
 /** Tells whether a `restart` leaves out a dependency of the service that has these units. */

@@ -87,7 +87,7 @@ export function planUp(target: Target, present: ProjectState): Program {
   const orphans = unitsOf(remove);
   // An update deploys the stored files, so it enables and disables nothing.
   const disabled = target.update ? [] : findDisabled(services, order, present);
-  const enabled = target.update ? [] : findEnabled(services, order, present);
+  const enabled = target.update ? [] : findEnabled(services, present);
   const retired = unitsOf(retire);
   const retirement = new Retirement({ retired, disabled, enabled, regrouped }, present);
 

@@ -10,7 +10,7 @@ import { UnitReader } from "../../../api/unit-info.js";
 import { UnplacedReasons } from "../../../engine/placement/unplaced-reasons.js";
 import type { StateRecord } from "../../../state/records.js";
 import { isExtraInstance } from "../../../state/rollouts/surge.js";
-import { isManualRun } from "../../../state/runs/launch.js";
+import { timedRunOf } from "../../../state/runs/launch.js";
 import { runOf } from "../../../state/runs/run.js";
 import { groupOf, mayBeUnitOf } from "../../../state/units/project-of-file.js";
 import type { FeatureContext } from "../../feature.js";
@@ -45,7 +45,7 @@ export interface ProjectUnit extends UnitInfo {
   readonly role: "container" | "template" | "pod" | "timer" | "extra" | "one-off";
   /** One for each machine if it is global, and otherwise exactly one. */
   readonly containers: readonly Container[];
-  /** A command has started its current run, which no reboot or new file repeats. */
+  /** No reboot or new file repeats its current run: see `timedRunOf`. */
   readonly runsOnce?: boolean;
 }
 
@@ -142,7 +142,7 @@ export class ProjectReader {
       const role = this.#roleOf(name, model);
       const containers = role === "template" ? [] : this.#containersOf(info);
       const names = displayNames(project, { ...info, service });
-      const runsOnce = isManualRun(view, name);
+      const runsOnce = timedRunOf(view, name) !== undefined;
       return { ...unit, ...names, service, role, containers, ...(runsOnce && { runsOnce }) };
     }
 

@@ -2,7 +2,7 @@ import type { ContainerStatus, ServiceUpdate } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { conditionsOf } from "../../../state/ordering/start-conditions.js";
-import type { ServiceSettings } from "../../projects/index.js";
+import { isOnDemand, type ServiceSettings } from "../../projects/index.js";
 import type { Container, ProjectUnit } from "./project-reader.js";
 
 export { conditionsOf };
@@ -96,6 +96,11 @@ export function withStopped(state: ProjectState, stopped: readonly ProjectUnit[]
     return { ...unit, desired: "loaded", containers };
   });
   return { ...state, units };
+}
+
+/** Tells whether the last deployment has loaded a unit without starting it. */
+export function isDeployedOnDemand(unit: ProjectUnit, state: ProjectState): boolean {
+  return isOnDemand(unit.service, state.settings()[groupWithPod(unit, state.units)]);
 }
 
 /** Returns the deployed service that a start condition names. */

@@ -1,14 +1,15 @@
 import { isClusterTimer } from "../../../state/runs/launch.js";
+import { isOnDemand } from "../../projects/index.js";
 import { withDependants } from "./dependants.js";
 import { isTimer, namesOf } from "./names.js";
 import { planReturn } from "./plan-return.js";
 import type { Step } from "./program.js";
 import type { ProgramBuilder } from "./program-builder.js";
 import type { ProjectUnit } from "./project-reader.js";
-import { isLive, type ProjectState, withStopped } from "./project-state.js";
+import { isDeployedOnDemand, isLive, type ProjectState, withStopped } from "./project-state.js";
 import type { ServiceChange } from "./service-change.js";
 import type { StartOrder } from "./start-order.js";
-import type { Wanted } from "./wanted.js";
+import { serviceNames, type Wanted } from "./wanted.js";
 
 /** The units that must no longer run. */
 export interface Ending {
@@ -39,16 +40,12 @@ export function findDisabled(
 }
 
 /** Returns the jobs that have run once on demand, and that the folder now starts. They need a new run. */
-export function findEnabled(
-  services: readonly Wanted[],
-  order: StartOrder,
-  { units }: ProjectState,
-): ProjectUnit[] {
+export function findEnabled(services: readonly Wanted[], state: ProjectState): ProjectUnit[] {
   const started = services
-    .filter(({ desired, onDemand }) => desired === undefined && !onDemand)
-    .map(({ unit }) => unit);
-  return units.filter(
-    ({ name, runsOnce }) => runsOnce && started.includes(name) && !order.isTimed(name),
+    .filter(({ desired }) => desired === undefined)
+    .flatMap((wanted) => serviceNames([wanted]).filter((name) => !isOnDemand(name, wanted)));
+  return state.units.filter(
+    (unit) => unit.runsOnce && started.includes(unit.service) && isDeployedOnDemand(unit, state),
   );
 }
 

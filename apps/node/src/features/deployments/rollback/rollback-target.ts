@@ -9,6 +9,7 @@ import {
   deployedGroups,
   deployedUnit,
   importServices,
+  isOnDemand,
   type ProjectSpec,
   type Projects,
   type ServiceSpec,
@@ -191,7 +192,7 @@ function isStopped(
   { service, kind, unit, settings }: ServiceSpec,
   units: Project["units"],
 ): boolean {
-  if (settings?.onDemand || settings?.onDemandMembers?.includes(service)) return false;
+  if (isOnDemand(service, settings)) return false;
   const own = units.filter((unit) => unit.service === service);
   return kind === "scheduled" || isTimer(unit)
     ? own.some(({ role, desired }) => role === "timer" && desired !== "launched")

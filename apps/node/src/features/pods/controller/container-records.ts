@@ -4,6 +4,8 @@ import { isOneOf } from "@flotilla/internal";
 import type { PodContainer, UnitModel } from "@flotilla/units";
 import { modelOf } from "../../../state/placement/ties.js";
 import type { Desired, Records, UnitRecord } from "../../../state/records.js";
+import { timedRunOf } from "../../../state/runs/launch.js";
+import { runOf, staysFinished } from "../../../state/runs/run.js";
 import { followsPod, POD_PIN, podOf, requestOf } from "../../../state/units/pods.js";
 import { inheritHash, unitHash, withoutOrigin } from "../../../state/units/unit-hash.js";
 import type { UnitModels } from "../../../state/units/unit-models.js";
@@ -45,7 +47,10 @@ export function containerChanges(
     const current = view.desired.get(name);
     const state = wanted?.value.state ?? "inactive";
     const isOptional = container.model.container?.pod?.startsWithPod === false;
-    const staysDown = isOptional && state === "launched" && current?.value.state !== "launched";
+    // A job stays launched after its single run, which a start of the pod must not repeat.
+    const isOver = timedRunOf(view, name) !== undefined && staysFinished(runOf(view, name));
+    const isDown = current?.value.state !== "launched" || isOver;
+    const staysDown = isOptional && state === "launched" && isDown;
     const desired = followsPod(name, pod, view) ? undefined : staysDown ? "loaded" : state;
     return file === undefined && desired === undefined ? [] : { name, file, desired };
   });

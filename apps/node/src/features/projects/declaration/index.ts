@@ -29,7 +29,7 @@ export {
   shareName,
 } from "./records.js";
 export { type RouteEntry, routesOf } from "./routes.js";
-export { type ProjectSettings, settingsOf } from "./settings.js";
+export { isOnDemand, type ProjectSettings, settingsOf } from "./settings.js";
 export { concluded } from "./transitions.js";
 export { inPlaceByData, treatedMounts } from "./treatments.js";
 export { ownerOfUnit } from "./unit-owner.js";

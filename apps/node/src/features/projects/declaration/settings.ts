@@ -15,3 +15,9 @@ export function settingsOf({ services, checkpoints }: ProjectSpec): ProjectSetti
   );
   return { checkpoints, services: Object.fromEntries(known) };
 }
+
+/** Tells whether a deployment loads a service without starting it. The services of a pod share `settings`. */
+export function isOnDemand(service: string, settings: ServiceSettings = {}): boolean {
+  const { onDemand = false, onDemandMembers = [] } = settings;
+  return onDemand || onDemandMembers.includes(service);
+}
