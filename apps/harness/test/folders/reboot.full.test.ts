@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { describe, expect, it } from "vitest";
 import { BUSYBOX, canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
-import { prints } from "../pods/support.js";
+import { prints, stateOf } from "../pods/support.js";
 import { untilFinished } from "../support.js";
 import { writeFolder } from "./support.js";
 
@@ -89,20 +89,31 @@ describe.runIf(canRunNetworkCluster)("after a reboot", { timeout: 600_000 }, () 
 
   it("a pod repeats no job that a command or a timer has run, and neither does its start", async () => {
     const inPod = "[Container]\nPod=site.pod";
+    const optional = `${inPod}\nStartWithPod=false`;
     const { cluster, reboot } = await startFolder({
       "site.pod": `[Pod]\n${ENABLED}\n`,
       "app.container": server(inPod),
-      "repair.container": job("repair", `${inPod}\nStartWithPod=false`),
-      "dump.container": job("dump", `${inPod}\nStartWithPod=false`),
+      "repair.container": job("repair", optional),
+      "dump.container": job("dump", optional),
       "dump.timer": "[Timer]\nOnActiveSec=0\nAccuracySec=1ms\n",
+      "broken.container": container("false", `[Service]\nType=oneshot\n${optional}`),
     });
     const hasRuns = (counts: string) =>
       prints(cluster, "app", "cd /data; echo $(grep -c run dump repair)", counts);
     await cluster.ok("start", "repair", "dump.timer");
     await untilRecorded(cluster, "repair");
     await untilRecorded(cluster, "dump");
+    await cluster.flotilla("start", "broken");
+    await waitFor("the recorded failure", async () => {
+      const { run } = await cluster.api.unit("broken.service");
+      return run.type === "failed" && run.repeats === "never";
+    });
 
     await reboot();
+    await waitFor("a healthy pod, in spite of that", async () => {
+      const [pod, broken] = [await stateOf(cluster, "site-pod"), await stateOf(cluster, "broken")];
+      return broken?.active === "failed" && pod?.health === "healthy";
+    });
     await hasRuns("dump:1 repair:1");
     await cluster.ok("start", "site-pod");
     await cluster.ok("start", "repair");

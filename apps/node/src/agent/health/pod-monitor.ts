@@ -16,6 +16,8 @@ export interface PodMonitorOptions {
   readonly healthOf: (name: string) => HealthState | undefined;
   /** Tells whether the cluster wants a unit to run. Undefined if it has no such unit yet. */
   readonly isLaunched: (name: string) => boolean | undefined;
+  /** Tells whether a container's current run is a single one, such as that of a timer's job. */
+  readonly runsOnce: (name: string) => boolean;
   /** Tells whether a container has failed here so often that another machine should try. */
   readonly gaveUp: (status: UnitStatus) => boolean;
   /** A pod's health may have changed. */
@@ -64,7 +66,12 @@ export class PodMonitor implements Disposable {
   /** A pod is as healthy as the worst of its containers. Undefined for other units. */
   health(name: string): HealthState | undefined {
     if (this.#pod(name) === undefined) return undefined;
-    const all = this.#conditions(name);
+    const containers = this.containersOf(name);
+    // The pod serves without such a job, and nothing would retry one that has failed.
+    const all = this.#conditions(name).map((condition, index) => {
+      const isDown = condition === "starting" || condition === "failed";
+      return isDown && this.#options.runsOnce(containers[index]!) ? "exited" : condition;
+    });
     if (all.includes("failed") || all.includes("unhealthy")) return "unhealthy";
     if (!this.#active.has(name)) return undefined;
     if (all.includes("starting")) return "starting";

@@ -1,6 +1,6 @@
 import type { UnitStatus } from "@flotilla/supervisor";
 import { formerPortsOf } from "../../state/rollouts/replacements.js";
-import { launchOf } from "../../state/runs/launch.js";
+import { launchOf, timedRunOf } from "../../state/runs/launch.js";
 import { unitStatus } from "../host/unit-status.js";
 import type { RunRecorder } from "../runs/run-recorder.js";
 import { gaveUp } from "../status/gave-up.js";
@@ -115,6 +115,7 @@ export class UnitHealth {
       loadedUnit,
       healthOf: (name) => this.checks.state(name),
       isLaunched: (name) => (view.units.has(name) ? launchOf(view, name) !== undefined : undefined),
+      runsOnce: (name) => timedRunOf(view, name) !== undefined,
       gaveUp: (status) => this.#hasGivenUp(status),
       onChange,
       onStarted: onPodStarted,

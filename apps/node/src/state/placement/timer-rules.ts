@@ -19,6 +19,9 @@ export function rulingTimer(
   const named = job.fleet.machineOf.find(
     (other) => other.endsWith(".timer") && startsUnit(modelOf(other, view, models), name),
   );
+  // A container goes where its pod is.
+  if (job.container?.pod) return named;
+
   const timed = timedRunOf(view, name);
   // An earlier release never placed such a run. The update must not make up for it.
   if (timed === undefined && named !== undefined && isOfLastElapse(name, named, view)) {
