@@ -232,8 +232,9 @@ export class UnitWorker {
   /** Lets the next `launch` start it again if it has ended. */
   relaunch(): void {
     if (this.#launched === undefined || this.#isUp()) return;
-    this.#supervisor.resetFailed(this.#name);
+    // In the other order, the reset would be recorded as the launch's success.
     this.#setLaunched(undefined);
+    this.#supervisor.resetFailed(this.#name);
     this.#onLoaded(this.#name);
   }
 
