@@ -104,7 +104,7 @@ export class Project {
       await action();
     } catch (error) {
       console.error(await this.compose("ps", "--all").catch(String));
-      console.error(await this.compose("logs", "--tail", "40").catch(String));
+      console.error(await this.compose("logs", "--tail", "1000").catch(String));
       throw error;
     }
   }
