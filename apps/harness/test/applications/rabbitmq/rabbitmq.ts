@@ -8,8 +8,13 @@ const client = (project: Project, ...args: string[]) =>
 export const rabbitmq: Application = {
   name: "rabbitmq",
   images: ["rabbitmq"],
-  // The server answers the health check before it listens.
-  install: (project) => eventually("the queue", () => client(project)),
+  async install(project) {
+    // The server answers the health check before it listens.
+    await eventually("the queue", () => client(project));
+    // Mnesia may write a new queue's commit 2 s after the reply. A crash or a capture before that loses the queue.
+    const sync = "mnesia_recover:sync(), ok = mnesia:sync_log().";
+    await project.exec("rabbitmq", "rabbitmqctl", "eval", sync);
+  },
   async write(project, record) {
     await client(project, record);
   },
