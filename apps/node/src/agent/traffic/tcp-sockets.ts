@@ -1,4 +1,6 @@
 // Reads the TCP sockets of a process's network namespace. One that has exited has none.
+// For a listing, the kernel walks the socket table of the whole host, which takes milliseconds.
+// So frequent callers first read the namespace's counters.
 import { readFile } from "node:fs/promises";
 
 /** The local address, the local port, the state and the inode in a line of /proc/net/tcp. */
@@ -31,7 +33,6 @@ export async function acceptedConnections(pid: number): Promise<number> {
 
 /** Tells whether a connection to a listening port is open. */
 export async function hasClients(pid: number): Promise<boolean> {
-  // The kernel walks the sockets of the whole host for a listing, so the counter is read first.
   if ((await tcpCounter(pid, "CurrEstab")) === 0) return false;
   const sockets = await socketsOf(pid);
   const listening = new Set(sockets.flatMap(({ port, state }) => (state === LISTEN ? port : [])));
@@ -55,6 +56,16 @@ export async function listeningPorts(
   return [...new Set(listeners.map(({ port }) => port))].sort((a, b) => a - b);
 }
 
+/**
+ * Tells from the counters alone whether there is a socket that is not connected, such as a listener.
+ * A connection that closes meanwhile can hide one, so this suits only callers that ask again.
+ */
+export async function mayListen(pid: number): Promise<boolean> {
+  const connected = await tcpCounter(pid, "CurrEstab");
+  const all = (await socketsInUse(pid, "sockstat")) + (await socketsInUse(pid, "sockstat6"));
+  return all > connected;
+}
+
 /** Returns the listening sockets. */
 export async function listenersOf(pid: number): Promise<TcpSocket[]> {
   return (await socketsOf(pid)).filter(({ state }) => state === LISTEN);
@@ -74,6 +85,11 @@ async function tcpCounter(pid: number, name: string): Promise<number> {
   const lines = (await read(pid, "snmp")).match(/^Tcp:.*/gm) ?? [];
   const [names = [], values = []] = lines.map((line) => line.split(" "));
   return Number(values[names.indexOf(name)] ?? 0);
+}
+
+async function socketsInUse(pid: number, file: "sockstat" | "sockstat6"): Promise<number> {
+  const [, count = 0] = /^TCP6?: inuse (\d+)/m.exec(await read(pid, file)) ?? [];
+  return Number(count);
 }
 
 function read(pid: number, file: string): Promise<string> {

@@ -2,7 +2,7 @@ import type { UnitStatus } from "@flotilla/supervisor";
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import type { UnitFiles } from "../host/unit-files.js";
 import { ownSockets } from "./own-sockets.js";
-import { listenersOf } from "./tcp-sockets.js";
+import { listenersOf, mayListen } from "./tcp-sockets.js";
 
 /** How clients from outside the cluster reach a running unit. All ports are TCP ports of the unit. */
 export interface UnitPorts {
@@ -28,8 +28,13 @@ export function portsOf(status: UnitStatus, files: Pick<UnitFiles, "loaded">): U
   };
 }
 
-/** Returns the ports on which a unit itself listens for other machines and containers. */
+/**
+ * Returns the ports on which a unit itself listens for other machines and containers. It is meant
+ * for polling: it is cheap while nothing listens, and a single call can miss a listener.
+ */
 export async function openPorts({ pid, namespace, routed }: UnitPorts): Promise<number[]> {
+  if (!(await mayListen(pid))) return [];
+
   const listeners = await listenersOf(pid);
   // An entrypoint's temporary server may use the service's own port on loopback.
   const reachable = listeners.filter(({ isLoopback }) => !isLoopback);
