@@ -2,8 +2,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { INGRESS_UNIT } from "@flotilla/client";
 import { expect, it } from "vitest";
+import { findRelease } from "../../src/bench/release.js";
+import { RELEASE } from "../../src/bench/table.js";
 import { freePorts, RealProcess } from "../../src/index.js";
-import { hasRelease, releasedBuild } from "../compatibility/release.js";
 import { Site } from "../membership/machines.js";
 import { run } from "../run.js";
 import { untilFinished } from "../support.js";
@@ -11,7 +12,6 @@ import { canRunIngress } from "./pebble.js";
 import { served } from "./requests.js";
 
 const ROUNDS = 9;
-const PREVIOUS_RELEASE = "4d61a1c0";
 
 /** Returns the CPU time of a process in microseconds. */
 function cpuOf(pid: number): number {
@@ -21,7 +21,7 @@ function cpuOf(pid: number): number {
 
 // `npm run bench:ingress` runs it. On a busy host, Caddy's CPU time varies less than the rate.
 it.runIf(canRunIngress)(
-  "prints the throughput of ingress, of the previous release, and of a Caddy with a fixed backend",
+  "prints the throughput of ingress, of RELEASE, and of a Caddy with a fixed backend",
   { timeout: 480_000 },
   async () => {
     const site = untilFinished(new Site());
@@ -52,11 +52,11 @@ it.runIf(canRunIngress)(
     const block = `:${plain} {\nbind 127.0.0.1\nreverse_proxy 127.0.0.1:${backend}\n}`;
     writeFileSync(config, `{\nadmin off\nauto_https off\n}\n${block}\n`);
     const peer = start("env", `HOME=${site.root}`, "caddy", "run", "--config", config);
-    const bin = hasRelease && join(await releasedBuild(PREVIOUS_RELEASE), "bin");
+    const bin = RELEASE && join(await findRelease(RELEASE), "bin");
     const proxies = await Promise.all([
       ingress("ingress"),
       ingress("ingress without a log", { settings: { accessLog: false } }),
-      ...(bin ? [ingress(PREVIOUS_RELEASE, { bin })] : []),
+      ...(bin ? [ingress(RELEASE, { bin })] : []),
       { name: "caddy", port: plain, pid: peer.pid },
     ]);
 
