@@ -360,6 +360,7 @@ export class UnitSupervisor implements LocalSupervisor {
   #changed(entry: UnitEntry, change: UnitChange): void {
     this.#log.changed(entry, change);
     entry.times = { ...entry.times, ...inactiveTimes(change, this.#clock.steady()) };
+    entry.awaitsRestart = change.after === "inactive" && this.#jobs.isAutoRestarting(entry.name);
     if (!entry.isImplied) this.#listeners.notify(statusOf(entry));
     const expected = this.#jobs.notify(change);
     this.#reactions.notify(change, expected);
@@ -377,7 +378,16 @@ export class UnitSupervisor implements LocalSupervisor {
     for (const unit of running) if (unit.triggers === name) unit.checkTriggered();
   }
 
+  /** Tells listeners that a unit stays down, because the job of its automatic restart is gone. */
+  #withdrawRestart(name: string): void {
+    const entry = this.#units.get(name);
+    if (!entry?.awaitsRestart) return;
+    entry.awaitsRestart = false;
+    this.#listeners.notify(statusOf(entry));
+  }
+
   #jobEnded(name: string, result: JobResult): void {
+    this.#withdrawRestart(name);
     this.#reactions.jobEnded(name, result);
     const settings = this.#units.get(name)?.definition.settings;
     if (settings && !this.#shutdown) this.#emergencies.jobEnded(name, result, settings);

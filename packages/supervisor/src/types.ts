@@ -172,7 +172,7 @@ export interface UnitStatus {
   readonly exitCode?: number;
   readonly exitSignal?: string;
   readonly restarts: number;
-  /** In `failed` or `inactive`: true if the unit is about to enter `auto-restart`. */
+  /** In `failed` or `inactive`: true if Restart= is going to start the unit again. */
   readonly willRestart?: boolean;
   /** A container has a main process, which is still setting up its mounts and its user. */
   readonly isSettingUp?: boolean;

@@ -51,6 +51,8 @@ export interface UnitEntry {
   /** The template of a per-connection instance, which is unloaded when it stops. */
   ofTemplate?: string;
   healthFailure?: HealthFailure;
+  /** The unit is inactive between the stop and the start of an automatic restart. */
+  awaitsRestart?: boolean;
   /** A device unit without a file, loaded because other units depend on it. */
   isImplied?: boolean;
 }
@@ -251,7 +253,7 @@ export function statusOf(entry: UnitEntry): UnitStatus {
     ...(state.container?.address && { address: state.container.address }),
     ...(state.container?.healthCheck && { healthCheck: state.container.healthCheck }),
     ...(entry.healthFailure && { healthFailure: entry.healthFailure }),
-    ...(state.willRestart && { willRestart: true }),
+    ...((state.willRestart || entry.awaitsRestart) && { willRestart: true }),
     ...(state.isSettingUp && { isSettingUp: true }),
     ...(state.hookFailure && { hookFailure: state.hookFailure }),
     ...(exit?.type === "signaled" && exit.isLost && { isLost: true }),

@@ -121,6 +121,31 @@ it("retries mayStart for an automatic restart until the unit is stopped", async 
   expect(asked).toBe(before);
 });
 
+it.each(["a stop", "its start"])("announces a waiting automatic restart until %s", async (end) => {
+  const { waiting, mayStart } = owner();
+  const { supervisor, reached } = await startHarness({ mayStart });
+  await supervisor.load("held.service", `${SLEEP}Restart=on-failure\nRestartSec=0\n`);
+  const started = supervisor.start("held.service");
+  await expect.poll(() => waiting.size).toBe(1);
+  waiting.get("held.service").answer(true);
+  await started;
+  waiting.clear();
+
+  const heard = [];
+  supervisor.onChange(({ sub, willRestart = false }) => heard.push([sub, willRestart]));
+  process.kill(supervisor.peek("held.service").mainPid, "SIGKILL");
+  await expect.poll(() => waiting.size).toBe(1);
+  expect(heard.at(-1)).toEqual(["dead", true]);
+  expect(supervisor.peek("held.service")).toMatchObject({ active: "inactive", willRestart: true });
+
+  if (end === "a stop") await supervisor.stop("held.service");
+  else {
+    waiting.get("held.service").answer(true);
+    await reached("held.service", ({ sub, restarts }) => sub === "running" && restarts === 1);
+  }
+  expect(heard.at(-1)).toEqual([end === "a stop" ? "dead" : "running", false]);
+});
+
 it("takes an owner that fails for one that says no", async () => {
   const mayStart = (unit: string): Promise<boolean> => {
     if (unit === "a.service") throw new Error("no cluster");

@@ -179,4 +179,19 @@ describe("work that is done once in the cluster", () => {
     // The dead machine may have run the job without reporting it.
     expect(runs).toBeLessThanOrEqual(slots.length + 1);
   });
+
+  it("does not count a timer's job as succeeded between two of its attempts", async () => {
+    const { api } = cluster.other();
+    const failing = script(`echo attempt >> ${directory}/attempts; exit 1`);
+    const content = `${failing}Restart=on-failure\n[Unit]\nStartLimitBurst=2\n`;
+    await api.put("dump.service", { content, desired: "loaded" });
+    await start("dump.timer", "[Timer]\nOnActiveSec=0\nAccuracySec=1ms\n");
+
+    const seen = new Set();
+    await waitFor("the cluster's retry", async () => {
+      seen.add((await api.unit("dump.service")).run.type);
+      return lines("attempts").length > 2 || seen.has("succeeded");
+    });
+    expect(seen).not.toContain("succeeded");
+  });
 });

@@ -98,6 +98,12 @@ export class JobEngine {
     return job?.type === "restart";
   }
 
+  /** True if the unit has a job from Restart= that is still in its stop phase. */
+  isAutoRestarting(unit: string): boolean {
+    const job = this.#queue.get(unit);
+    return job?.type === "restart" && job.insists;
+  }
+
   /** Calls back once when no job is left. */
   whenNone(run: () => void): void {
     this.#queue.whenNone(run);

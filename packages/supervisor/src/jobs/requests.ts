@@ -73,6 +73,11 @@ export class JobRequests {
     return this.#engine.willStart(unit);
   }
 
+  /** True if the unit has a job from Restart= that is still in its stop phase. */
+  isAutoRestarting(unit: string): boolean {
+    return this.#engine.isAutoRestarting(unit);
+  }
+
   pendingStart(unit: string): Promise<JobResult> | undefined {
     return this.#engine.pendingStart(unit);
   }

@@ -67,6 +67,20 @@ it("does not report the failure of a stop as the result of a start that is held"
   expect(state()).toMatchObject({ active: "inactive" });
 });
 
+it("pauses a unit whose automatic restart is held", async () => {
+  let isHeld = false;
+  const service = "ExecStart=/bin/sleep 1000\nRestart=always\nRestartSec=0";
+  const { worker, state } = await loaded(service, "1", () => !isHeld);
+  await expect.poll(() => worker.loaded).toMatchObject({ started: "done" });
+  isHeld = true;
+  process.kill(state().mainPid, "SIGKILL");
+  await expect.poll(state).toMatchObject({ active: "inactive", willRestart: true });
+
+  worker.pause(false);
+  await expect.poll(() => state().willRestart).toBeUndefined();
+  expect(worker.loaded.launch).toBeUndefined();
+});
+
 it("does not count the restarts of a stopped launch against the next one", async () => {
   const delays = "RestartSec=1ms\nRestartSteps=1\nRestartMaxDelaySec=1h";
   const limit = "[Unit]\nStartLimitIntervalSec=infinity\nStartLimitBurst=2";

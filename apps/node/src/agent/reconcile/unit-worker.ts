@@ -245,9 +245,9 @@ export class UnitWorker {
   }
 
   #isUp(): boolean {
-    const { active } = unitStatus(this.#supervisor, this.#name) ?? {};
+    const { active, willRestart = false } = unitStatus(this.#supervisor, this.#name) ?? {};
     const isUp = active !== undefined && active !== "inactive" && active !== "failed";
-    return isUp || this.#starts > 0;
+    return isUp || willRestart || this.#starts > 0;
   }
 
   #stop(before = this.#beforeStop(this.#name), then: () => void = () => undefined): void {

@@ -321,7 +321,7 @@ export class StatePublisher implements AsyncDisposable {
 
 function toRecord(status: UnitStatus, loaded: LoadedUnit): StateRecord {
   const { load, mainPid, restarts, stateChangedAt: changedAt } = status;
-  // A unit passes through `failed` before an automatic restart. Readers would take that as final.
+  // A unit passes through `failed` and `inactive` in an automatic restart. Readers would take those as final.
   const { active, sub } = status.willRestart
     ? { active: "activating", sub: "auto-restart" }
     : status;
