@@ -88,7 +88,7 @@ export function jobOf(
   const parsed = models.get(name, unit);
   const own = jobFrom(name, desired, parsed, view);
   if (own === undefined || parsed.model === undefined) return undefined;
-  const job = underTimer(own, timer ?? rulingTimer(parsed.model, view, models), view, models);
+  const job = underTimer(own, rulingTimer(parsed.model, view, models, timer), view, models);
   const failure = view.failures.get(name)?.value;
   const failedOn = failure?.launch === launchOf(view, name) ? (failure?.on ?? []) : [];
   const run = runOf(view, name);

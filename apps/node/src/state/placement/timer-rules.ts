@@ -7,12 +7,14 @@ import { modelOf } from "./ties.js";
 
 /**
  * Returns the timer whose placement rules apply to a unit's current run: the one that has launched it,
- * or else the unit's own timer if MachineOf= names it.
+ * or else the unit's own timer if MachineOf= names it. Pass `elapsing` for a run that this timer is
+ * about to launch.
  */
 export function rulingTimer(
   job: UnitModel,
   view: ClusterView,
   models: UnitModels,
+  elapsing?: string,
 ): string | undefined {
   const { name } = job.name;
   if (job.fleet.global) return undefined;
@@ -21,6 +23,7 @@ export function rulingTimer(
   );
   // A container goes where its pod is.
   if (job.container?.pod) return named;
+  if (elapsing !== undefined) return elapsing;
 
   const timed = timedRunOf(view, name);
   // An earlier release never placed such a run. The update must not make up for it.
