@@ -159,6 +159,46 @@ describe.skipIf(!canRunNetworkCluster)("operating pods", () => {
       await becomes(unit, { machine: first.id, active: "active" });
   });
 
+  /** Starts a pod with a server, and a failing job that a timer starts at once. */
+  async function startWithFailingJob(service: string, timerRules = "") {
+    const job = `StartWithPod=false\n[Service]\nType=oneshot\n${service}`;
+    const path = folderOf(cluster, {
+      "web.pod": `[Pod]\n${on("n2")}`,
+      "app.container": container("web.pod", serve("app")),
+      "dump.container": container("web.pod", "false", job),
+      "dump.timer": `[Timer]\nOnActiveSec=0\nAccuracySec=1ms\n${timerRules}`,
+    });
+    await cluster.ok("start", path("web.pod"));
+    await becomes("web-pod", { health: "healthy" });
+    const before = await pids("web-pod", "app");
+    await cluster.ok("start", path("dump.timer"));
+    return before;
+  }
+
+  it("stays healthy while a timer's job waits for its restart", async () => {
+    await startWithFailingJob("Restart=on-failure\nRestartSec=1h");
+    await becomes("dump", { sub: "auto-restart" });
+    // The machine reports the pod's health again for this restart.
+    await cluster.ok("restart", "app");
+    await becomes("web-pod", { health: "healthy" });
+  });
+
+  it("keeps running when a timer's job reaches its start limit", async () => {
+    const before = await startWithFailingJob("Restart=on-failure\n[Unit]\nStartLimitBurst=2");
+    await waitFor("the recorded failure", async () => {
+      const { run } = await cluster.api.unit("dump.service");
+      return run.type === "failed" && run.repeats === "never";
+    });
+    await prints(cluster, "app", "sleep 3; echo alive", "alive");
+    expect(await pids("web-pod", "app")).toEqual(before);
+  });
+
+  it("keeps a timer's job, whatever machine the timer names", async () => {
+    await startWithFailingJob("", on("n1"));
+    await becomes("dump", { active: "failed", machine: cluster.machines[1].id });
+    expect((await cluster.api.explain("dump.service")).departures).toEqual([]);
+  });
+
   it("keeps a named volume, and is updated when a container's secret changes", async () => {
     const path = pair("[Pod]\nVolume=data:/data\n", "Secret=word");
     const setWord = (word: string) => {

@@ -67,22 +67,26 @@ export class PodMonitor implements Disposable {
   health(name: string): HealthState | undefined {
     if (this.#pod(name) === undefined) return undefined;
     const containers = this.containersOf(name);
-    // The pod serves without such a job, and nothing would retry one that has failed.
-    const all = this.#conditions(name).map((condition, index) => {
-      const isDown = condition === "starting" || condition === "failed";
-      return isDown && this.#options.runsOnce(containers[index]!) ? "exited" : condition;
-    });
+    // The pod serves without a job that runs once, whatever becomes of it.
+    const all = this.#conditions(name).map((condition, index) =>
+      this.#options.runsOnce(containers[index]!) ? "exited" : condition,
+    );
     if (all.includes("failed") || all.includes("unhealthy")) return "unhealthy";
     if (!this.#active.has(name)) return undefined;
     if (all.includes("starting")) return "starting";
     return all.includes("unready") || all.every((one) => one === "off") ? "unready" : "healthy";
   }
 
-  /** Tells whether a pod should move because one of its containers keeps failing. */
+  /**
+   * Tells whether a pod should move because one of its containers keeps failing. A job that runs once
+   * is no reason: its failure is final, so it would make the pod leave every machine.
+   */
   gaveUp(name: string): boolean {
-    const { supervisor, gaveUp } = this.#options;
-    const failed = this.#conditions(name).includes("failed");
-    return failed && supervisor.list().some((one) => this.podOf(one.name) === name && gaveUp(one));
+    const { supervisor, gaveUp, runsOnce } = this.#options;
+    if (!this.#conditions(name).includes("failed")) return false;
+
+    const own = supervisor.list().filter((one) => this.podOf(one.name) === name);
+    return own.some((one) => !runsOnce(one.name) && gaveUp(one));
   }
 
   /** Call this if a unit was loaded, launched or unloaded, or its health has changed. */
