@@ -297,6 +297,10 @@ export class UnitSupervisor implements LocalSupervisor {
       if (sandbox) this.#log.write(name, "Adopted from an earlier supervisor.");
     }
     this.#jobs.restore(jobs);
+    for (const { unit, insists = false } of jobs) {
+      const entry = this.#units.get(unit);
+      if (entry?.managed?.active === "inactive") entry.awaitsRestart = insists;
+    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

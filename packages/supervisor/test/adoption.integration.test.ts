@@ -237,6 +237,27 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
     expect(await second.output("schema.service")).toEqual(["once", "twice"]);
   });
 
+  it("an automatic restart that waits for another unit is still announced after a detach", async () => {
+    const directory = await temporaryDirectory();
+    const first = await startSuccessor(directory);
+    const blocksSecondRun = `/bin/sh -c 'mkdir ${directory}/ran || exec sleep 60'`;
+    await first.supervisor.load(
+      "schema.service",
+      `[Service]\nType=oneshot\nExecStart=${blocksSecondRun}\n`,
+    );
+    await first.supervisor.load(
+      A,
+      "[Unit]\nWants=schema.service\nAfter=schema.service\n[Service]\nExecStart=/bin/false\nRestart=always\n",
+    );
+    await first.supervisor.start(A);
+    const waiting = { active: "inactive", restarts: 1, willRestart: true };
+    await expect.poll(() => first.supervisor.peek(A)).toMatchObject(waiting);
+    await first.supervisor.detach();
+
+    const second = await startSuccessor(directory);
+    expect(second.supervisor.peek(A)).toMatchObject(waiting);
+  });
+
   it("the watchdog keeps running, and a new definition applies at the next start", async () => {
     const directory = await temporaryDirectory();
     const clock = new FakeClock(0);
