@@ -67,7 +67,7 @@ export class ExitController implements Controller {
     if (!isTimed && !parsed.isComposeService && !parsed.isOneOff) return undefined;
     const { exited: _exited, lastRun: _lastRun, ...rest } = known;
     const lastRun = isTimed
-      ? timedRun(state, launch, known.lastRun)
+      ? timedRun(parsed, state, launch, known.lastRun)
       : lastRunOf(parsed, state, launch, known.lastRun);
     const mayExit = isTimed ? lastRun?.exit?.failed === false : isPlain(parsed);
     // `flotilla restart` runs a container again within the same launch, which clears the record.
@@ -107,15 +107,22 @@ function lastRunOf(
 }
 
 /** Every end closes the run of a timer's job, unless the cluster is going to retry it. */
-function timedRun(state: StateRecord, launch: string, known: Run | undefined): Run | undefined {
+function timedRun(
+  { model }: ParsedUnit,
+  state: StateRecord,
+  launch: string,
+  known: Run | undefined,
+): Run | undefined {
   const reported = state.run?.launch === launch ? state.run : undefined;
   const isKnown = known?.launch === launch;
   if (reported?.exit) return reported;
   // `flotilla restart` opens it again.
   if (state.ended !== launch) return isKnown ? (reported ?? known) : known;
   if (state.gaveUp || state.unprepared || (isKnown && known.exit)) return known;
+  // A oneshot is also inactive if another unit has stopped it, or has prevented its restart.
+  const isUnfinished = model?.service?.type === "oneshot" && !state.done;
   // There is no exit code if the program never ran, or if the machine has an earlier release.
-  const failed = !isExit(state, launch);
+  const failed = isUnfinished || !isExit(state, launch);
   return { launch, exit: { code: Number(failed), failed } };
 }
 

@@ -6,6 +6,7 @@ import { UnitReader } from "../../api/unit-info.js";
 import { registryKeys } from "../../state/keys.js";
 import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { launchOf } from "../../state/runs/launch.js";
+import { runOf } from "../../state/runs/run.js";
 import { UnitModels } from "../../state/units/unit-models.js";
 import { ClusterView } from "../../state/view/cluster-view.js";
 import { nested } from "../../state/writes/guarded-writes.js";
@@ -158,6 +159,18 @@ describe("an elapse", () => {
       expect(isDueOn("m2")).toBe(true);
     },
   );
+
+  it.each([
+    { done: true, expected: "succeeded" },
+    { done: undefined, expected: "failed" },
+  ])("of an inactive oneshot with done: $done has $expected", async ({ done, expected }) => {
+    const { view, pass, report } = await startJob(ONESHOT, HOURLY);
+    await pass();
+    await pass(60);
+    await report("inactive", { done });
+    await pass();
+    expect(runOf(view, JOB).type).toBe(expected);
+  });
 
   it("is repeated if its machine is lost during the run", async () => {
     const { pass, report, lose, isDueOn } = await startJob(BESIDE_DB, HOURLY);
