@@ -79,7 +79,7 @@ export class PodMonitor implements Disposable {
 
   /**
    * Tells whether a pod should move because one of its containers keeps failing. A job that runs once
-   * is no reason: its failure is final, so it would make the pod leave every machine.
+   * does not count: its failure is final, so it would make the pod leave every machine.
    */
   gaveUp(name: string): boolean {
     const { supervisor, gaveUp, runsOnce } = this.#options;
