@@ -10,7 +10,7 @@ import { UnitHealth } from "./health/unit-health.js";
 import { survivesDaemon } from "./host/survivors.js";
 import { UnitFiles } from "./host/unit-files.js";
 import type { UnitFences } from "./host/unit-host.js";
-import { unitStatus } from "./host/unit-status.js";
+import { staysDown, unitStatus } from "./host/unit-status.js";
 import { HANDOVER_SECONDS } from "./presence/handover.js";
 import { Agent } from "./reconcile/agent.js";
 import { RunRecorder } from "./runs/run-recorder.js";
@@ -178,8 +178,8 @@ export class MachineUnits {
   async stopActivated(name: string): Promise<void> {
     const { view, log } = this.#context;
     const isOnlyLoaded = (): boolean => view.desired.get(name)?.value.state === "loaded";
-    const { active = "inactive" } = unitStatus(this.supervisor, name) ?? {};
-    if (!isOnlyLoaded() || active === "inactive" || active === "failed") return;
+    const status = unitStatus(this.supervisor, name);
+    if (!isOnlyLoaded() || status === undefined || staysDown(status)) return;
     try {
       await this.#stops.beforeStop(name);
       if (isOnlyLoaded()) await this.supervisor.stop(name);

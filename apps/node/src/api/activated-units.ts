@@ -21,8 +21,8 @@ export async function isActivated(
   const { launched, leaving } = view.states.get(name)?.get(machineId)?.value ?? {};
   if (launched || leaving) return false;
 
-  const { active } = (await supervisor.status(name)) ?? {};
-  return active === "active" || active === "activating" || active === "reloading";
+  const { active, willRestart = false } = (await supervisor.status(name)) ?? {};
+  return willRestart || active === "active" || active === "activating" || active === "reloading";
 }
 
 /**

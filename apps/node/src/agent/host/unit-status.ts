@@ -8,3 +8,8 @@ export function unitStatus(
   if (supervisor.peek) return supervisor.peek(name);
   return supervisor.list().find((status) => status.name === name);
 }
+
+/** Tells whether a unit is down, and Restart= is not going to start it again. */
+export function staysDown({ active, willRestart = false }: UnitStatus): boolean {
+  return (active === "inactive" || active === "failed") && !willRestart;
+}

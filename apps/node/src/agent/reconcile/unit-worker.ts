@@ -1,7 +1,7 @@
 import { messageOf } from "@flotilla/internal";
 import type { JobResult, LocalSupervisor, Supervisor } from "@flotilla/supervisor";
 import type { Logger } from "pino";
-import { unitStatus } from "../host/unit-status.js";
+import { staysDown, unitStatus } from "../host/unit-status.js";
 import type { Exit } from "../runs/run-recorder.js";
 
 /** The desired state of one unit on this machine. */
@@ -245,9 +245,8 @@ export class UnitWorker {
   }
 
   #isUp(): boolean {
-    const { active, willRestart = false } = unitStatus(this.#supervisor, this.#name) ?? {};
-    const isUp = active !== undefined && active !== "inactive" && active !== "failed";
-    return isUp || willRestart || this.#starts > 0;
+    const status = unitStatus(this.#supervisor, this.#name);
+    return (status !== undefined && !staysDown(status)) || this.#starts > 0;
   }
 
   #stop(before = this.#beforeStop(this.#name), then: () => void = () => undefined): void {

@@ -8,6 +8,7 @@ import { isCompletedJob, runOf } from "../../state/runs/run.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { putOp, unchanged } from "../../state/writes/registry.js";
+import { staysDown } from "../host/unit-status.js";
 import type { LoadedUnit } from "../reconcile/unit-worker.js";
 
 /**
@@ -51,11 +52,10 @@ function hasSucceeded(
  * Returns the launch that ended on this machine, successfully or not, or undefined while it runs.
  */
 export function endedLaunch(
-  { active, willRestart = false }: UnitStatus,
+  status: UnitStatus,
   { launch, started }: LoadedUnit,
 ): string | undefined {
-  const isDown = (active === "inactive" || active === "failed") && !willRestart;
-  return isDown && started !== undefined ? launch : undefined;
+  return staysDown(status) && started !== undefined ? launch : undefined;
 }
 
 /** Returns the result of a failed start job, or undefined if the unit has changed state since. */

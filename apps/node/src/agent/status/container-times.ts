@@ -1,6 +1,7 @@
 import { constants } from "node:os";
 import type { UnitStatus } from "@flotilla/supervisor";
 import type { StateRecord } from "../../state/records.js";
+import { staysDown } from "../host/unit-status.js";
 import type { CreationLog } from "./creation-log.js";
 
 type Times = NonNullable<StateRecord["container"]>;
@@ -57,9 +58,7 @@ export class ContainerTimes {
     };
     this.#known.set(name, { hash, pid, times, preparedAt: hasStarted ? undefined : preparedAt });
     // A container that keeps crashing must not cause a synced write each time.
-    const isAtRest =
-      (status.active === "inactive" || status.active === "failed") && !status.willRestart;
-    if (isAtRest) this.#keepRun(name, times);
+    if (staysDown(status)) this.#keepRun(name, times);
     return times;
   }
 
