@@ -159,5 +159,8 @@ function leaderCriteria({
     ({ name }) => deployed.has(name.name),
     // A leader that keeps failing takes its group along to the next machine.
     ({ name }) => name.type === "target",
+    // The failure or removal of a job, or of an optional unit, must not restart the services.
+    ({ own }) => !isJob(own),
+    ({ own }) => started.has(own),
   ];
 }

@@ -54,6 +54,34 @@ it("ties a group to its unit with data, and keeps that leader when another joins
   expect(units.filter(({ isEdited }) => isEdited)).toEqual([]);
 });
 
+it.each([
+  ["a manual job", "Type=oneshot\n[Unit]\nAfter=web.service", ENABLED],
+  ["a required job", "Type=oneshot", `[Unit]\nRequires=aid.service\n${ENABLED}`],
+  ["an optional service", "[Unit]\nAfter=web.service", ENABLED],
+])("lets a service lead instead of %s, whatever their names", async (_, aid, web) => {
+  const { plan } = await prepare({ "aid.service": service(aid), "web.service": service(web) });
+  expect(plan.toSorted()).toEqual(["aid.service loaded web.service", "web.service launched"]);
+});
+
+it("lets a service that its socket starts lead instead of a job", async () => {
+  const { plan } = await prepare({
+    "aid.service": service("Type=oneshot\n[Unit]\nAfter=web.service"),
+    "web.service": service(),
+    "web.socket": `[Socket]\nListenStream=8080\n${ENABLED}\n`,
+  });
+  expect(plan).toContain("aid.service loaded web.service");
+});
+
+it("keeps a job that leads its group already", async () => {
+  const web = service(`[Unit]\nBefore=aid.service\n${ENABLED}`);
+  const pinned = service("Type=oneshot\n[X-Flotilla]\nSticky=yes");
+  const first = await prepare({ "aid.service": pinned, "web.service": web });
+  expect(first.plan).toContain("web.service launched aid.service");
+
+  const next = { "aid.service": service("Type=oneshot"), "web.service": web };
+  expect((await prepare(next, first.units)).plan).toContain("web.service launched aid.service");
+});
+
 it("updates the unit that pulls in an edited job, so that the job runs", async () => {
   const files = {
     "all.target": "[Unit]\nWants=app.service\n",

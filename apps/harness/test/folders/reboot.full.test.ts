@@ -48,7 +48,7 @@ async function startFolder(files: Record<string, string>) {
 describe.runIf(canRunNetworkCluster)("after a reboot", { timeout: 600_000 }, () => {
   it("a group returns although its leader is a job that has completed, which is not repeated", async () => {
     const { cluster, reboot } = await startFolder({
-      "repair.container": job("repair"),
+      "repair.container": job("repair", "[X-Flotilla]\nMachine=n2"),
       "web.container": server(),
     });
     expect((await cluster.api.unit("web.service")).content).toContain("MachineOf=repair.service");
