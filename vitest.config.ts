@@ -5,8 +5,19 @@ import { root, workspaces } from "./scripts/run.mjs";
 import { clusterTests, type TestOptions, tests } from "./vitest.base.js";
 
 const HARNESS = "apps/harness";
+const SUPERVISOR = "packages/supervisor";
 /** These tests saturate the CPUs or the disk and must lose no lease, so each runs alone at the end. */
-const EXCLUSIVE = ["test/units/floods.full.test.ts", "test/images/large-pull.full.test.ts"];
+const SATURATING = ["test/units/floods.full.test.ts", "test/images/large-pull.full.test.ts"];
+/**
+ * These give the whole host swap space, so they run alone too. A test that exceeds a memory limit
+ * would use that space, and swapoff would then fail and kill its processes.
+ */
+const SWAPPING = {
+  [HARNESS]: ["test/fleet/kinds.full.test.ts"],
+  [SUPERVISOR]: ["test/swaps.integration.test.ts", "test/conformance/swaps.integration.test.ts"],
+};
+const EXCLUSIVE = [...SATURATING, ...SWAPPING[HARNESS]];
+const ALONE = { maxWorkers: 1, sequence: { groupOrder: 1 } };
 const FULL = "**/*.full.test.ts";
 /** Tests with real processes wait about as long as they compute, so this many keep two cores busy. */
 const WORKERS = 4;
@@ -30,13 +41,12 @@ const projects: ViteUserConfig[] = [
   // Longer scenarios compete for the CPUs, so their leases and time limits are longer.
   project("clusters, full", HARNESS, { ...clusterTests(2), include: [FULL], exclude: EXCLUSIVE }),
   project("clusters", HARNESS, { ...clusterTests(), exclude: [FULL] }),
-  ...workspaces.filter((folder) => folder !== HARNESS).map((folder) => project(folder, folder)),
-  project("clusters, exclusive", HARNESS, {
-    ...clusterTests(),
-    include: EXCLUSIVE,
-    maxWorkers: 1,
-    sequence: { groupOrder: 1 },
-  }),
+  project(SUPERVISOR, SUPERVISOR, { exclude: SWAPPING[SUPERVISOR] }),
+  ...workspaces
+    .filter((folder) => folder !== HARNESS && folder !== SUPERVISOR)
+    .map((folder) => project(folder, folder)),
+  project("clusters, exclusive", HARNESS, { ...clusterTests(), ...ALONE, include: EXCLUSIVE }),
+  project("swap space", SUPERVISOR, { ...ALONE, include: SWAPPING[SUPERVISOR] }),
 ];
 
 export default tests({ projects, maxWorkers: WORKERS });
