@@ -127,7 +127,7 @@ export function tieGroup(group: Group, facts: LeaderFacts): void {
   const free = group.filter((unit) => !follows(unit));
 
   let candidates = free.toSorted((a, b) => (a.name.name < b.name.name ? -1 : 1));
-  for (const isBetter of leaderCriteria(facts)) {
+  for (const isBetter of leaderCriteria(free, facts)) {
     const better = candidates.filter(isBetter);
     if (better.length > 0) candidates = better;
   }
@@ -138,14 +138,16 @@ export function tieGroup(group: Group, facts: LeaderFacts): void {
 }
 
 /** Returns the qualities of a leader, the most important first. */
-function leaderCriteria({
-  graph,
-  started,
-  deployed,
-}: LeaderFacts): ((unit: FolderUnit) => boolean)[] {
+function leaderCriteria(
+  candidates: readonly FolderUnit[],
+  { graph, started, deployed }: LeaderFacts,
+): ((unit: FolderUnit) => boolean)[] {
   const isTimed = (draft: Draft): boolean =>
     graph.edges.some(({ kind, to }) => kind === "Triggers" && to === draft);
-  const followed = [...deployed.values()].map((draft) => draft.value("X-Fleet", "MachineOf"));
+  // The other units have a MachineOf= from the user, which need not name the leader.
+  const followed = candidates.map(({ name }) =>
+    deployed.get(name.name)?.value("X-Fleet", "MachineOf"),
+  );
   return [
     // If the leader could fail over alone, a unit that must stay would never find it again.
     (unit) =>

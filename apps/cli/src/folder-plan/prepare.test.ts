@@ -82,6 +82,19 @@ it("keeps a job that leads its group already", async () => {
   expect((await prepare(next, first.units)).plan).toContain("web.service launched aid.service");
 });
 
+it("keeps a group's leader although the user's own MachineOf= names another unit", async () => {
+  const files = {
+    "aid.service": service("Type=oneshot"),
+    "web.service": service(`[Unit]\nRequires=aid.service\n${ENABLED}`),
+    "sidekick.service": service(`[X-Fleet]\nMachineOf=web.service\n${ENABLED}`),
+  };
+  const pinned = service("Type=oneshot\n[X-Flotilla]\nSticky=yes");
+  const first = await prepare({ ...files, "aid.service": pinned });
+  expect(first.plan).toContain("web.service launched aid.service");
+
+  expect((await prepare(files, first.units)).plan).toEqual(first.plan);
+});
+
 it("updates the unit that pulls in an edited job, so that the job runs", async () => {
   const files = {
     "all.target": "[Unit]\nWants=app.service\n",
