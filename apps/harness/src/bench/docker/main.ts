@@ -5,7 +5,7 @@
  * `RELEASE=` adds an earlier release as a third side: its commit, or the directory of a built checkout.
  * `PROFILE=` names a directory for Flotilla's logs and CPU profiles.
  */
-import { chmodSync, copyFileSync, mkdtempSync, rmSync } from "node:fs";
+import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { dockerUnavailable } from "@flotilla/test-support";
@@ -47,6 +47,14 @@ interface Entrant {
 
 function entrant(side: Side, title: string = side.name): Entrant {
   return { side, title, samples: new Map() };
+}
+
+/** Each side gets its own copy. Otherwise the side that starts second would share its memory with the first. */
+function copyNode(directory: string): string {
+  mkdirSync(directory);
+  const node = join(directory, "node");
+  copyFileSync(process.execPath, node);
+  return node;
 }
 
 async function earlierRelease(release: string, node: string): Promise<Entrant> {
@@ -126,18 +134,19 @@ async function main(directory: string): Promise<void> {
     .map((name) => scenarios.filter(({ group }) => group === name))
     .filter(({ length }) => length > 0);
   const waiting = groups.filter((group) => group.some(({ watch }) => watch));
-  const node = join(directory, "node");
+  const node = copyNode(join(directory, "this"));
   const profiles = process.env["PROFILE"];
   const results = {
     flotilla: entrant(flotilla({ name: "Flotilla", root: REPOSITORY, node, profiles })),
     docker: entrant(DOCKER),
-    ...(RELEASE && { release: await earlierRelease(RELEASE, node) }),
+    ...(RELEASE && {
+      release: await earlierRelease(RELEASE, copyNode(join(directory, "earlier"))),
+    }),
   };
   const entrants = Object.values(results).filter(({ side }) => SIDE.test(side.name));
   prepareImages();
   if (has("laptop")) installLaptopTools();
   if (has(HOME.name)) await prepareHomeFiles(join(directory, HOME_FILES));
-  copyFileSync(process.execPath, node);
   if (has("build")) writeLargeContext(join(directory, "large"));
   if (has("streams")) writeStreamInput(directory);
   const rounds = Array.from({ length: ROUNDS }, (_, i) => turnsOf(i + 1, entrants, directory));
