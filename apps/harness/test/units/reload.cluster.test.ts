@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { isAlive } from "@flotilla/test-support";
+import { isAlive, waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { OneMember } from "./one-member.js";
 
@@ -64,4 +64,27 @@ it("restarts and stops a socket's service through the API, and the socket starts
   const third = await servingPid();
   expect((await one.flotilla("stop", "pid.service")).code).toBe(0);
   expect(isAlive(third)).toBe(false);
+});
+
+it("stops a unit that another has started, while its automatic restart waits", async () => {
+  const { api } = one.member;
+  const slow = join(one.directory, "slow");
+  const gate = `[Service]\nType=oneshot\nExecStart=/bin/sh -c 'test ! -e ${slow} || sleep 600'\n`;
+  const helper = `${SLEEP}Restart=always\n[Unit]\nWants=gate.service\nAfter=gate.service\n`;
+  await api.put("gate.service", { content: gate, desired: "loaded" });
+  await api.put("helper.service", { content: helper, desired: "loaded" });
+  await one.untilSub("gate.service", "inactive (dead)");
+  await one.untilSub("helper.service", "inactive (dead)");
+  await one.launch("main.service", `${SLEEP}[Unit]\nWants=helper.service\n`);
+  const { mainPid } = await running("helper.service");
+
+  writeFileSync(slow, "");
+  process.kill(mainPid, "SIGKILL");
+  await one.untilSub("gate.service", "activating (start)");
+  await one.untilSub("helper.service", "inactive (dead)");
+  const published = async () => (await api.states()).find(({ name }) => name === "helper.service");
+  await waitFor("its waiting restart", async () => (await published()).sub === "auto-restart");
+
+  await api.put("helper.service", { desired: "loaded" });
+  await waitFor("its stop", async () => (await published()).sub === "dead");
 });
