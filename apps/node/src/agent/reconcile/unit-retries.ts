@@ -2,12 +2,14 @@ import type { UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import { stoppedDependency } from "../../state/ordering/stopped-dependency.js";
 import { backoffMs, FORGET_MS } from "../../state/runs/backoff.js";
+import { isRetriedInPlace } from "../../state/runs/retry-in-place.js";
 import { unitStatus } from "../host/unit-status.js";
 import type { TargetSources } from "./unit-targets.js";
 import type { UnitTarget, UnitWorker } from "./unit-worker.js";
 
 /** The parts of the daemon that {@link UnitRetries} uses. */
-export interface UnitRetriesOptions extends Pick<TargetSources, "view" | "supervisor" | "models"> {
+export interface UnitRetriesOptions
+  extends Pick<TargetSources, "view" | "supervisor" | "models" | "machineId"> {
   /** Tells whether this machine has given up on a unit, although it should run. */
   readonly gaveUp?: (name: string) => boolean;
   readonly log: Logger;
@@ -24,8 +26,8 @@ interface Failures {
 }
 
 /**
- * Starts the units again that should run, and that no other machine can take over: a global unit that
- * this machine has given up on, and a sidekick whose service has returned. The engine retries all others.
+ * Starts the units again that should run, and that must not move: a unit that this machine has given up on, if
+ * {@link isRetriedInPlace} says so, and a sidekick whose service has returned. The engine retries all others.
  */
 export class UnitRetries {
   readonly #options: UnitRetriesOptions;
@@ -41,13 +43,14 @@ export class UnitRetries {
   review(name: string, worker: UnitWorker, target: UnitTarget | undefined): void {
     const { launch, startedAt = 0 } = worker.loaded ?? {};
     if (launch === undefined || launch !== target?.launch || target.finished) return;
-    const { view, models } = this.#options;
+    const { view, models, machineId } = this.#options;
     const { model } = models.get(name, target);
     // A pod starts its own containers.
     if (model === undefined || model.container?.pod) return;
     if (stoppedDependency(name, view, models)) return;
+    const isMine = isRetriedInPlace(model, machineId, this.#options);
     if (this.#hasServiceReturned(model, startedAt)) worker.relaunch();
-    else if (model.fleet.global && this.#isDue(name, launch)) worker.retry();
+    else if (isMine && this.#isDue(name, launch)) worker.retry();
   }
 
   /** Forgets the failures of units that this machine no longer has. */

@@ -8,6 +8,7 @@ import { modelOf } from "../../state/placement/ties.js";
 import { hasOtherMachine } from "../../state/placement/unprepared.js";
 import { encodeRecord, type StateRecord, unknownFields } from "../../state/records.js";
 import { launchOf } from "../../state/runs/launch.js";
+import { isRetriedInPlace } from "../../state/runs/retry-in-place.js";
 import { withContainers } from "../../state/units/pods.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -32,7 +33,7 @@ export interface RetryControllerOptions {
 
 /**
  * Retries units that their machine has given up on, on another machine if possible. Each machine retries
- * its global units itself: see `UnitRetries`.
+ * the units that must not move itself: see `UnitRetries`.
  */
 export class RetryController implements Controller {
   readonly #options: RetryControllerOptions;
@@ -103,10 +104,18 @@ export class RetryController implements Controller {
     const machine = view.schedule.get(name)?.value.machine;
     const state = machine === undefined ? undefined : view.states.get(name)?.get(machine)?.value;
     const isOver = state !== undefined && this.#isOver(name, state);
-    const needsRetry = isOver || this.#isBetterElsewhere(name, machine ?? "");
+    const needsRetry =
+      (isOver && this.#mayLeave(name, machine ?? "")) ||
+      this.#isBetterElsewhere(name, machine ?? "");
     const gaveUpOn = needsRetry && !stoppedDependency(name, view, models) ? machine : undefined;
     const unplaced = machine === undefined && planner.current().plan().waiting.includes(name);
     return { launch, gaveUpOn, unplaced };
+  }
+
+  #mayLeave(name: string, machine: string): boolean {
+    const { view, models } = this.#options;
+    const model = modelOf(name, view, models);
+    return model === undefined || !isRetriedInPlace(model, machine, this.#options);
   }
 
   #isBetterElsewhere(name: string, machine: string): boolean {

@@ -4,23 +4,42 @@ import { modelOf } from "./ties.js";
 
 interface Known {
   readonly version: ReturnType<ClusterView["versionOf"]>;
-  readonly leaders: ReadonlySet<string>;
+  readonly followers: ReadonlyMap<string, readonly string[]>;
 }
 
 const known = new WeakMap<ClusterView, Known>();
 
-/** Tells whether another unit names this one in MachineOf=. The files are read again only if one has changed. */
+/** Tells whether another unit names this one in MachineOf=. */
 export function isFollowed(unit: string, view: ClusterView, models: UnitModels): boolean {
+  return followersOf(unit, view, models).length > 0;
+}
+
+/** Returns the units that name this one in MachineOf=. The files are read again only if one has changed. */
+export function followersOf(
+  unit: string,
+  view: ClusterView,
+  models: UnitModels,
+): readonly string[] {
   const version = view.versionOf("unit");
   let entry = known.get(view);
   if (entry?.version !== version) {
-    const leaders = [...view.units].flatMap(([name, { value }]) =>
-      value.content.includes("MachineOf") ? leadersOf(name, view, models) : [],
-    );
-    entry = { version, leaders: new Set(leaders) };
+    entry = { version, followers: followersByLeader(view, models) };
     known.set(view, entry);
   }
-  return entry.leaders.has(unit);
+  return entry.followers.get(unit) ?? [];
+}
+
+function followersByLeader(view: ClusterView, models: UnitModels): Map<string, string[]> {
+  const followers = new Map<string, string[]>();
+  for (const [name, { value }] of view.units) {
+    if (!value.content.includes("MachineOf")) continue;
+    for (const leader of leadersOf(name, view, models)) {
+      const others = followers.get(leader);
+      if (others === undefined) followers.set(leader, [name]);
+      else others.push(name);
+    }
+  }
+  return followers;
 }
 
 /** Returns the units that a unit names in MachineOf=. */

@@ -1,0 +1,63 @@
+import { join } from "node:path";
+import { waitFor } from "@flotilla/test-support";
+import { expect, it, onTestFinished } from "vitest";
+import { OneMember } from "../units/one-member.js";
+import { linesOf, writeFolder } from "./support.js";
+
+const one = OneMember.forThisFile();
+
+/** A job that leads its group. It succeeds at its fifth attempt, which is in its second retry. */
+const flakyLeader = (log: string): string => `[Unit]
+StartLimitBurst=2
+[Service]
+Type=oneshot
+ExecStart=/bin/sh -c 'echo attempt >>${log}; test $$(grep -c attempt ${log}) -ge 5'
+Restart=on-failure
+[X-Flotilla]
+Sticky=yes
+`;
+
+const server = (log: string, links: string): string => `[Unit]
+${links}
+[Service]
+ExecStart=/bin/sh -c 'echo %N >>${log}; exec sleep 1000'
+[Install]
+WantedBy=default.target
+`;
+
+it.each(["timer", "service"])(
+  "retries a job without a restart of the group that it leads, if you start its %s",
+  async (type) => {
+    const { api } = one.member;
+    const log = join(one.directory, `${type}.log`);
+    const folder = writeFolder(join(one.directory, `by-${type}`), {
+      "export.service": flakyLeader(log),
+      "site.service": server(log, "Before=export.service"),
+    });
+    onTestFinished(async () => void (await one.flotilla("destroy", folder)));
+    await one.flotilla("start", folder);
+    await waitFor("the site", () => linesOf(log).includes("site"));
+    expect((await api.unit("site.service")).content).toContain("MachineOf=export.service");
+
+    if (type === "service") await one.flotilla("start", "export");
+    else await one.launch("export.timer", "[Timer]\nOnActiveSec=0\nAccuracySec=1ms\n");
+    await waitFor("its success", async () => {
+      return (await api.unit("export.service")).run.type === "succeeded";
+    });
+    expect(linesOf(log)).toEqual(["site", ...Array(5).fill("attempt")]);
+  },
+);
+
+it("starts a service once a retry of the leading job that it requires has succeeded", async () => {
+  const log = join(one.directory, "schema.log");
+  const follows = "[X-Fleet]\nMachineOf=schema.service";
+  await one.launch("store.service", server(log, follows));
+  await one.launch(
+    "front.service",
+    server(log, `Requires=schema.service\nAfter=schema.service\n${follows}`),
+  );
+  await one.launch("schema.service", flakyLeader(log));
+
+  await waitFor("the service", () => linesOf(log).includes("front"));
+  expect(linesOf(log).filter((line) => line === "attempt")).toHaveLength(5);
+});
