@@ -146,6 +146,10 @@ async function put(
   if (known?.current === "launched" && replaces && body.desired === "launched") {
     context.warn(`unit ${name} is running and will be restarted with the new content`);
   }
+  if (desired === "launched" && !replaces && hasCompleted(known)) {
+    const hint = `to repeat it, run flotilla stop ${name}, then start it`;
+    context.warn(`WARNING: job ${name} has completed, and does not run again\n  hint: ${hint}`);
+  }
 
   // Without a file, a second request for `loaded` stops a unit that a socket or a dependency has started.
   const staysLoaded =
@@ -153,6 +157,11 @@ async function put(
   const result = staysLoaded ? { unit: known, warnings: [] } : await context.api.put(name, body);
   options.files.push(...singleDrafts(unit, body.content ?? known?.content ?? ""));
   return printWarnings(context, result);
+}
+
+/** Tells whether a unit is a batch job whose success the cluster has recorded. */
+function hasCompleted(unit: UnitInfo | undefined): boolean {
+  return unit?.run?.type === "succeeded" && unit.run.as === "job";
 }
 
 /** `start web@.container` or `web@.pod` submits the template and starts its first instance. */

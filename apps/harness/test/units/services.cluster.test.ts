@@ -236,3 +236,19 @@ ExecStart=/bin/sh -c 'setsid sh -c "setsid sleep 1000 & exit 0" & wait; echo det
     expect(pids.filter(isAlive)).toEqual([]);
   });
 });
+
+it("warns that start does not repeat a completed job, and names the commands that do", async () => {
+  const content = "[Service]\nType=oneshot\nExecStart=/bin/echo ran\n";
+  await one.launch("completed.service", content);
+  await waitFor("its recorded success", async () => {
+    return (await one.member.api.unit("completed.service")).run.as === "job";
+  });
+  expect(await one.flotilla("start", "completed")).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/does not run again\n.*flotilla stop completed.service/),
+  });
+
+  await one.flotilla("stop", "completed");
+  expect((await one.flotilla("start", "completed")).stderr).not.toContain("does not run again");
+  await expect.poll(() => one.written("completed.service")).toEqual(["ran", "ran"]);
+});
