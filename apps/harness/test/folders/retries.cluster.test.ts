@@ -48,16 +48,17 @@ it.each(["timer", "service"])(
   },
 );
 
-it("starts a service once a retry of the leading job that it requires has succeeded", async () => {
-  const log = join(one.directory, "schema.log");
-  const follows = "[X-Fleet]\nMachineOf=schema.service";
-  await one.launch("store.service", server(log, follows));
-  await one.launch(
-    "front.service",
-    server(log, `Requires=schema.service\nAfter=schema.service\n${follows}`),
-  );
-  await one.launch("schema.service", flakyLeader(log));
+it.each(["schema", "store"])(
+  "starts a follower of %s once a retry of the leading job that it requires has succeeded",
+  async (followed) => {
+    const log = join(one.directory, `${followed}.log`);
+    const requires = "Requires=schema.service\nAfter=schema.service";
+    const follows = (name: string): string => `[X-Fleet]\nMachineOf=${name}.service`;
+    await one.launch("store.service", server(log, follows("schema")));
+    await one.launch("front.service", server(log, `${requires}\n${follows(followed)}`));
+    await one.launch("schema.service", `${flakyLeader(log)}[Service]\nRemainAfterExit=yes\n`);
 
-  await waitFor("the service", () => linesOf(log).includes("front"));
-  expect(linesOf(log).filter((line) => line === "attempt")).toHaveLength(5);
-});
+    await waitFor("the service", () => linesOf(log).includes("front"));
+    expect(linesOf(log).filter((line) => line === "attempt")).toHaveLength(5);
+  },
+);

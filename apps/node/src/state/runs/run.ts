@@ -152,6 +152,7 @@ function statesOf(view: ClusterView, unit: string, machine: string | undefined):
   return all.flatMap(([id, { value }]) => (id === (machine ?? id) ? value : []));
 }
 
-function isUp({ active }: StateRecord): boolean {
+/** Tells whether a unit runs on a machine, or is starting or stopping there. */
+export function isUp({ active }: StateRecord): boolean {
   return active !== "inactive" && active !== "failed";
 }
