@@ -36,6 +36,19 @@ describe.runIf(canRunNetworkCluster)("the outcome of a command", { timeout: 300_
     expect((await app.run("flotilla compose up --exit-code-from tests")).code).not.toBe(0);
   });
 
+  it("is never that of a scheduled job's earlier run", async () => {
+    const report = script("true", { "x-flotilla": { schedule: "@yearly" } });
+    const app = shellProject(cluster, "yearly", { services: { report } });
+    await app.ok("flotilla compose up && flotilla compose restart report");
+
+    app.write({ services: { report, crash: script("sleep 2; exit 1") } });
+    expect(await app.run("flotilla compose up --exit-code-from report")).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("flotilla compose run --rm report"),
+    });
+    expect(await cluster.api.findUnit("yearly-crash@1.service")).toBeUndefined();
+  });
+
   it("is that of the tests if only a failure aborts", async () => {
     const tests = script("trap 'exit 0' TERM; sleep 8 & wait; exit 3");
     const app = shellProject(cluster, "seeded", { services: { seed: script("true"), tests } });

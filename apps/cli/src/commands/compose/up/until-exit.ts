@@ -30,12 +30,8 @@ export async function untilExit(
   const { api, output } = invocation.context;
   const { exitCodeFrom: source, timeout } = options;
   const started = options.deps || names.length === 0 ? [...selected] : names;
-  if (source !== undefined && !started.includes(source)) {
-    throw new CliError(`--exit-code-from: ${source} is not among the services that are started`, {
-      hint: `they are ${started.join(", ")}`,
-      exitCode: 2,
-    });
-  }
+  if (source !== undefined) checkSource(source, started, project);
+
   // A job that other services wait for is meant to exit.
   const awaited = Object.values(project.services).flatMap(({ depends_on = {} }) =>
     Object.keys(depends_on).filter(
@@ -63,6 +59,29 @@ export async function untilExit(
     code = (container && (await exitCodeOf(api, container))) ?? 1;
   }
   if (code !== 0) throw new Exit(code);
+}
+
+/** Throws unless this `up` runs the service. Its exit code would otherwise be that of an earlier run. */
+function checkSource(
+  source: string,
+  started: readonly string[],
+  project: Selection["project"],
+): void {
+  if (!started.includes(source)) {
+    throw new CliError(`--exit-code-from: ${source} is not among the services that are started`, {
+      hint: `they are ${started.join(", ")}`,
+      exitCode: 2,
+    });
+  }
+
+  const extension = project.services[source]?.["x-flotilla"] as { schedule?: unknown } | undefined;
+  const schedules = [extension?.schedule ?? []].flat();
+  if (schedules.length > 0) {
+    throw new CliError(`--exit-code-from: ${source} has a schedule, so up does not run it`, {
+      hint: `flotilla compose run --rm ${source} runs it now, and exits with its code`,
+      exitCode: 2,
+    });
+  }
 }
 
 async function firstExit(
