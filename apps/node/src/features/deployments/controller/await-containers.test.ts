@@ -3,10 +3,10 @@ import { expect, it } from "vitest";
 import { awaitContainers } from "./await-containers.js";
 import { StepMemory } from "./step-run.js";
 
-/** Awaits a container that keeps restarting. Its machine gives these exit codes, and then none. */
-async function outcome(until: string, answers: (number | undefined)[], between = "restarting") {
+/** Returns the state of a restarting container, and a function that judges it. */
+function restarting(until: string, exitCode: () => number | undefined, between = "restarting") {
   const name = "shop-typo@1.service";
-  const state = { restarts: 0, mainPid: 0 };
+  const state = { restarts: 0, mainPid: 0, changedAt: 0 };
   const containers = [
     {
       get status() {
@@ -23,10 +23,16 @@ async function outcome(until: string, answers: (number | undefined)[], between =
     memory: new StepMemory(0),
     nowMs: 0,
     reader: { unit: () => unit },
-    effects: { exitCode: async () => answers.shift() },
+    effects: { exitCode: async () => exitCode() },
     view: { units: new Map(), states: new Map(), desired: new Map(), schedule: new Map() },
   };
   const look = () => awaitContainers({ type: "await", until, units: [name] }, run);
+  return { state, look };
+}
+
+/** Awaits a container that keeps restarting. Its machine gives these exit codes, and then none. */
+async function outcome(until: string, answers: (number | undefined)[], between?: string) {
+  const { state, look } = restarting(until, () => answers.shift(), between);
   for (state.restarts = 0; look().type === "wait" && state.restarts < 10; state.restarts++) {
     await setImmediate();
     if (look().type !== "wait") break;
@@ -50,4 +56,23 @@ it.each([
 
 it("does not take the stop between two failed preparations for a start", async () => {
   expect(await outcome("started", [], "exited")).toBe(CANNOT_RUN);
+});
+
+it.each([
+  ["ready", 226, "fail"],
+  ["started", 5, "next"],
+])("waits until %s for the exit code %i of a restart that had begun", async (until, code, type) => {
+  const answers = [undefined, code];
+  const { state, look } = restarting(until, () => answers.shift());
+  if (until === "ready") look();
+
+  state.restarts = 1;
+  look();
+  await setImmediate();
+  expect(look().type).toBe("wait");
+
+  state.changedAt++;
+  look();
+  await setImmediate();
+  expect(look().type).toBe(type);
 });

@@ -135,15 +135,16 @@ function readinessOf(
 }
 
 /**
- * Asks a container's machine for its last exit code, once for each restart. Returns undefined until
- * the machine has answered.
+ * Asks a container's machine for its last exit code. Returns undefined until the machine has
+ * answered. It asks again after each change of state, because a restart is counted before its run
+ * begins, and has no code until that run has ended.
  */
 function exitCodeOf(
   { name }: ProjectUnit,
   { machine = "", state }: Container,
   { memory, effects }: StepRun,
 ): { readonly value: number | undefined } | undefined {
-  return memory.answer(`${name} ${machine} ${state?.restarts}`, () =>
+  return memory.answer(`${name} ${machine} ${state?.restarts} ${state?.changedAt}`, () =>
     effects.exitCode(name, machine),
   );
 }
