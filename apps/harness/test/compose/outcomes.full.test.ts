@@ -44,7 +44,7 @@ describe.runIf(canRunNetworkCluster)("the outcome of a command", { timeout: 300_
     app.write({ services: { report, crash: script("sleep 2; exit 1") } });
     expect(await app.run("flotilla compose up --exit-code-from report")).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining("flotilla compose run --rm report"),
+      stderr: expect.stringContaining("flotilla compose -p yearly run --rm report"),
     });
     expect(await cluster.api.findUnit("yearly-crash@1.service")).toBeUndefined();
   });

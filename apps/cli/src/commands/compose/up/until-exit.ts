@@ -78,7 +78,7 @@ function checkSource(
   const schedules = [extension?.schedule ?? []].flat();
   if (schedules.length > 0) {
     throw new CliError(`--exit-code-from: ${source} has a schedule, so up does not run it`, {
-      hint: `flotilla compose run --rm ${source} runs it now, and exits with its code`,
+      hint: `flotilla compose -p ${project.name} run --rm ${source} runs it now, and exits with its code`,
       exitCode: 2,
     });
   }
