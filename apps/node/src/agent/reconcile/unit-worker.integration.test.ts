@@ -94,6 +94,17 @@ it("does not count the restarts of a stopped launch against the next one", async
   await expect.poll(state).toMatchObject({ sub: "auto-restart" });
 });
 
+it("does not count the starts of a stopped launch against the next one", async () => {
+  const limit = "[Unit]\nStartLimitIntervalSec=infinity\nStartLimitBurst=1";
+  const { worker, state, target } = await loaded(`ExecStart=/bin/sleep 1000\n${limit}`, "1");
+  await expect.poll(state).toMatchObject({ active: "active" });
+  worker.launch({ ...target, launch: undefined }, 1);
+  await expect.poll(state).toMatchObject({ active: "inactive" });
+
+  worker.launch({ ...target, launch: "2" }, 1);
+  await expect.poll(state).toMatchObject({ active: "active" });
+});
+
 describe("on a partitioned machine", () => {
   it("stops what was launched, for the next launch to start it again", async () => {
     const { worker, state } = await loaded("ExecStart=/bin/sleep 1000", "1");

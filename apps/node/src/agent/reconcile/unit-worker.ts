@@ -175,10 +175,10 @@ export class UnitWorker {
 
   #start(launch: string, loads: number): void {
     // An earlier failure must not block this launch, or be reported as its result while it waits.
-    // A unit that was stopped between two restarts is inactive, but may have used up its start limit.
-    const { active, restarts = 0 } = unitStatus(this.#supervisor, this.#name) ?? {};
-    const hasFailed = active === "failed" || (active === "inactive" && restarts > 0);
-    if (this.#launched !== undefined || hasFailed) this.#supervisor.resetFailed(this.#name);
+    // A stopped unit may have used up its start limit too, by its own restarts or those of a dependency.
+    const { active, startedAt } = unitStatus(this.#supervisor, this.#name) ?? {};
+    const hasEnded = active === "failed" || (active === "inactive" && startedAt !== undefined);
+    if (this.#launched !== undefined || hasEnded) this.#supervisor.resetFailed(this.#name);
     this.#refusedAt = undefined;
     this.#started = undefined;
     this.#startedAt = Date.now();
