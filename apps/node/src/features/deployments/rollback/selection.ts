@@ -1,3 +1,4 @@
+import { namedBy, STOPS_WITH } from "@flotilla/units";
 import {
   changedServices,
   deployedUnit,
@@ -82,10 +83,16 @@ export function finishedServices(
     .map(({ service }) => service)
     .filter((service) => {
       const own = units.filter((unit) => unit.service === service && unit.role === "container");
-      return own.length > 0 && own.every(hasExited);
+      return own.length > 0 && own.every(hasExited) && !own.some(mayHaveFollowedStop);
     });
 }
 
 function hasExited(unit: ProjectUnit): boolean {
   return hasStatus(unit, "exited") && !isLive(unit);
+}
+
+/** Tells whether a folder's unit may be down only because its machine has stopped it with a dependency. */
+function mayHaveFollowedStop({ folder, model, containers }: ProjectUnit): boolean {
+  if (!folder || model === undefined || namedBy(model, STOPS_WITH).length === 0) return false;
+  return containers.some(({ run }) => run.type === "stopped" && run.by === "machine");
 }

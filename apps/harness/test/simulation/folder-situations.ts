@@ -1,0 +1,44 @@
+// Fixed scenarios for folders of units.
+import { FOLDER_NAME, type Folder, type FolderUnit } from "./folder.js";
+import type { Scenario, Step } from "./scenario.js";
+
+const server = (rank: number, fields = {}): FolderUnit => ({
+  kind: "server",
+  rank,
+  version: 1,
+  isEnabled: true,
+  requires: [],
+  wants: [],
+  partOf: [],
+  ...fields,
+});
+const write = (folder: Folder): Step => ({ type: "write-folder", folder });
+const command = (line: string, succeeds: boolean): Step => ({
+  type: "command",
+  directory: FOLDER_NAME,
+  line,
+  succeeds,
+});
+
+const SITE = {
+  anchor: server(0),
+  db: server(1),
+  web: server(2, { requires: ["anchor", "db"] }),
+};
+
+export const FOLDER_SITUATIONS: Record<string, Scenario> = {
+  "a server has stopped with a crashing dependency, and the folder is rolled back": {
+    seed: 1,
+    machines: 1,
+    isLocal: false,
+    projects: {},
+    steps: [
+      write(SITE),
+      command("deploy ./", true),
+      command("stop ./", true),
+      write({ ...SITE, db: server(1, { version: 2, crashes: true }) }),
+      command("deploy ./", false),
+      command(`compose -p ${FOLDER_NAME} rollback`, true),
+    ],
+  },
+};
