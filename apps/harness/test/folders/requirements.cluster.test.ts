@@ -9,31 +9,47 @@ const one = OneMember.forThisFile();
 const ENABLED = "[Install]\nWantedBy=default.target\n";
 const requires = (name: string): string => `[Unit]\nRequires=${name}\nAfter=${name}\n`;
 
-it.each(["same", "earlier"])(
-  "starts a newly required job and its dependants, although the %s deployment has stopped it",
-  async (stoppedBy) => {
-    const log = join(one.directory, `${stoppedBy}.log`);
-    const server = `[Service]\nExecStart=/bin/sh -c 'echo %N >>${log}; exec sleep 1000'\n`;
-    const job = `[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo %N >>${log}'\n`;
-    const write = (files) => writeFolder(join(one.directory, stoppedBy), files);
-    const folder = write({
-      "app.service": server + ENABLED,
-      "migrate.service": job + ENABLED,
-      "front.service": requires("app.service") + server + ENABLED,
-    });
-    onTestFinished(async () => void (await one.flotilla("destroy", folder)));
-    await one.flotilla("start", folder);
-    await waitFor("the first starts", () => linesOf(log).length === 3);
+/** Starts a folder with a job, and with two servers of which one requires the other. */
+async function startFolder(name: string) {
+  const log = join(one.directory, `${name}.log`);
+  const server = `[Service]\nExecStart=/bin/sh -c 'echo %N >>${log}; exec sleep 1000'\n`;
+  const job = `[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo %N >>${log}'\n`;
+  const write = (files) => writeFolder(join(one.directory, name), files);
+  const folder = write({
+    "app.service": server + ENABLED,
+    "migrate.service": job + ENABLED,
+    "front.service": requires("app.service") + server + ENABLED,
+  });
+  onTestFinished(async () => void (await one.flotilla("destroy", folder)));
+  await one.flotilla("start", folder);
+  await waitFor("the first starts", () => linesOf(log).length === 3);
 
-    write({ "migrate.service": job });
-    if (stoppedBy === "earlier") await one.flotilla("deploy", "--healthy=0", folder);
-    write({ "app.service": requires("migrate.service") + server + ENABLED });
-    const { code, stderr } = await one.flotilla("deploy", "--healthy=0", "--deadline=20", folder);
-    expect(code, stderr).toBe(0);
+  const deploy = () => one.flotilla("deploy", "--healthy=0", "--deadline=20", folder);
+  return { server, job, write, deploy, laterStarts: () => linesOf(log).slice(3) };
+}
 
-    const laterStarts = () => linesOf(log).slice(3);
-    await waitFor("the app", () => laterStarts().includes("app"));
-    await waitFor("the front", () => laterStarts().includes("front"));
-    expect(laterStarts()[0]).toBe("migrate");
-  },
-);
+const stateOf = async (unit: string) =>
+  (await one.member.api.states()).find(({ name }) => name === unit);
+
+async function crash(unit: string): Promise<void> {
+  process.kill((await stateOf(unit)).mainPid, "SIGKILL");
+  await waitFor("its failure", async () => (await stateOf(unit)).active === "failed");
+}
+
+it.each([
+  ["the same deployment has stopped it", "same"],
+  ["an earlier deployment has stopped it", "earlier"],
+  ["it is stopped, and the edited unit has failed", "failed"],
+])("starts a newly required job and its dependants, although %s", async (_title, name) => {
+  const { server, job, write, deploy, laterStarts } = await startFolder(name);
+  write({ "migrate.service": job });
+  if (name !== "same") await deploy();
+  if (name === "failed") await crash("app.service");
+
+  write({ "app.service": requires("migrate.service") + server + ENABLED });
+  const { code, stderr } = await deploy();
+  expect(code, stderr).toBe(0);
+  await waitFor("the app", () => laterStarts().includes("app"));
+  await waitFor("the front", () => laterStarts().includes("front"));
+  expect(laterStarts()[0]).toBe("migrate");
+});

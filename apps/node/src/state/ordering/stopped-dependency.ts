@@ -1,4 +1,4 @@
-import { NEEDS, namedBy, type UnitModel } from "@flotilla/units";
+import { NEEDS, namedBy } from "@flotilla/units";
 import { modelOf } from "../placement/ties.js";
 import { runOf } from "../runs/run.js";
 import type { UnitModels } from "../units/unit-models.js";
@@ -13,15 +13,6 @@ export function stoppedDependency(
   view: ClusterView,
   models: UnitModels,
 ): string | undefined {
-  return stoppedDependencyWith(name, view, (unit) => modelOf(unit, view, models));
-}
-
-/** Like {@link stoppedDependency}, for other files than the stored ones. */
-export function stoppedDependencyWith(
-  name: string,
-  view: ClusterView,
-  modelFor: (unit: string) => UnitModel | undefined,
-): string | undefined {
   const revisionOf = (unit: string): number => view.desired.get(unit)?.modRevision ?? 0;
   const required = new Set([name]);
   // The iteration also visits the entries that it adds.
@@ -30,7 +21,7 @@ export function stoppedDependencyWith(
       const run = runOf(view, unit);
       if (run.type === "stopped" && run.by !== "machine") return unit;
     }
-    const model = modelFor(unit);
+    const model = modelOf(unit, view, models);
     for (const other of model ? namedBy(model, NEEDS) : []) required.add(other);
   }
   return undefined;

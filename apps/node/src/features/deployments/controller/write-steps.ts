@@ -27,7 +27,6 @@ import { STABLE_MS } from "../plan/readiness.js";
 import { isMoving } from "../plan/rollout-phase.js";
 import { inTime } from "./await-containers.js";
 import { reconfigure } from "./reconfigure.js";
-import { renewRequests } from "./renew-requests.js";
 import type { Outcome, StepRun } from "./step-run.js";
 
 type StepOf<Type> = Extract<WriteStep, { type: Type }>;
@@ -128,11 +127,10 @@ function beginRollout(
   checkPodChange(unit, content, view);
   const record =
     back ?? withRevertFiles(newRollout(parseUnitName(unit), content, strategy, view), revertsTo);
-  const renewal = renewRequests(unit, run);
   return {
     type: "next",
-    compare: [unchanged(keys.rollout(unit), last?.modRevision ?? 0), ...renewal.compare],
-    writes: [[putOp(keys.rollout(unit), encodeRecord("rollout", record)), ...renewal.writes]],
+    compare: [unchanged(keys.rollout(unit), last?.modRevision ?? 0)],
+    writes: [[putOp(keys.rollout(unit), encodeRecord("rollout", record))]],
   };
 }
 

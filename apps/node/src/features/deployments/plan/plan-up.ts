@@ -14,6 +14,7 @@ import type { Container, ProjectUnit } from "./project-reader.js";
 import { inDependencyOrder, type ProjectState } from "./project-state.js";
 import { isBlockedByNoRecreate, Regrouping } from "./regrouping.js";
 import type { UnattendedUp } from "./request.js";
+import { addJobRelease } from "./required-jobs.js";
 import { findDisabled, findEnabled, Retirement } from "./retirement.js";
 import { withTakersFirst } from "./route-moves.js";
 import {
@@ -104,6 +105,7 @@ export function planUp(target: Target, present: ProjectState): Program {
   addRemovals(builder, orphans, state, names);
   describeRegrouped(builder, regrouped, names);
   const stopTask = retirement.addStop(builder);
+  if (!target.update) addJobRelease(builder, changes, state);
 
   // Add the services, the ways back from a failure, and the cleanup.
   const tasks = new ServiceTasks(builder, regrouping, order, withoutUnits(state, destroyed));

@@ -29,6 +29,8 @@ export type WriteStep =
       readonly hasRun?: boolean;
       /** With `hasRun`, its first start waits for no service at all. */
       readonly skipsWaits?: boolean;
+      /** A stopped unit then counts as one that has never run, so that other units may start it. */
+      readonly forgetsRun?: boolean;
       /** Containers of the pod whose run is recorded as begun. */
       readonly begun?: readonly string[];
       /** Containers of the pod that are recorded as having exited successfully, so that they stay stopped. */

@@ -30,6 +30,8 @@ export function putOps(unit: string, step: PutStep, context: PutContext): Reques
   const content = file === undefined ? known?.content : files[file];
   // A one-off with `--rm` is destroyed when it exits, and an autoscaler removes replicas.
   if (content === undefined) return [];
+  // A timer may have launched the job since the plan was made.
+  if (step.forgetsRun && view.desired.get(unit)?.value.state === "launched") return [];
 
   const ops: RequestOp[] = [];
   if (content !== known?.content) {
@@ -81,22 +83,23 @@ function completedOps(
 function desiredOp(
   unit: string,
   content: string,
-  { desired: state, again, hasRun, skipsWaits, updateStop }: PutStep,
+  { desired: state, again, hasRun, skipsWaits, forgetsRun, updateStop }: PutStep,
   { keys, view, id }: PutContext,
 ): RequestOp {
   const wanted = view.desired.get(unit)?.value;
+  const { run, ...withoutRun } = wanted ?? {};
   const isNewRun =
     state === "launched" &&
     (again || wanted?.state !== "launched" || startsAgain(runOf(view, unit)));
   const lastRun = { launch: `${unitHash(content)}/${id}`, ...(skipsWaits && { skipsWaits }) };
   // The run is named after the step, so repeating the step does not run a job twice.
   const record = {
-    ...wanted,
+    ...(forgetsRun ? withoutRun : wanted),
     state,
     ...newRequest(unit, id),
     ...(isNewRun && { run: id }),
     ...(isNewRun && hasRun && { lastRun }),
-    ...(updateStop && { updateStop: { ...updateStop, run: wanted?.run ?? "" } }),
+    ...(updateStop && { updateStop: { ...updateStop, run: run ?? "" } }),
   };
   return putOp(keys.desired(unit), encodeRecord("desired", record));
 }
