@@ -39,11 +39,13 @@ async function crash(unit: string): Promise<void> {
 it.each([
   ["the same deployment has stopped it", "same"],
   ["an earlier deployment has stopped it", "earlier"],
+  ["it is unloaded", "unloaded"],
   ["it is stopped, and the edited unit has failed", "failed"],
 ])("starts a newly required job and its dependants, although %s", async (_title, name) => {
   const { server, job, write, deploy, laterStarts } = await startFolder(name);
   write({ "migrate.service": job });
   if (name !== "same") await deploy();
+  if (name === "unloaded") await one.flotilla("unload", "migrate.service");
   if (name === "failed") await crash("app.service");
 
   write({ "app.service": requires("migrate.service") + server + ENABLED });

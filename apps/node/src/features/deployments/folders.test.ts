@@ -2,6 +2,7 @@ import { withPodContainers } from "@flotilla/units";
 import { describe, expect, it } from "vitest";
 import { service, startWorld, TENANT } from "../../../test/support/deployment-world.js";
 import { folderUnit } from "../../../test/support/folder-units.js";
+import { stoppedDependency } from "../../state/ordering/stopped-dependency.js";
 import { timedRunOf } from "../../state/runs/launch.js";
 import { planAdoption } from "../projects/adoption.js";
 import { ManualRunController } from "./controller/manual-runs.js";
@@ -106,6 +107,20 @@ it("restores a unit that has failed after it was stopped with a removed job", as
   const { failure } = await world.up([failing(container("app"))], { retire: ["migrate"] });
   expect(failure.message).toMatch(/it was rolled back$/);
   expect([world.files(), launched(world)]).toEqual([files, ["app.service"]]);
+});
+
+it("does not hold an unchanged unit back if its job begins to require one that is stopped", async () => {
+  const ONESHOT = "[Service]\nType=oneshot";
+  const app = container("app", "[Unit]\nRequires=prepare.service");
+  const job = (name: string, lines = "") =>
+    container(name, `${ONESHOT}\n${lines}`, { onDemand: true });
+  const world = await startWorld();
+  await world.up([app, job("prepare"), container("migrate", ONESHOT)]);
+
+  const prepare = job("prepare", "[Unit]\nRequires=migrate.service");
+  expect((await world.up([app, prepare, job("migrate")])).phase).toBe("done");
+  expect(launched(world)).toEqual(["app.service"]);
+  expect(stoppedDependency("app.service", world.view, world.models)).toBeUndefined();
 });
 
 it("updates the instances of a template in turn, and stops at the first that fails", async () => {

@@ -14,7 +14,7 @@ import type { Container, ProjectUnit } from "./project-reader.js";
 import { inDependencyOrder, type ProjectState } from "./project-state.js";
 import { isBlockedByNoRecreate, Regrouping } from "./regrouping.js";
 import type { UnattendedUp } from "./request.js";
-import { addJobRelease } from "./required-jobs.js";
+import { findStoppedJobs } from "./required-jobs.js";
 import { findDisabled, findEnabled, Retirement } from "./retirement.js";
 import { withTakersFirst } from "./route-moves.js";
 import {
@@ -99,13 +99,13 @@ export function planUp(target: Target, present: ProjectState): Program {
   const changes = compareServices(services, { ...target, inactive }, state, destroyed);
   const stranded = findStranded(changes, state);
   const strandedUnits = stranded.map(({ unit }) => unit);
+  const stoppedJobs = target.update ? [] : findStoppedJobs(services, state);
 
   // Add the removals first, because all later tasks wait for them.
   const builder = new ProgramBuilder(target);
   addRemovals(builder, orphans, state, names);
   describeRegrouped(builder, regrouped, names);
   const stopTask = retirement.addStop(builder);
-  if (!target.update) addJobRelease(builder, changes, state);
 
   // Add the services, the ways back from a failure, and the cleanup.
   const tasks = new ServiceTasks(builder, regrouping, order, withoutUnits(state, destroyed));
@@ -113,7 +113,7 @@ export function planUp(target: Target, present: ProjectState): Program {
   for (const { change, takers } of ordered) {
     const isDisabled = namesOf(disabled).includes(change.wanted.unit);
     describeChange(builder, change, state, destroyed, isDisabled);
-    tasks.add(change, strandedUnits, takers);
+    tasks.add(change, strandedUnits, takers, stoppedJobs);
   }
   if (target.until !== "created") regrouping.addReverts(builder);
   const undoable = ordered

@@ -1,46 +1,32 @@
 // A unit does not start while one that it requires counts as stopped on purpose: see `stoppedDependency`.
-// A deployment launches the services that a new file requires, but leaves a job to the start of that unit.
+// A deployment launches the required services, but leaves a job to the start of the unit that requires it.
 import { NEEDS, namedBy } from "@flotilla/units";
 import { withContainers } from "../../../state/units/pods.js";
-import type { ProgramBuilder } from "./program-builder.js";
-import { hasStatus, type ProjectState } from "./project-state.js";
-import { deploysNewVersion, type ServiceChange } from "./service-change.js";
+import type { ProjectUnit } from "./project-reader.js";
+import type { ProjectState } from "./project-state.js";
 import { desiredOf } from "./service-steps.js";
 import type { Wanted } from "./wanted.js";
 
 /**
- * Adds the task that withdraws the stop of each job on demand that a new file requires. Otherwise that unit
- * and its dependants could stay down. All services must wait for the task.
+ * Returns the stopped jobs on demand that a launched service requires. Their stop must be withdrawn, or that
+ * service would stay down after its update, or after the next reboot.
  */
-export function addJobRelease(
-  builder: ProgramBuilder,
-  changes: readonly ServiceChange[],
-  state: ProjectState,
-): void {
-  const onDemand = requiredByNewFiles(changes)
+export function findStoppedJobs(services: readonly Wanted[], { units }: ProjectState): string[] {
+  const jobs = withRequirements(services.filter(isLaunched), services)
     .filter((wanted) => wanted.onDemand && wanted.desired === undefined)
+    .filter((wanted) => desiredOf(wanted, wanted.unit) === "loaded")
     .map(({ unit }) => unit);
-  const units = state.units
-    .filter(({ name, desired }) => onDemand.includes(name) && desired === "loaded")
-    .filter((unit) => hasStatus(unit, "stopped"))
-    .map(({ name }) => name);
-  if (units.length === 0) return;
-
-  builder.add({
-    service: "",
-    action: "none",
-    deadlineMs: builder.stopMs,
-    after: builder.afterAll(),
-    steps: [{ type: "put", units, desired: "loaded", forgetsRun: true }],
-  });
+  return jobs.filter((job) => units.some((unit) => unit.name === job && hasBeenStopped(unit)));
 }
 
-/** Returns the launched services that get a new file, and all that they require, directly or not. */
-function requiredByNewFiles(changes: readonly ServiceChange[]): Wanted[] {
-  const byUnit = new Map(changes.map(({ wanted }) => [wanted.unit, wanted]));
-  const rewritten = changes.filter(({ plan }) => deploysNewVersion(plan));
-  const found = new Set(rewritten.map(({ wanted }) => wanted).filter(isLaunched));
+/** Adds the services that these require, directly or not. A container stands for its pod. */
+function withRequirements(roots: readonly Wanted[], services: readonly Wanted[]): Wanted[] {
+  const byUnit = new Map<string, Wanted>();
+  for (const wanted of services) {
+    for (const { unit } of [wanted, ...wanted.members]) byUnit.set(unit, wanted);
+  }
 
+  const found = new Set(roots);
   // The loop also visits the services that it adds.
   for (const { model } of found) {
     for (const name of withContainers(model).flatMap((member) => namedBy(member, NEEDS))) {
@@ -53,4 +39,8 @@ function requiredByNewFiles(changes: readonly ServiceChange[]): Wanted[] {
 
 function isLaunched(wanted: Wanted): boolean {
   return wanted.instances.some((instance) => desiredOf(wanted, instance) === "launched");
+}
+
+function hasBeenStopped({ desired, containers }: ProjectUnit): boolean {
+  return desired !== "launched" && containers.some(({ run }) => run.type !== "created");
 }

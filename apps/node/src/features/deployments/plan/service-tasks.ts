@@ -48,9 +48,14 @@ export class ServiceTasks {
 
   /**
    * Adds the tasks of a service. Its dependencies and the `takers` of its routes must have been added. No task
-   * waits for the `stranded` units.
+   * waits for the `stranded` units. If it is one of the `stoppedJobs`, its stop is withdrawn.
    */
-  add(change: ServiceChange, stranded: readonly string[], takers: readonly Member[]): void {
+  add(
+    change: ServiceChange,
+    stranded: readonly string[],
+    takers: readonly Member[],
+    stoppedJobs: readonly string[],
+  ): void {
     const builder = this.#builder;
     const { wanted } = change;
     const { service, unit } = wanted;
@@ -83,6 +88,10 @@ export class ServiceTasks {
     if (sibling !== undefined) after.push({ task: sibling, required: true });
 
     steps.push(...launchSteps(change, machines, this.#state));
+    // This comes last, because a unit that is held back would start the job's previous file.
+    if (stoppedJobs.includes(unit)) {
+      steps.push({ type: "put", units: [unit], desired: "loaded", forgetsRun: true });
+    }
     const launched = builder.add({ ...commonFields(change), service, unit, after, steps });
     this.#addReadinessTasks(change, launched, stranded);
     if (template !== undefined) this.#lastOfTemplate.set(template, builder.tasks.length - 1);
