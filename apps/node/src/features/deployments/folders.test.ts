@@ -39,6 +39,16 @@ describe("a folder's pod", () => {
     expect(launched(world)).toEqual(["site-pod.service", "web.service"]);
   });
 
+  it("does not hold a unit back that begins to require a stopped container of it", async () => {
+    const world = await startWorld();
+    await world.up([site(), container("app")]);
+
+    const app = container("app", "[Unit]\nRequires=dump.service");
+    expect((await world.up([site(IDLE_DUMP), app])).phase).toBe("done");
+    expect(launched(world)).toEqual(["app.service", "site-pod.service", "web.service"]);
+    expect(stoppedDependency("app.service", world.view, world.models)).toBeUndefined();
+  });
+
   it("stops once the folder no longer starts it", async () => {
     const world = await startWorld();
     await world.up([site(IDLE_DUMP)]);

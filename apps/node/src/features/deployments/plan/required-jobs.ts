@@ -12,29 +12,38 @@ import type { Wanted } from "./wanted.js";
  * service would stay down after its update, or after the next reboot.
  */
 export function findStoppedJobs(services: readonly Wanted[], { units }: ProjectState): string[] {
-  const jobs = withRequirements(services.filter(isLaunched), services)
-    .filter((wanted) => wanted.onDemand && wanted.desired === undefined)
-    .filter((wanted) => desiredOf(wanted, wanted.unit) === "loaded")
-    .map(({ unit }) => unit);
+  const required = requiredUnits(services.filter(isLaunched), services);
+  const jobs = services.flatMap(unitsOnDemand).filter((unit) => required.has(unit));
   return jobs.filter((job) => units.some((unit) => unit.name === job && hasBeenStopped(unit)));
 }
 
-/** Adds the services that these require, directly or not. A container stands for its pod. */
-function withRequirements(roots: readonly Wanted[], services: readonly Wanted[]): Wanted[] {
+/** Returns the units that these services require, directly or not. A container also stands for its pod. */
+function requiredUnits(roots: readonly Wanted[], services: readonly Wanted[]): Set<string> {
   const byUnit = new Map<string, Wanted>();
   for (const wanted of services) {
     for (const { unit } of [wanted, ...wanted.members]) byUnit.set(unit, wanted);
   }
 
-  const found = new Set(roots);
+  const units = new Set<string>();
+  const visited = new Set(roots);
   // The loop also visits the services that it adds.
-  for (const { model } of found) {
+  for (const { model } of visited) {
     for (const name of withContainers(model).flatMap((member) => namedBy(member, NEEDS))) {
       const required = byUnit.get(name);
-      if (required !== undefined) found.add(required);
+      if (required === undefined) continue;
+      units.add(name).add(required.unit);
+      visited.add(required);
     }
   }
-  return [...found];
+  return units;
+}
+
+/** Returns the service's unit if it is only loaded, or else the containers that do not start with its pod. */
+function unitsOnDemand(wanted: Wanted): string[] {
+  const { unit, desired, onDemand, members, onDemandMembers = [] } = wanted;
+  if (desired !== undefined) return [];
+  if (onDemand) return desiredOf(wanted, unit) === "loaded" ? [unit] : [];
+  return members.filter(({ service }) => onDemandMembers.includes(service)).map((one) => one.unit);
 }
 
 function isLaunched(wanted: Wanted): boolean {

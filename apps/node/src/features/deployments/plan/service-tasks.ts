@@ -48,7 +48,7 @@ export class ServiceTasks {
 
   /**
    * Adds the tasks of a service. Its dependencies and the `takers` of its routes must have been added. No task
-   * waits for the `stranded` units. If it is one of the `stoppedJobs`, its stop is withdrawn.
+   * waits for the `stranded` units. The stops of its units among the `stoppedJobs` are withdrawn.
    */
   add(
     change: ServiceChange,
@@ -89,8 +89,9 @@ export class ServiceTasks {
 
     steps.push(...launchSteps(change, machines, this.#state));
     // This comes last, because a unit that is held back would start the job's previous file.
-    if (stoppedJobs.includes(unit)) {
-      steps.push({ type: "put", units: [unit], desired: "loaded", forgetsRun: true });
+    const jobs = stoppedJobs.filter((job) => hasUnit(wanted, job));
+    if (jobs.length > 0) {
+      steps.push({ type: "put", units: jobs, desired: "loaded", forgetsRun: true });
     }
     const launched = builder.add({ ...commonFields(change), service, unit, after, steps });
     this.#addReadinessTasks(change, launched, stranded);
@@ -204,4 +205,9 @@ function readinessStep(member: Member, change: ServiceChange, state: ProjectStat
     ...(alreadyFailing.length > 0 && { excused: alreadyFailing }),
     ...(inputs && { inputs }),
   };
+}
+
+/** Tells whether this is the service's own unit, or that of a container in its pod. */
+function hasUnit({ unit, members }: Wanted, name: string): boolean {
+  return unit === name || members.some((member) => member.unit === name);
 }
