@@ -15,6 +15,13 @@ function serversOf(folder: Folder): string[] {
     .sort();
 }
 
+/** Tells whether the folder has this server in this version, whether or not it starts it. */
+function hasServer(folder: Folder, server: string): boolean {
+  return Object.entries(folder).some(
+    ([stem, { version }]) => server === `${unitNameOf(folder, stem)} ${version}`,
+  );
+}
+
 export function watchFolders(world: World): void {
   const { clock } = world;
   const programs = new Set<Task>();
@@ -34,8 +41,13 @@ export function watchFolders(world: World): void {
     world.report(kind, `[${running()}] run, not [${expected}]`);
   }
 
-  async function expectFirstStart(verb: string, folder: Folder): Promise<void> {
-    await expectServers(`4/other servers run after ${verb}`, serversOf(folder));
+  async function expectFirstStart(
+    verb: string,
+    folder: Folder,
+    kept: string[] = [],
+  ): Promise<void> {
+    const servers = new Set([...serversOf(folder), ...kept]);
+    await expectServers(`4/other servers run after ${verb}`, [...servers].sort());
 
     const units = (await world.query("list-unit-files")) ?? [];
     const [names, files] = [units.map(({ name }) => name), Object.keys(folderFiles(folder))];
@@ -80,7 +92,12 @@ export function watchFolders(world: World): void {
     const expected = hasFailed ? lastGood : undefined;
     lastGood = undefined;
     if (expected === undefined) return;
-    if (command.succeeded) await expectFirstStart("a rollback", expected);
+
+    // A rollback that has nothing to undo also keeps the servers that were started by hand.
+    const isIdle = command.output.includes("already runs revision");
+    const { servers } = began.get(command);
+    const kept = servers.filter((server) => isIdle && hasServer(expected, server));
+    if (command.succeeded) await expectFirstStart("a rollback", expected, kept);
     else world.report("5/a rollback after a failed deploy failed", command.output);
   }
 
