@@ -24,7 +24,8 @@ async function startFolder(name: string) {
   await one.flotilla("start", folder);
   await waitFor("the first starts", () => linesOf(log).length === 3);
 
-  const deploy = () => one.flotilla("deploy", "--healthy=0", "--deadline=20", folder);
+  const deploy = (healthy = "--healthy=0") =>
+    one.flotilla("deploy", healthy, "--deadline=20", folder);
   return { server, job, write, deploy, laterStarts: () => linesOf(log).slice(3) };
 }
 
@@ -55,3 +56,24 @@ it.each([
   await waitFor("the front", () => laterStarts().includes("front"));
   expect(laterStarts()[0]).toBe("migrate");
 });
+
+it.each([
+  ["runs on demand", "demand", ""],
+  ["is enabled", "enabled", ENABLED],
+])(
+  "returns from a crash loop that has used up the limit of a job that %s",
+  async (_, name, install) => {
+    const { server, job, write, deploy, laterStarts } = await startFolder(name);
+    const app = `${requires("migrate.service")}StartLimitIntervalSec=0\n${ENABLED}`;
+    const limit = "[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=3\n";
+    write({ "migrate.service": limit + job + install, "app.service": app + server });
+    expect((await deploy()).code).toBe(0);
+
+    const before = laterStarts().length;
+    write({ "app.service": `${app}[Service]\nExecStart=/bin/false\nRestart=always\n` });
+    const { code, stderr } = await deploy("--healthy=10");
+    expect(code).toBe(1);
+    expect(stderr).toContain("it was rolled back");
+    await waitFor("the previous version", () => laterStarts().slice(before).includes("app"));
+  },
+);

@@ -13,6 +13,7 @@ import { unitHash } from "../../state/writes/registry.js";
 import type { LaunchMemory } from "../host/unit-host.js";
 import { leftOutOffline } from "../offline/offline-plan.js";
 import type { MachinePresence } from "../presence/machine-presence.js";
+import { resetJobLimits } from "../starts/job-limits.js";
 import { StartWaits, type StartWaitsOptions } from "../starts/start-waits.js";
 import { ConnectionTemplates, type NeededTemplate } from "./connection-templates.js";
 import { pauseDependents } from "./pause-dependents.js";
@@ -117,6 +118,7 @@ export class Agent implements AsyncDisposable {
       log,
       adopted,
       onLoaded,
+      beforeStart: (unit) => resetJobLimits(unit, supervisor, (one) => this.#modelHere(one)),
       beforeStop,
       onLaunched: (unit, launched) => launches.set(unit, launched),
       onRestored: (unit, launch, exit) => runs?.restore(unit, launch, exit),
@@ -220,11 +222,14 @@ export class Agent implements AsyncDisposable {
   }
 
   #modelsHere(): readonly UnitModel[] {
+    return [...this.#workers.keys()].flatMap((name) => this.#modelHere(name) ?? []);
+  }
+
+  /** Returns undefined for a unit that this machine does not have. */
+  #modelHere(name: string): UnitModel | undefined {
     const { view, models, machineId } = this.#options;
-    return [...this.#workers.keys()].flatMap((name) => {
-      const unit = fileOn(view, name, machineId);
-      return (unit && models.get(name, unit).model) ?? [];
-    });
+    const file = this.#workers.has(name) ? fileOn(view, name, machineId) : undefined;
+    return file && models.get(name, file).model;
   }
 
   /**

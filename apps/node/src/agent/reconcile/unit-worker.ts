@@ -38,6 +38,8 @@ export interface UnitWorkerOptions {
   readonly onLoaded: (name: string) => void;
   /** The unit's state, if it was adopted from an earlier flotillad. */
   readonly adopted?: LoadedUnit | undefined;
+  /** Called before the unit is started for a launch. */
+  readonly beforeStart?: (name: string) => void;
   /** Called and awaited before the unit is stopped. */
   readonly beforeStop: (name: string) => Promise<void>;
   /** Called when a start begins and when it ends, and with undefined when the unit is stopped. */
@@ -64,6 +66,7 @@ export class UnitWorker {
   readonly #onSettled: () => void;
   readonly #onLaunched: UnitWorkerOptions["onLaunched"];
   readonly #onRestored: UnitWorkerOptions["onRestored"];
+  readonly #beforeStart: UnitWorkerOptions["beforeStart"];
   readonly #beforeStop: UnitWorkerOptions["beforeStop"];
   #loaded: string | undefined;
   #launched: string | undefined;
@@ -86,6 +89,7 @@ export class UnitWorker {
     this.#onSettled = options.onSettled;
     this.#onLaunched = options.onLaunched;
     this.#onRestored = options.onRestored;
+    this.#beforeStart = options.beforeStart;
     this.#beforeStop = options.beforeStop;
     const { adopted } = options;
     this.#loaded = adopted?.hash;
@@ -179,6 +183,7 @@ export class UnitWorker {
     const { active, startedAt } = unitStatus(this.#supervisor, this.#name) ?? {};
     const hasEnded = active === "failed" || (active === "inactive" && startedAt !== undefined);
     if (this.#launched !== undefined || hasEnded) this.#supervisor.resetFailed(this.#name);
+    this.#beforeStart?.(this.#name);
     this.#refusedAt = undefined;
     this.#started = undefined;
     this.#startedAt = Date.now();

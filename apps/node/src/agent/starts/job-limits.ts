@@ -1,0 +1,32 @@
+import type { Supervisor } from "@flotilla/supervisor";
+import type { UnitModel } from "@flotilla/units";
+import { unitStatus } from "../host/unit-status.js";
+
+/**
+ * Resets the start limit of each job that a unit's start pulls in, directly or not. Every restart of a crashing
+ * version has run those jobs again, and their limit must not keep the next version down.
+ */
+export function resetJobLimits(
+  name: string,
+  supervisor: Supervisor,
+  modelOf: (name: string) => UnitModel | undefined,
+): void {
+  for (const other of pulledInBy(name, modelOf)) {
+    if (modelOf(other)?.service?.type !== "oneshot") continue;
+
+    // A job that has failed in its own run has that run's result. A reset would turn it into a success.
+    const { active, result } = unitStatus(supervisor, other) ?? {};
+    if (active === "inactive" || result === "start-limit-hit") supervisor.resetFailed(other);
+  }
+}
+
+function pulledInBy(name: string, modelOf: (name: string) => UnitModel | undefined): Set<string> {
+  const found = new Set([name]);
+  // The loop also visits the units that it adds.
+  for (const unit of found) {
+    const { requires = [], bindsTo = [], wants = [] } = modelOf(unit)?.unit ?? {};
+    for (const other of [...requires, ...bindsTo, ...wants]) found.add(other);
+  }
+  found.delete(name);
+  return found;
+}
