@@ -8,12 +8,12 @@ import { desiredOf } from "./service-steps.js";
 import type { Wanted } from "./wanted.js";
 
 /**
- * Returns the stopped jobs on demand that a launched service requires. Their stop must be withdrawn, or that
+ * Returns the stopped jobs and pod containers that a launched service requires. Their stop must be withdrawn, or that
  * service would stay down after its update, or after the next reboot.
  */
 export function findStoppedJobs(services: readonly Wanted[], { units }: ProjectState): string[] {
   const required = requiredUnits(services.filter(isLaunched), services);
-  const jobs = services.flatMap(unitsOnDemand).filter((unit) => required.has(unit));
+  const jobs = services.flatMap(startedByDependants).filter((unit) => required.has(unit));
   return jobs.filter((job) => units.some((unit) => unit.name === job && hasBeenStopped(unit)));
 }
 
@@ -38,12 +38,16 @@ function requiredUnits(roots: readonly Wanted[], services: readonly Wanted[]): S
   return units;
 }
 
-/** Returns the service's unit if it is only loaded, or else the containers that do not start with its pod. */
-function unitsOnDemand(wanted: Wanted): string[] {
-  const { unit, desired, onDemand, members, onDemandMembers = [] } = wanted;
-  if (desired !== undefined) return [];
+/**
+ * Returns the units that a dependant may have to start: a service that is only loaded, or the containers of a
+ * folder's pod, because a stopped one is launched only once the pod's update has succeeded.
+ */
+function startedByDependants(wanted: Wanted): string[] {
+  const { unit, folder, model, desired, onDemand, members, stopped } = wanted;
+  if (desired !== undefined || folder === undefined) return [];
   if (onDemand) return desiredOf(wanted, unit) === "loaded" ? [unit] : [];
-  return members.filter(({ service }) => onDemandMembers.includes(service)).map((one) => one.unit);
+  if (model.pod === undefined) return [];
+  return members.map((member) => member.unit).filter((name) => !stopped.includes(name));
 }
 
 function isLaunched(wanted: Wanted): boolean {

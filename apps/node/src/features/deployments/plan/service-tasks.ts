@@ -87,12 +87,12 @@ export class ServiceTasks {
     const sibling = this.#lastOfTemplate.get(template ?? "");
     if (sibling !== undefined) after.push({ task: sibling, required: true });
 
+    // A pod's update waits for its containers, which may require each other.
+    const containers = wanted.model.pod ? wanted.members.map((member) => member.unit) : [];
+    steps.push(...withdrawalSteps(containers, stoppedJobs));
     steps.push(...launchSteps(change, machines, this.#state));
     // This comes last, because a unit that is held back would start the job's previous file.
-    const jobs = stoppedJobs.filter((job) => hasUnit(wanted, job));
-    if (jobs.length > 0) {
-      steps.push({ type: "put", units: jobs, desired: "loaded", forgetsRun: true });
-    }
+    steps.push(...withdrawalSteps([unit], stoppedJobs));
     const launched = builder.add({ ...commonFields(change), service, unit, after, steps });
     this.#addReadinessTasks(change, launched, stranded);
     if (template !== undefined) this.#lastOfTemplate.set(template, builder.tasks.length - 1);
@@ -207,7 +207,8 @@ function readinessStep(member: Member, change: ServiceChange, state: ProjectStat
   };
 }
 
-/** Tells whether this is the service's own unit, or that of a container in its pod. */
-function hasUnit({ unit, members }: Wanted, name: string): boolean {
-  return unit === name || members.some((member) => member.unit === name);
+/** Returns the step that withdraws the stop of those of these units that are among the `stoppedJobs`. */
+function withdrawalSteps(names: readonly string[], stoppedJobs: readonly string[]): Step[] {
+  const units = names.filter((name) => stoppedJobs.includes(name));
+  return units.length > 0 ? [{ type: "put", units, desired: "loaded", forgetsRun: true }] : [];
 }
