@@ -4,6 +4,7 @@ import { fileOn } from "../../state/rollouts/file-on.js";
 import { isStoppedForUpdate } from "../../state/rollouts/replacements.js";
 import { launchOf } from "../../state/runs/launch.js";
 import type { PodMonitor } from "../health/pod-monitor.js";
+import { resetJobLimits } from "../starts/job-limits.js";
 import type { Outages } from "../traffic/outages.js";
 import { finishRequests } from "../traffic/requests-in-progress.js";
 import { serverOf } from "../traffic/unit-server.js";
@@ -79,7 +80,7 @@ export class UnitStops implements Disposable {
   }
 
   async #restart(name: string, mayStartFirst: boolean): Promise<JobResult> {
-    const { supervisor } = this.#options;
+    const { supervisor, files } = this.#options;
     const assignment = this.#assignmentOf(name);
     try {
       await this.#prepare(name, { cause: "restart", mayStartFirst });
@@ -91,6 +92,7 @@ export class UnitStops implements Disposable {
 
     // As in Docker, a requested restart does not count against the start limit.
     supervisor.resetFailed(name);
+    resetJobLimits(name, supervisor, (unit) => files.loaded(unit)?.model);
     return supervisor.restart(name);
   }
 
