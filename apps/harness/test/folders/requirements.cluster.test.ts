@@ -1,3 +1,4 @@
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { expect, it, onTestFinished } from "vitest";
@@ -77,3 +78,34 @@ it.each([
     await waitFor("the previous version", () => laterStarts().slice(before).includes("app"));
   },
 );
+
+it.each([
+  ["a dependency", "dependency", "app.service"],
+  ["the restarting unit", "own", "front.service"],
+])("returns from a broken file of %s while a restart waits for a job", async (_, name, broken) => {
+  const { server, write, deploy, laterStarts } = await startFolder(name);
+  const held = join(one.directory, `${name}.held`);
+  const units = {
+    "app.service": ENABLED,
+    "front.service": requires("app.service migrate.service") + ENABLED,
+  };
+  write({
+    "migrate.service": `[Service]\nType=oneshot\nExecStart=/bin/sh -c 'while [ -e ${held} ]; do sleep 0.1; done'\n`,
+    "front.service": units["front.service"] + server,
+  });
+  expect((await deploy()).code).toBe(0);
+
+  writeFileSync(held, "");
+  await one.flotilla("restart", "--no-block", "front.service");
+  await waitFor("its stop", async () => (await stateOf("front.service")).active === "inactive");
+  const before = laterStarts().length;
+  const { hash } = await stateOf(broken);
+  write({ [broken]: `${units[broken]}[Service]\nExecStart=/bin/false\n` });
+  const deployed = deploy("--healthy=10");
+  await waitFor("the new file", async () => (await stateOf(broken))?.hash !== hash);
+  rmSync(held);
+
+  expect((await deployed).stderr).toContain("it was rolled back");
+  await waitFor("the front", () => laterStarts().slice(before).includes("front"));
+  await waitFor("its state", async () => (await stateOf("front.service")).active === "active");
+});

@@ -1,3 +1,4 @@
+import type { UnitModel } from "@flotilla/units";
 import type { DependentsOptions } from "../../state/ordering/dependencies.js";
 import { isBatch, launchOf, triggeredBy } from "../../state/runs/launch.js";
 import type { TargetSources } from "./unit-targets.js";
@@ -39,7 +40,14 @@ export function pauseDependents(
     const target = targets.get(name);
     const model = target && models.get(name, target).model;
     const isBound = model?.unit.bindsTo.some((other) => going.has(other)) && !isBatch(model);
-    workers.get(name)?.pause(isBound ?? false);
+    const worker = workers.get(name);
+    // It may be down already, because an earlier crash or restart of a dependency has stopped it.
+    const wasStopped = worker?.wasStopped === true && model !== undefined && !isJob(model);
+    worker?.pause(isBound === true || wasStopped);
   }
   return paused;
+}
+
+function isJob({ service }: UnitModel): boolean {
+  return service?.type === "oneshot" && !service.remainAfterExit;
 }

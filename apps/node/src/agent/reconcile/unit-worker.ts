@@ -126,6 +126,13 @@ export class UnitWorker {
     return this.#pausing || this.#unloading;
   }
 
+  /** Whether its last run is over because it was stopped, as happens when a dependency stops or restarts. */
+  get wasStopped(): boolean {
+    const status = unitStatus(this.#supervisor, this.#name);
+    if (status === undefined || !staysDown(status) || status.hasFinished) return false;
+    return status.exitCode !== undefined || status.exitSignal !== undefined;
+  }
+
   /**
    * Loads, replaces or unloads. A replaced unit is unloaded first, and loaded by a later call.
    * Resolves to true when the unit was loaded.
@@ -221,11 +228,11 @@ export class UnitWorker {
   /**
    * Stops the unit gracefully, so that the next `launch` or its trigger starts it again, as after
    * `letGo`. That launch also starts a unit that is down because a dependency failed or, if
-   * `isBound`, because it stopped with one.
+   * `hasFollowed`, because it stopped with one.
    */
-  pause(isBound: boolean): void {
+  pause(hasFollowed: boolean): void {
     if (this.#pausing) return;
-    const isDown = this.#launched !== undefined && (this.#started === "dependency" || isBound);
+    const isDown = this.#launched !== undefined && (this.#started === "dependency" || hasFollowed);
     if (!this.#isUp() && !isDown) return;
     this.#pausing = true;
     this.#stop(this.#beforeStop(this.#name), () => {
