@@ -109,3 +109,23 @@ it.each([
   await waitFor("the front", () => laterStarts().slice(before).includes("front"));
   await waitFor("its state", async () => (await stateOf("front.service")).active === "active");
 });
+
+it("restarts a unit more often than the limit of its job allows", async () => {
+  const { server, job, write, deploy, laterStarts } = await startFolder("restarts");
+  write({
+    "migrate.service": `[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=2\n${job}`,
+    "front.service": requires("migrate.service") + server + ENABLED,
+  });
+  expect((await deploy()).code).toBe(0);
+
+  const before = laterStarts().length;
+  for (let count = 0; count < 3; count++) {
+    const { code, stderr } = await one.flotilla("restart", "front.service");
+    expect(code, stderr).toBe(0);
+  }
+  expect(
+    laterStarts()
+      .slice(before)
+      .filter((name) => name === "migrate"),
+  ).toHaveLength(3);
+});
