@@ -14,9 +14,10 @@ export function resetJobLimits(
   for (const other of pulledInBy(name, modelOf)) {
     if (modelOf(other)?.service?.type !== "oneshot") continue;
 
-    // A job that has failed in its own run has that run's result. A reset would turn it into a success.
+    // A job whose last run has failed keeps that run's result, which a reset would turn into a success.
     const { active, result } = unitStatus(supervisor, other) ?? {};
-    if (active === "inactive" || result === "start-limit-hit") supervisor.resetFailed(other);
+    const hasSucceeded = active === "inactive" && result === "success";
+    if (hasSucceeded || result === "start-limit-hit") supervisor.resetFailed(other);
   }
 }
 

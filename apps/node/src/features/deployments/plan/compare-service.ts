@@ -8,7 +8,7 @@ import { unitHash } from "../../../state/units/unit-hash.js";
 import { changedKeys, hasNewImage, REGROUPED, submittedText } from "./changed-keys.js";
 import { describeSameContainers, whyNotInPlace } from "./in-place.js";
 import type { ProjectUnit } from "./project-reader.js";
-import { hasStatus, isDown, mayHaveFollowedStop, type ProjectState } from "./project-state.js";
+import { hasStatus, isDown, type ProjectState } from "./project-state.js";
 import { idleStateOf, type Wanted } from "./wanted.js";
 
 /** The facts about a service that do not follow from its units. */
@@ -222,9 +222,8 @@ function planRecreation(
   return { replace, action: isRollout ? "update" : "replace" };
 }
 
-/** Tells whether a replica runs, is starting, has completed, or may be down only because of a dependency. */
+/** Tells whether a replica runs, is starting or has completed. */
 function isWorking(replica: ProjectUnit, state: ProjectState): boolean {
-  if (mayHaveFollowedStop(replica)) return true;
   if (!hasStatus(replica, "running", "healthy", "completed", "starting")) return false;
   if (replica.role !== "pod") return true;
 

@@ -1,6 +1,6 @@
 import type { ContainerStatus, ServiceUpdate } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
-import { namedBy, STOPS_WITH, type UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
 import { conditionsOf } from "../../../state/ordering/start-conditions.js";
 import { isOnDemand, type ServiceSettings } from "../../projects/index.js";
 import type { Container, ProjectUnit } from "./project-reader.js";
@@ -72,12 +72,6 @@ export function isCompleted(unit: ProjectUnit): boolean {
 /** Tells whether a container is at rest, and has not completed. */
 export function isDown({ containers }: ProjectUnit): boolean {
   return containers.some((container) => isAtRest(container) && container.status !== "completed");
-}
-
-/** Tells whether a folder's unit may be down only because its machine has stopped it with a dependency, or holds its restart for one. */
-export function mayHaveFollowedStop({ folder, model, containers }: ProjectUnit): boolean {
-  if (!folder || model === undefined || namedBy(model, STOPS_WITH).length === 0) return false;
-  return containers.some(({ run }) => run.type === "stopped" && run.by === "machine");
 }
 
 /** Tells whether a stop has an effect on a container. A completed job keeps its result for its dependants. */

@@ -1,3 +1,4 @@
+import { namedBy, STOPS_WITH } from "@flotilla/units";
 import {
   changedServices,
   deployedUnit,
@@ -5,7 +6,7 @@ import {
   type UnitGroup,
 } from "../../projects/index.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
-import { hasStatus, isLive, mayHaveFollowedStop } from "../plan/project-state.js";
+import { hasStatus, isLive } from "../plan/project-state.js";
 
 /** The facts that decide which services of a revision a rollback deploys. */
 export interface Selector {
@@ -88,4 +89,10 @@ export function finishedServices(
 
 function hasExited(unit: ProjectUnit): boolean {
   return hasStatus(unit, "exited") && !isLive(unit);
+}
+
+/** Tells whether a folder's unit may be down only because its machine has stopped it with a dependency. */
+function mayHaveFollowedStop({ folder, model, containers }: ProjectUnit): boolean {
+  if (!folder || model === undefined || namedBy(model, STOPS_WITH).length === 0) return false;
+  return containers.some(({ run }) => run.type === "stopped" && run.by === "machine");
 }
