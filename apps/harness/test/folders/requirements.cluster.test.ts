@@ -129,3 +129,20 @@ it("restarts a unit more often than the limit of its job allows", async () => {
       .filter((name) => name === "migrate"),
   ).toHaveLength(3);
 });
+
+it("runs only the new version of a script that requires a server, and has exited by itself", async () => {
+  const { write, deploy } = await startFolder("script");
+  const log = join(one.directory, "script.runs");
+  const script = (version: string) =>
+    `${requires("app.service")}[Service]\nExecStart=/bin/sh -c 'echo ${version} >>${log}'\n${ENABLED}`;
+  write({ "seed.service": script("first") });
+  await deploy();
+  await waitFor("its exit", async () => {
+    return (await one.member.api.unit("seed.service")).run.type === "stopped";
+  });
+
+  write({ "seed.service": script("second") });
+  const { code, stderr } = await deploy("--healthy=10");
+  expect(code, stderr).toBe(0);
+  expect(linesOf(log)).toEqual(["first", "second"]);
+});

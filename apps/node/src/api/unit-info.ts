@@ -103,6 +103,7 @@ export class UnitReader {
         ended: _ended,
         run: _run,
         startedAt: _startedAt,
+        wasStopped: _wasStopped,
         ...state
       } = value;
       const run = isGlobal && runOf(this.#view, name, machine);

@@ -13,3 +13,9 @@ export function unitStatus(
 export function staysDown({ active, willRestart = false }: UnitStatus): boolean {
   return (active === "inactive" || active === "failed") && !willRestart;
 }
+
+/** Tells whether a service is down because it was stopped, as with a dependency, and has not exited by itself. */
+export function wasStopped(status: UnitStatus): boolean {
+  const hasExited = status.exitCode !== undefined || status.exitSignal !== undefined;
+  return staysDown(status) && hasExited && !status.hasFinished;
+}

@@ -1,6 +1,6 @@
-import type { UnitModel } from "@flotilla/units";
 import type { DependentsOptions } from "../../state/ordering/dependencies.js";
 import { isBatch, launchOf, triggeredBy } from "../../state/runs/launch.js";
+import type { ParsedUnit } from "../../state/units/unit-models.js";
 import type { TargetSources } from "./unit-targets.js";
 import type { UnitTarget, UnitWorker } from "./unit-worker.js";
 
@@ -38,16 +38,23 @@ export function pauseDependents(
   const paused = new Set([...all].filter((name) => !going.has(name) && targets.has(name)));
   for (const name of paused) {
     const target = targets.get(name);
-    const model = target && models.get(name, target).model;
-    const isBound = model?.unit.bindsTo.some((other) => going.has(other)) && !isBatch(model);
     const worker = workers.get(name);
-    // It may be down already, because an earlier crash or restart of a dependency has stopped it.
-    const wasStopped = worker?.wasStopped === true && model !== undefined && !isJob(model);
-    worker?.pause(isBound === true || wasStopped);
+    if (target === undefined || worker === undefined) continue;
+    worker.pause(hasFollowedStop(models.get(name, target), worker, going));
   }
   return paused;
 }
 
-function isJob({ service }: UnitModel): boolean {
-  return service?.type === "oneshot" && !service.remainAfterExit;
+/** Tells whether a unit that is down has only stopped with a dependency, and must return with it. */
+function hasFollowedStop(
+  { model, folder }: ParsedUnit,
+  { wasStopped }: UnitWorker,
+  going: ReadonlySet<string>,
+): boolean {
+  if (model === undefined || isBatch(model)) return false;
+  if (model.unit.bindsTo.some((other) => going.has(other))) return true;
+
+  // Outside a folder, a unit also stays launched if a command stops the unit of its PartOf=.
+  const isJob = model.service?.type === "oneshot" && !model.service.remainAfterExit;
+  return folder !== undefined && wasStopped && !isJob;
 }

@@ -1,7 +1,7 @@
 import { messageOf } from "@flotilla/internal";
 import type { JobResult, LocalSupervisor, Supervisor } from "@flotilla/supervisor";
 import type { Logger } from "pino";
-import { staysDown, unitStatus } from "../host/unit-status.js";
+import { staysDown, unitStatus, wasStopped } from "../host/unit-status.js";
 import type { Exit } from "../runs/run-recorder.js";
 
 /** The desired state of one unit on this machine. */
@@ -126,11 +126,10 @@ export class UnitWorker {
     return this.#pausing || this.#unloading;
   }
 
-  /** Whether its last run is over because it was stopped, as happens when a dependency stops or restarts. */
+  /** See {@link wasStopped}. */
   get wasStopped(): boolean {
     const status = unitStatus(this.#supervisor, this.#name);
-    if (status === undefined || !staysDown(status) || status.hasFinished) return false;
-    return status.exitCode !== undefined || status.exitSignal !== undefined;
+    return status !== undefined && wasStopped(status);
   }
 
   /**

@@ -18,7 +18,7 @@ import {
 import { deleteOp, putOp } from "../../state/writes/registry.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import type { HealthState } from "../health/health-monitor.js";
-import { unitStatus } from "../host/unit-status.js";
+import { unitStatus, wasStopped } from "../host/unit-status.js";
 import type { MachinePresence } from "../presence/machine-presence.js";
 import type { LoadedUnit } from "../reconcile/unit-worker.js";
 import { type Completion, endedLaunch, whyNotStarted } from "./completion.js";
@@ -336,6 +336,7 @@ function toRecord(status: UnitStatus, loaded: LoadedUnit): StateRecord {
     launched: launch !== undefined,
     ...state,
     ...start,
+    ...(ended && wasStopped(status) && { wasStopped: true }),
     ...(status.startedAt !== undefined && { startedAt: status.startedAt }),
     ...(status.isSettingUp && { settingUp: true }),
     ...(progress && { progress }),

@@ -306,6 +306,8 @@ const schemas = {
     hookFailure: v.exactOptional(v.string()),
     /** The result of a failed start job: `dependency`, `canceled`, … */
     notStarted: v.exactOptional(v.string()),
+    /** The launch has ended with a stop on that machine, as for a dependency, and not by itself. */
+    wasStopped: v.exactOptional(v.boolean()),
     /** The unit has completed there and is inactive again. Its dependents treat it as active. */
     done: v.exactOptional(v.boolean()),
     /** Progress of the preparation phase, such as an image pull, or the wait for a first health check. */

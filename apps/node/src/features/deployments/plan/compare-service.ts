@@ -222,13 +222,20 @@ function planRecreation(
   return { replace, action: isRollout ? "update" : "replace" };
 }
 
-/** Tells whether a replica runs, is starting or has completed. */
+/** Tells whether a replica runs, is starting, has completed, or is down only for a dependency. */
 function isWorking(replica: ProjectUnit, state: ProjectState): boolean {
+  if (isDownForDependency(replica)) return true;
   if (!hasStatus(replica, "running", "healthy", "completed", "starting")) return false;
   if (replica.role !== "pod") return true;
 
   // A pod's own process keeps running while its containers are stopped.
   return state.units.some((unit) => unit.pod === replica.name && !isDown(unit));
+}
+
+/** Tells whether a folder's service has stopped with a dependency, or waits for one in a restart. */
+function isDownForDependency({ folder, role, containers }: ProjectUnit): boolean {
+  if (!folder || role !== "container") return false;
+  return containers.some(({ status, state }) => status === "exited" && state?.wasStopped === true);
 }
 
 function namesOf(units: readonly ProjectUnit[]): string[] {
