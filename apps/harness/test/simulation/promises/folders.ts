@@ -72,13 +72,15 @@ export function watchFolders(world: World): void {
       return expectFirstStart(command.verb, folder);
     }
     hasFailed = true;
-    if (command.sawFault) lastGood = undefined;
+    // The deployment of an interrupted command may still be in the queue.
+    const isUncertain = command.sawFault || command.wasInterrupted;
+    if (isUncertain) lastGood = undefined;
     else if (!isBroken) world.report("4/a deploy of working files failed", command.output);
 
     // The servers that the new files keep, or all if a removed one had to return.
     const wanted = startedIn(folder).map((stem) => unitNameOf(folder, stem));
     const hasRemoval = servers.some((server) => !(server.split(" ")[0] in folderFiles(folder)));
-    if (command.sawFault) return;
+    if (isUncertain) return;
     if (hasRemoval) return expectServers("5/a failed deploy did not return", servers);
     const kept = servers
       .map((server) => server.split(" ")[0])
