@@ -45,3 +45,26 @@ it.runIf(canRunNetworkCluster).each([
     await prints(cluster, "app", "cat /data/seed", "second");
   },
 );
+
+it.runIf(canRunNetworkCluster)(
+  "rolls a pod back before the time limit if its database crashes",
+  { timeout: 600_000 },
+  async () => {
+    const cluster = untilFinished(await startNetworkCluster({ machines: 1 }));
+    await cluster.loadBusybox();
+    const db = (command: string) => container(command, "[Service]\nRestart=always");
+    const folder = writeFolder(join(cluster.root, "cms"), {
+      "site.pod": `[Pod]\n${ENABLED}\n`,
+      "app.container": container("sleep 3600", "[Unit]\nRequires=db.service\nAfter=db.service"),
+      "db.container": db("sleep 3600"),
+    });
+    await cluster.ok("start", "--wait", folder);
+
+    writeFolder(folder, { "db.container": db("false") });
+    const { code, stderr } = await cluster.flotilla("deploy", "--deadline=60", folder);
+    expect(code).toBe(1);
+    expect(stderr).toContain("it was rolled back");
+    expect(stderr).not.toContain("did not become healthy");
+    await prints(cluster, "app", "echo up", "up");
+  },
+);

@@ -12,6 +12,7 @@ import {
 import { hasStoppedContainers } from "../../state/units/pods.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
+import { hasCrashedPod } from "./crashed-pod.js";
 import { failedRequirementOf } from "./failed-requirement.js";
 import { fitsNowhere } from "./fits-nowhere.js";
 import { mustRecover, type UnitLook } from "./next-step.js";
@@ -157,7 +158,8 @@ export class Observer {
       return { hash, condition: "good", serving: false };
     }
     // Stopping a container that migrates its data could leave data that neither version can read.
-    const mayMigrate = problem === "unhealthy" && strategy.patient && !entry.wasHealthy;
+    const isAwaited = problem === "unhealthy" && strategy.patient && !entry.wasHealthy;
+    const mayMigrate = isAwaited && !hasCrashedPod(models.get(unit, file).model, view);
     if (problem && !mayMigrate) {
       const culprit = this.#culprit(unit, file);
       const detail = culprit ? `: ${culprit.name} ${PROBLEMS[culprit.problem]}` : "";
