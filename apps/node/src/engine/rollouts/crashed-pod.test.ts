@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { hasCrashedPod } from "./crashed-pod.js";
 
 const RUNNING = { hash: "new", active: "active", sub: "running", restarts: 0 };
-const CRASHED = { ...RUNNING, restarts: 1 };
+const CRASHED = { ...RUNNING, active: "failed", sub: "failed", ended: "new/1" };
 
 /** Judges a pod whose containers have these states. */
 function judge(...states): boolean {
@@ -24,23 +24,24 @@ it.each([
   ["could not start", { active: "inactive", sub: "dead", ended: "new/1" }],
   ["is not launched", { active: "inactive", sub: "dead", desired: "loaded" }],
   ["has done its work", { sub: "exited" }],
-  ["passes its health check", { health: "healthy" }],
-  ["has failed", { active: "failed", sub: "failed" }],
-])("ends the wait for a crashing container if the other one %s", (_, fields) => {
+  ["has failed", CRASHED],
+])("ends the wait for a failed container if the other one %s", (_, fields) => {
   expect(judge(CRASHED, { ...RUNNING, ...fields })).toBe(true);
 });
 
 it.each([
   ["has yet to start", { active: "inactive", sub: "dead" }],
-  ["has no health check", {}],
+  ["passes its health check", { health: "healthy" }],
+  ["runs again", { restarts: 1 }],
+  ["is about to restart", { active: "activating", sub: "auto-restart", restarts: 9 }],
   ["is unhealthy", { health: "unhealthy" }],
   ["is a job in progress", { active: "activating", sub: "start" }],
-  ["has the state of the previous version", { hash: "old", health: "healthy" }],
-])("keeps waiting for a crashing container if the other one %s", (_, fields) => {
+  ["has the state of the previous version", { ...CRASHED, hash: "old" }],
+])("keeps waiting for a failed container if the other one %s", (_, fields) => {
   expect(judge(CRASHED, { ...RUNNING, ...fields })).toBe(false);
 });
 
-it("keeps waiting if nothing has crashed", () => {
-  expect(judge({ ...RUNNING, health: "healthy" })).toBe(false);
+it("keeps waiting if nothing has failed", () => {
+  expect(judge({ ...RUNNING, sub: "exited" })).toBe(false);
   expect(judge()).toBe(false);
 });

@@ -3,8 +3,8 @@ import type { StateRecord } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /**
- * Tells whether a container of a pod has crashed, and no other one can still be migrating data. Until then the
- * pod's update must wait, because a container may crash only for want of a database that is migrating.
+ * Tells whether a container of a pod has failed, and none runs or is going to. Until then the pod's update must
+ * wait, because one container may crash only for want of another that is migrating its data.
  */
 export function hasCrashedPod(model: UnitModel | undefined, view: ClusterView): boolean {
   const states: StateRecord[] = [];
@@ -17,15 +17,11 @@ export function hasCrashedPod(model: UnitModel | undefined, view: ClusterView): 
     if (state === undefined || state.value.hash !== view.units.get(name)?.value.hash) return false;
     states.push(state.value);
   }
-  return states.some(hasCrashed) && !states.some(mayBeMigrating);
+  const hasFailure = states.some(({ active }) => active === "failed");
+  return hasFailure && states.every(isOver);
 }
 
-function hasCrashed({ active, sub, restarts }: StateRecord): boolean {
-  return active === "failed" || sub === "auto-restart" || restarts > 0;
-}
-
-/** Tells whether a container runs or has yet to start. Only a passing health check shows that it has migrated. */
-function mayBeMigrating(state: StateRecord): boolean {
-  const isOver = state.ended !== undefined || state.sub === "exited" || hasCrashed(state);
-  return !isOver && state.health !== "healthy";
+/** An init container stays active once it has exited. */
+function isOver({ ended, sub }: StateRecord): boolean {
+  return ended !== undefined || sub === "exited";
 }
