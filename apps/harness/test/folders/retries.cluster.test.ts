@@ -54,11 +54,25 @@ it.each(["schema", "store"])(
     const log = join(one.directory, `${followed}.log`);
     const requires = "Requires=schema.service\nAfter=schema.service";
     const follows = (name: string): string => `[X-Fleet]\nMachineOf=${name}.service`;
-    await one.launch("store.service", server(log, follows("schema")));
+    // The job is repaired when its group leaves for a retry. As under systemd, a success by Restart= would come
+    // too late for the front, and the number of such restarts depends on when the front's start arrives.
+    const repaired = join(one.directory, `${followed}.repaired`);
+    const repairs = `[Service]\nExecStopPost=/bin/touch ${repaired}`;
+    const job = `[Unit]
+StartLimitBurst=1
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=/bin/sh -c 'test -e ${repaired} && echo schema >>${log}'
+Restart=on-failure
+[X-Flotilla]
+Sticky=yes
+`;
+    await one.launch("store.service", server(log, `${follows("schema")}\n${repairs}`));
     await one.launch("front.service", server(log, `${requires}\n${follows(followed)}`));
-    await one.launch("schema.service", `${flakyLeader(log)}[Service]\nRemainAfterExit=yes\n`);
+    await one.launch("schema.service", job);
 
     await waitFor("the service", () => linesOf(log).includes("front"));
-    expect(linesOf(log).filter((line) => line === "attempt")).toHaveLength(5);
+    expect(linesOf(log).filter((line) => line !== "store")).toEqual(["schema", "front"]);
   },
 );
