@@ -35,6 +35,7 @@ it.each([
   ["runs again", { restarts: 1 }],
   ["is about to restart", { active: "activating", sub: "auto-restart", restarts: 9 }],
   ["is unhealthy", { health: "unhealthy" }],
+  ["runs without a launch", { active: "activating", sub: "start", desired: "loaded" }],
   ["is a job in progress", { active: "activating", sub: "start" }],
   ["has the state of the previous version", { ...CRASHED, hash: "old" }],
 ])("keeps waiting for a failed container if the other one %s", (_, fields) => {

@@ -1,5 +1,6 @@
 import type { UnitModel } from "@flotilla/units";
 import type { StateRecord } from "../../state/records.js";
+import { isUp } from "../../state/runs/run.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /**
@@ -10,9 +11,11 @@ export function hasCrashedPod(model: UnitModel | undefined, view: ClusterView): 
   const states: StateRecord[] = [];
   for (const container of model?.pod?.containers ?? []) {
     const { name } = container.model.name;
-    if (view.desired.get(name)?.value.state !== "launched") continue;
-
     const [state] = view.states.get(name)?.values() ?? [];
+    // A job that another container has pulled in runs without a launch.
+    const isLaunched = view.desired.get(name)?.value.state === "launched";
+    if (!isLaunched && (state === undefined || !isUp(state.value))) continue;
+
     // Its state is not yet that of the new version.
     if (state === undefined || state.value.hash !== view.units.get(name)?.value.hash) return false;
     states.push(state.value);
