@@ -4,6 +4,7 @@ import type { StartCondition } from "@flotilla/units";
 import { isHopeless, namesOf, unmetConditions } from "../../../state/ordering/start-conditions.js";
 import { launchOf } from "../../../state/runs/launch.js";
 import { hasBegun } from "../../../state/runs/run.js";
+import { containerChanges } from "../../pods/index.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
 import { hasStatus } from "../plan/project-state.js";
 import { UNPLACED, UNPLACED_MS } from "../plan/readiness.js";
@@ -43,6 +44,7 @@ export function dependencyFailure(
     });
 
     if (isHopeless(condition, view)) {
+      if (hasPodBehind(run)) return undefined;
       const up = `in the project's directory, run flotilla compose -p ${project} up ${service} first`;
       if (launched.some((unit) => hasStatus(unit, "failed"))) {
         const rollback = `if a release has broken it, run flotilla compose -p ${project} rollback`;
@@ -60,6 +62,12 @@ export function dependencyFailure(
     }
   }
   return undefined;
+}
+
+/** Tells whether the leader has yet to create or launch the containers of a pod, which may be a dependency. */
+function hasPodBehind({ reader, project, view, models }: StepRun): boolean {
+  const pods = reader.units(project).filter(({ role }) => role === "pod");
+  return pods.some(({ name }) => containerChanges(name, view, models).length > 0);
 }
 
 function serviceOf({ unit }: StartCondition, { project }: StepRun): string {
