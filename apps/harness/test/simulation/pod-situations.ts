@@ -1,9 +1,20 @@
-// Fixed scenarios for pods, profiles and schedules. Each broke a promise in release 0.4.0.
-import type { Scenario } from "./scenario.js";
+// Fixed scenarios for pods, profiles and schedules. Each has broken a promise in a release.
+import type { Scenario, Step } from "./scenario.js";
 import { edit, fail, job, run, server, situation, succeed, wait } from "./situations.js";
 
 const BAD = { setting: 2, fault: "crash" };
 const site = { host: "shop.example.com" };
+
+/** Deploys an edit with a checkpoint, rolls it back with the data, and undoes that. */
+const thereAndBack = (...edits: Step[]): Step[] => [
+  ...edits,
+  succeed("compose up --checkpoint --remove-orphans"),
+  wait(5),
+  succeed("compose rollback --data --yes 1"),
+  wait(5),
+  succeed("compose rollback --data --yes 2"),
+  wait(5),
+];
 
 export const POD_SITUATIONS: Record<string, Scenario> = {
   "a sidecar is added while the migration fails": situation(
@@ -91,6 +102,52 @@ export const POD_SITUATIONS: Record<string, Scenario> = {
       succeed("docker restart shop-web-1"),
       succeed("docker restart shop-db-1"),
     ],
+  ),
+  "a rollback with data takes a service out of its pod": situation(
+    { db: server({ data: "plain" }), side: server({ joins: "db", isRemoved: true }) },
+    thereAndBack(edit("side", { isRemoved: false })),
+  ),
+  "a rollback with data takes a service to another pod": situation(
+    {
+      db: server({ data: "bind" }),
+      web: server({ data: "anonymous" }),
+      admin: server({ joins: "db" }),
+      side: server({ joins: "web" }),
+    },
+    thereAndBack(edit("side", { joins: "db" })),
+  ),
+  "a rollback with data takes a completed job and a stopped service into a pod": situation(
+    {
+      db: server({ data: "plain" }),
+      migrate: job({ joins: "db", shares: "db" }),
+      side: server({ joins: "db" }),
+    },
+    [
+      succeed("compose stop side"),
+      edit("migrate", { joins: null }),
+      edit("side", { joins: null }),
+      succeed("compose up --checkpoint"),
+      succeed("compose stop side"),
+      succeed("compose rollback --data --yes 1"),
+      wait(5),
+    ],
+  ),
+  "a rollback with data joins and splits a pod on one of three machines": situation(
+    {
+      db: server({ data: "host" }),
+      web: server({ data: "plain", dependsOn: { db: "healthy" } }),
+      side: server({ joins: "db" }),
+    },
+    thereAndBack(edit("side", { joins: null })),
+    { machines: 3 },
+  ),
+  "a service is updated while one that only has to start joins a pod": situation(
+    {
+      db: server(),
+      web: server({ dependsOn: { db: "started" } }),
+      side: server({ joins: "db", isRemoved: true }),
+    },
+    [edit("side", { isRemoved: false }), edit("web", { setting: 2 }), succeed("compose up")],
   ),
   "single services of a pod are started": situation(
     { web: server(), side: server({ joins: "web" }) },

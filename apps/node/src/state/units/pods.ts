@@ -85,15 +85,25 @@ export function refusePodContainer(name: string, view: ClusterView): void {
   });
 }
 
-/** Throws NodeError if a unit cannot get this file, because of a pod that it belongs to or defines. */
-export function checkPodChange(name: string, content: string, view: ClusterView): void {
-  refusePodContainer(name, view);
+/**
+ * Throws NodeError if a unit cannot get this file, because of a pod that it belongs to or defines.
+ * The same transaction rewrites or destroys the `replaced` units, so they are no obstacle.
+ */
+export function checkPodChange(
+  name: string,
+  content: string,
+  view: ClusterView,
+  replaced: ReadonlySet<string> = new Set(),
+): void {
+  const present = podOf(view.units.get(name)?.value.content)?.unit;
+  if (present !== undefined && !replaced.has(present)) refusePodContainer(name, view);
   if (podNameOf(name) === undefined) return;
   for (const pod of [name, ...(name.includes("@.") ? instancesOf(name, view) : [])]) {
     for (const { model } of parseUnit(pod, content).model?.pod?.containers ?? []) {
       const taken = view.units.get(model.name.name)?.value.content;
       const owner = podOf(taken)?.unit;
       if (taken === undefined || owner === pod || (owner && !view.units.has(owner))) continue;
+      if (replaced.has(owner ?? model.name.name)) continue;
       const message = `cannot add ${model.name.name} to ${podNameOf(pod)}: the cluster has another unit of that name`;
       throw new NodeError("unit-differs", message, {
         hint: `rename the container, or run flotilla destroy ${owner ?? model.name.name} first`,

@@ -18,7 +18,7 @@ import { resourceId } from "../../projects/index.js";
 import { listVolumes, unchangedVolumes } from "../../volumes/index.js";
 import type { DataStep } from "../plan/program.js";
 import { ANSWER_MS, type Outcome, type StepRun } from "./step-run.js";
-import { writeStep } from "./write-steps.js";
+import { jointWrites } from "./write-steps.js";
 
 /**
  * Has the machines prepare the data, and then commits it in one transaction: the checkpoint, the
@@ -43,10 +43,7 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
   const taken = { ...record, ...(record.units && finalResults(record, run)) };
   const key = keys.of("checkpoint", id);
   const writes = [
-    ...units.flatMap((write) => {
-      const outcome = writeStep(write, run);
-      return outcome.type === "next" ? (outcome.writes ?? []) : [];
-    }),
+    ...jointWrites(units, run),
     ...ownersOfNew(record, run),
     ...setProjectTags(keys, run.project, step.images ?? {}).map((write) => [write]),
     ...commitWrites(run, id, taken),

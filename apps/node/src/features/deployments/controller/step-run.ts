@@ -68,6 +68,8 @@ export interface StepRun
   readonly memory: StepMemory;
   /** The time of a monotonic clock. */
   readonly nowMs: number;
+  /** All units that the transaction rewrites or destroys, if it has several steps. */
+  readonly replaced?: ReadonlySet<string>;
 }
 
 /** The delay before an answer is looked for again. */

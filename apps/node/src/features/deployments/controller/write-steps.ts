@@ -1,4 +1,5 @@
 import { isOneOf } from "@flotilla/internal";
+import type { RequestOp } from "@flotilla/kv";
 import { parseUnitName, withoutManagedKeys } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { claimFence, claimsByName } from "../../../state/data/claims.js";
@@ -53,6 +54,29 @@ export function writeStep(step: WriteStep, run: StepRun): Outcome {
     case "restart":
       return beginRestart(step, run);
   }
+}
+
+/**
+ * Builds the writes of steps that take effect in one transaction. A service can join or leave a pod in it,
+ * although its containers keep their names.
+ */
+export function jointWrites(steps: readonly WriteStep[], run: StepRun): RequestOp[][] {
+  const replaced = new Set(
+    steps.flatMap((step) => (step.type === "put" || step.type === "destroy" ? step.units : [])),
+  );
+  const groups = steps.flatMap((step) => {
+    const outcome = writeStep(step, { ...run, replaced });
+    return outcome.type === "next" ? (outcome.writes ?? []) : [];
+  });
+
+  // The store refuses a transaction that both deletes and writes a key.
+  const textOf = (key: Uint8Array): string => Buffer.from(key).toString();
+  const written = new Set(
+    groups.flat().flatMap((op) => (op.type === "put" ? textOf(op.request.key) : [])),
+  );
+  const isOverwritten = (op: RequestOp): boolean =>
+    op.type === "delete" && written.has(textOf(op.request.key));
+  return groups.map((group) => group.filter((op) => !isOverwritten(op)));
 }
 
 /** Waits for the rollout of a cancelled deployment or of another client, which may be migrating data. */

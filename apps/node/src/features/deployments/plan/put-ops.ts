@@ -19,6 +19,8 @@ interface PutContext extends Pick<FeatureContext, "keys" | "view"> {
   readonly files: Program["files"];
   /** Names the runs that the step starts. It is the same for every repetition of the step. */
   readonly id: string;
+  /** All units that the transaction rewrites or destroys, if it has several steps. */
+  readonly replaced?: ReadonlySet<string>;
 }
 
 /** Returns the writes that give a unit a file and a desired state. */
@@ -35,7 +37,7 @@ export function putOps(unit: string, step: PutStep, context: PutContext): Reques
 
   const ops: RequestOp[] = [];
   if (content !== known?.content) {
-    checkPodChange(unit, content, view);
+    checkPodChange(unit, content, view, context.replaced);
     const record = nextFile(view, unit, { content, hash: unitHash(content) });
     ops.push(putOp(keys.unit(unit), encodeRecord("unit", record)));
   }

@@ -67,11 +67,7 @@ export function restoredUnits(
     steps: task.steps.flatMap(keepWait),
   }));
 
-  // The units that the revision does not have are destroyed.
-  const kept = new Set(writes.flatMap((step) => (step.type === "put" ? step.units : [])));
-  const unwanted = state.units.filter(
-    ({ name, pod, role }) => !kept.has(name) && !pod && role !== "one-off",
-  );
+  const unwanted = unwantedUnits(writes, fresh.files, state);
   const removed = unwanted
     .filter(({ role }) => role === "template")
     .map(({ name, content }) => ({ name, content, instances: 0 }));
@@ -81,6 +77,27 @@ export function restoredUnits(
     tasks,
     writes: [{ type: "destroy", units: unwanted.map(({ name }) => name) }, ...writes],
   };
+}
+
+/** Returns the units that the revision does not have, and the containers that it has in another pod. */
+function unwantedUnits(
+  writes: readonly WriteStep[],
+  files: Program["files"],
+  { units }: ProjectState,
+): ProjectUnit[] {
+  const nextFiles = new Map<string, string>();
+  for (const step of writes) {
+    if (step.type !== "put" || step.file === undefined) continue;
+    for (const name of step.units) nextFiles.set(name, files[step.file] ?? "");
+  }
+
+  const staysInPod = ({ name, pod = "" }: ProjectUnit): boolean => {
+    const file = nextFiles.get(pod);
+    return file !== undefined && namesIn(pod, file).includes(name);
+  };
+  return units.filter(
+    (unit) => unit.role !== "one-off" && !nextFiles.has(unit.name) && !staysInPod(unit),
+  );
 }
 
 /** Plans an `up` of an empty project. A unit stays stopped if it is so now, and was at the checkpoint too. */
