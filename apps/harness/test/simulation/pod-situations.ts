@@ -132,6 +132,32 @@ export const POD_SITUATIONS: Record<string, Scenario> = {
       wait(5),
     ],
   ),
+  "a rollback with data returns a completed job to a pod, stopped": situation(
+    {
+      db: server({ data: "plain" }),
+      tool: job({ joins: "db", shares: "db", profile: "extra" }),
+      side: server({
+        profile: "extra",
+        dependsOn: { tool: "completed_successfully" },
+        isRemoved: true,
+      }),
+    },
+    [
+      succeed("compose up tool"),
+      wait(3),
+      succeed("compose stop tool"),
+      edit("db", { setting: 2 }),
+      succeed("compose up"),
+      edit("db", { setting: 3 }),
+      succeed("compose up --checkpoint"),
+      edit("tool", { joins: null }),
+      edit("side", { isRemoved: false }),
+      succeed("compose --profile extra up"),
+      wait(3),
+      succeed("compose rollback --data --yes @checkpoint:0"),
+      wait(5),
+    ],
+  ),
   "a rollback with data joins and splits a pod on one of three machines": situation(
     {
       db: server({ data: "host" }),

@@ -64,7 +64,7 @@ export function dependencyFailure(
   return undefined;
 }
 
-/** Tells whether the leader has yet to create or launch the containers of a pod, which may be a dependency. */
+/** Tells whether the leader has yet to create or launch the containers of any pod of the project. */
 function hasPodBehind({ reader, project, view, models }: StepRun): boolean {
   const pods = reader.units(project).filter(({ role }) => role === "pod");
   return pods.some(({ name }) => containerChanges(name, view, models).length > 0);

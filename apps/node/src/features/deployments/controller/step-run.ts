@@ -68,7 +68,7 @@ export interface StepRun
   readonly memory: StepMemory;
   /** The time of a monotonic clock. */
   readonly nowMs: number;
-  /** All units that the transaction rewrites or destroys, if it has several steps. */
+  /** Set if several steps share a transaction: all units that they rewrite or destroy. */
   readonly replaced?: ReadonlySet<string>;
 }
 

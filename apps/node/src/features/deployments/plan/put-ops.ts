@@ -4,7 +4,7 @@ import { encodeRecord } from "../../../state/records.js";
 import { isBatch } from "../../../state/runs/launch.js";
 import { runOf, startsAgain } from "../../../state/runs/run.js";
 import { nextFile } from "../../../state/units/next-file.js";
-import { checkPodChange, newRequest } from "../../../state/units/pods.js";
+import { checkPodChange, newRequest, podOf } from "../../../state/units/pods.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/view/unreadable.js";
 import { putOp, unitHash } from "../../../state/writes/registry.js";
@@ -19,7 +19,7 @@ interface PutContext extends Pick<FeatureContext, "keys" | "view"> {
   readonly files: Program["files"];
   /** Names the runs that the step starts. It is the same for every repetition of the step. */
   readonly id: string;
-  /** All units that the transaction rewrites or destroys, if it has several steps. */
+  /** Set if several steps share a transaction: all units that they rewrite or destroy. */
   readonly replaced?: ReadonlySet<string>;
 }
 
@@ -134,7 +134,9 @@ function keptOps(
   return (model?.pod?.containers ?? []).flatMap(({ model: { name } }) => {
     if (!keeps.includes(name.name)) return [];
     const own = view.desired.get(name.name)?.value;
-    const state = own?.state === "launched" ? "launched" : "loaded";
+    // A completed job that joins the pod loses its result, so it would run again if it stayed launched.
+    const isMember = podOf(view.units.get(name.name)?.value.content)?.unit === pod;
+    const state = isMember && own?.state === "launched" ? "launched" : "loaded";
     return putOp(keys.desired(name.name), encodeRecord("desired", { ...own, state }));
   });
 }

@@ -79,7 +79,7 @@ export function restoredUnits(
   };
 }
 
-/** Returns the units that the revision does not have, and the containers that it has in another pod. */
+/** Returns the units that the revision does not have, and the containers that move to another pod. */
 function unwantedUnits(
   writes: readonly WriteStep[],
   files: Program["files"],
