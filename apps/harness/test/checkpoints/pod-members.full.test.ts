@@ -65,3 +65,51 @@ it.runIf(canRunNetworkCluster)(
     await holds({ starts: "122", setups: "12", sideJoins: "other" });
   },
 );
+
+/** The clients exit for good if they start before the database serves. */
+const databaseModel = (isInPod: boolean) => {
+  const client = (required: boolean) =>
+    script("wget -qO/dev/null db/ready && exec sleep 9999", {
+      depends_on: { db: { condition: "service_healthy", required } },
+    });
+  return {
+    services: {
+      db: script("touch /data/ready; sleep 4; exec httpd -f -h /data", {
+        volumes: ["data:/data"],
+        healthcheck: { test: "wget -qO/dev/null 127.0.0.1/ready", interval: "1s", retries: 30 },
+      }),
+      side: script("exec sleep 9999", isInPod ? { network_mode: "service:db" } : {}),
+      web: client(true),
+      tolerant: client(false),
+    },
+    volumes: { data: {} },
+  };
+};
+
+it.runIf(canRunNetworkCluster)(
+  "a rollback with data starts clients after their database, also if that is in a pod",
+  { timeout: 600_000 },
+  async () => {
+    const cluster = untilFinished(await startNetworkCluster({ flags: ["--ingress=false"] }));
+    await cluster.loadBusybox();
+    const project = shellProject(cluster, "shop", databaseModel(true));
+    const clientsRun = () =>
+      waitFor("the clients to be past their first request", async () => {
+        for (const client of ["web", "tolerant"]) {
+          expect(await runIn(cluster.api, `shop-${client}@1`, "ps")).toMatch(/\d sleep 9999/);
+        }
+        return true;
+      });
+
+    await project.ok("flotilla compose up");
+    await project.ok("flotilla compose up --checkpoint");
+    await project.ok("flotilla compose rollback --data --yes 1");
+    await clientsRun();
+
+    // The database's container does not exist when its pod returns.
+    project.write(databaseModel(false));
+    await project.ok("flotilla compose up --checkpoint");
+    await project.ok("flotilla compose rollback --data --yes 1");
+    await clientsRun();
+  },
+);

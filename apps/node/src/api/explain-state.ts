@@ -64,7 +64,7 @@ export function awaitedBy(name: string, view: ClusterView, models: UnitModels): 
     const isBlocked = model !== undefined && !value.launched && launchOf(view, name) !== undefined;
     const stopped = isBlocked && stoppedDependency(name, view, models);
     if (stopped) return `it requires ${stopped}, which was stopped`;
-    const unmet = isBlocked ? unmetConditions(model, view) : [];
+    const unmet = isBlocked ? unmetConditions(model, view, models) : [];
     if (unmet.length > 0) return `it waits for ${describeConditions(unmet)}`;
     if (value.notStarted !== "missing") continue;
     const required = model === undefined ? [] : namedBy(model, NEEDS);

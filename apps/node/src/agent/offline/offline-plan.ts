@@ -8,6 +8,7 @@ import {
 import { unmetConditions } from "../../state/ordering/start-conditions.js";
 import { needsQuorum, tieOf } from "../../state/placement/ties.js";
 import { isBatch, timedRunOf } from "../../state/runs/launch.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** Returns the units of a machine that must not start without a quorum, each with the reason. */
@@ -46,9 +47,10 @@ function ownReason(model: UnitModel, view: ClusterView, machineId: string): stri
 export function awaitedOffline(
   model: UnitModel,
   view: ClusterView,
+  models: UnitModels,
   awaitable: readonly string[],
 ): StartCondition[] {
-  return unmetConditions(model, view).filter(({ unit }) =>
+  return unmetConditions(model, view, models).filter(({ unit }) =>
     awaitable.some((name) => name === unit || parseUnitName(name).template === unit),
   );
 }

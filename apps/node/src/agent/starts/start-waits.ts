@@ -122,19 +122,20 @@ export class StartWaits {
    * the members of a database cluster may need each other, and a job may have been stopped since.
    */
   #awaitsConditions(model: UnitModel, launch: string): boolean {
-    const { view, runs, log } = this.#options;
+    const { view, models, runs, log } = this.#options;
     const { name } = model.name;
     const recorded = recordedRunOf(view, name);
     if (recorded?.launch === launch && recorded.skipsWaits) return false;
 
     const unmet = view.isSaved
-      ? awaitedOffline(model, view, this.awaitable)
-      : unmetConditions(model, view, (writer) => this.#trustedRevision(name, writer));
+      ? awaitedOffline(model, view, models, this.awaitable)
+      : unmetConditions(model, view, models, (writer) => this.#trustedRevision(name, writer));
     if (unmet.length === 0 || !runs?.hasRun(name, launch)) return unmet.length > 0;
     const now = performance.now();
     const since = this.#returningSince.get(name) ?? now;
     this.#returningSince.set(name, since);
-    if (now - since < RETURN_MS && !unmet.every((one) => isHopeless(one, view))) return true;
+    const canBeMet = unmet.some((condition) => !isHopeless(condition, view, models));
+    if (canBeMet && now - since < RETURN_MS) return true;
     log.warn({ unit: name, unmet }, "starting a unit that ran before, without its dependencies");
     return false;
   }

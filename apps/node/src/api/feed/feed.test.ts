@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { withPins } from "@flotilla/client";
 import { waitFor } from "@flotilla/test-support";
+import { withPodContainers } from "@flotilla/units";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { activeOn, feedWorld, keys, unitRecords } from "../../../test/support/feed-world.js";
 import { FEATURE_KINDS } from "../../daemon/features.js";
@@ -78,6 +79,21 @@ describe("a worker's view", () => {
     await change({ ...unitRecords("db@7.service", SERVICE), ...activeOn("db@7.service", "other") });
     expect([...view.units.keys()].sort()).toEqual(["a@1.service", "b@1.service", "db@7.service"]);
     expect([...view.states.keys()].sort()).toEqual(["b@1.service", "db@7.service"]);
+  });
+
+  it("has the pod of a container that it waits for, even before the container exists", async () => {
+    const waits = `${SERVICE}[X-Flotilla]\nWaitFor=db@.service healthy\n`;
+    const podWith = (name: string) =>
+      withPodContainers("[Pod]\n", [
+        { file: `${name}@.container`, content: container(`Pod=${name}@.pod\n`) },
+      ]);
+    const { view, change } = await oneWorker(unitRecords("a.service", waits, "w"));
+    await change({
+      ...unitRecords("db-pod@1.service", podWith("db"), "other"),
+      ...unitRecords("cache-pod@1.service", podWith("cache"), "other"),
+    });
+    expect([...view.units.keys()].sort()).toEqual(["a.service", "db-pod@1.service"]);
+    expect([...view.desired.keys()].sort()).toEqual(["a.service", "db-pod@1.service"]);
   });
 
   it("gets a network together with the placement of a container in it", async () => {

@@ -1,6 +1,7 @@
 /** Decides what a scheduled run does with one tag. */
 import { messageOf } from "@flotilla/internal";
 import type { Caller } from "../../api/auth/caller.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { type Images, type ImageTags, isAbsent } from "../images/index.js";
 import type { ProjectSpec, StoredRevision } from "../projects/index.js";
@@ -16,6 +17,7 @@ import { rolledBackDigests, type Watch } from "./watches.js";
 export interface CheckContext {
   readonly project: string;
   readonly view: ClusterView;
+  readonly models: UnitModels;
   readonly applied: ProjectSpec;
   readonly revisions: readonly StoredRevision[];
   /** Present if the project gets no automatic update at present. It says why. */
@@ -42,7 +44,7 @@ export async function checkTag(
   { notice, ...stored }: ImageRecord,
   context: CheckContext,
 ): Promise<TagCheck> {
-  const { project, view, revisions, pause, signal } = context;
+  const { project, view, models, revisions, pause, signal } = context;
   const { reference, pinned } = watch;
   const known = withTried(stored, rolledBackDigests(revisions, reference));
   const isFailure = notice?.code === "auto-update-failed";
@@ -93,7 +95,7 @@ export async function checkTag(
     signal.throwIfAborted();
     return block(messageOf(error), true);
   }
-  const obstacle = obstacleOf(watch, view);
+  const obstacle = obstacleOf(watch, view, models);
   if (obstacle !== undefined) return block(obstacle, true);
   // Only another image ends this, so the others would wait indefinitely.
   const earlierFailure = earlierFailureOf(watch, digest, view);

@@ -1,7 +1,7 @@
 import { splitPins } from "@flotilla/client";
 import { describeConditions, unmetConditions } from "../../state/ordering/start-conditions.js";
 import { withContainers } from "../../state/units/pods.js";
-import { parseUnit } from "../../state/units/unit-models.js";
+import { parseUnit, type UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { groupsOf } from "../deployments/index.js";
 import type { Watch } from "./watches.js";
@@ -10,7 +10,11 @@ import type { Watch } from "./watches.js";
  * Returns why an update could fail whatever its image. The new version would be blamed for that, and
  * the data rolled back.
  */
-export function obstacleOf({ watchers, replaced }: Watch, view: ClusterView): string | undefined {
+export function obstacleOf(
+  { watchers, replaced }: Watch,
+  view: ClusterView,
+  models: UnitModels,
+): string | undefined {
   // The update of a pod waits for all of its running services.
   const groups = groupsOf(watchers);
   const running = replaced
@@ -19,12 +23,12 @@ export function obstacleOf({ watchers, replaced }: Watch, view: ClusterView): st
   const unhealthy = running.find((unit) => !isHealthy(unit, view));
   if (unhealthy !== undefined) return `${unhealthy} is not healthy`;
   // It also waits for the conditions of the pod's stopped services.
-  const models = groupsOf(replaced)
+  const members = groupsOf(replaced)
     .flatMap(({ name, content }) => parseUnit(name, content).model ?? [])
     .flatMap(withContainers);
-  for (const model of models) {
-    const unmet = unmetConditions(model, view).filter(
-      ({ unit }) => !models.some(({ name }) => name.name === unit),
+  for (const model of members) {
+    const unmet = unmetConditions(model, view, models).filter(
+      ({ unit }) => !members.some(({ name }) => name.name === unit),
     );
     if (unmet.length > 0) return `${model.name.name} would wait for ${describeConditions(unmet)}`;
   }

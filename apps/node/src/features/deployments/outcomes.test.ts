@@ -238,7 +238,7 @@ it("says which version each service has after a failure, and leaves a failed job
   const unit = (name: string) => world.reader.unit("shop", `shop-${name}@1.service`);
   expect(unit("migrate").containers[0].status).toBe("failed");
   // The previous version can still get replicas.
-  expect(unmetConditions(unit("web").model, world.view)).toEqual([]);
+  expect(unmetConditions(unit("web").model, world.view, world.models)).toEqual([]);
 });
 
 it("runs a completed job again on request", async () => {

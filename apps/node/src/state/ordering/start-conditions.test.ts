@@ -1,6 +1,11 @@
-import { expect, it } from "vitest";
-import { parseUnit } from "../units/unit-models.js";
-import { unmetConditions } from "./start-conditions.js";
+import { withPodContainers } from "@flotilla/units";
+import { pino } from "pino";
+import { describe, expect, it } from "vitest";
+import { startImageState } from "../../../test/support/image-state.js";
+import { PodController } from "../../features/pods/controller/pod-controller.js";
+import { parseUnit, UnitModels } from "../units/unit-models.js";
+import { unitHash } from "../writes/registry.js";
+import { isHopeless, unmetConditions } from "./start-conditions.js";
 
 const HEALTHY = { active: "active", health: "healthy" };
 const STARTING = { active: "active", health: "starting" };
@@ -20,7 +25,8 @@ function isMet(condition: string, states: readonly (object | undefined)[], since
     else if (value) view.states.set(name, new Map([["m", { value, modRevision: 10 }]]));
   }
   const content = `[Service]\nExecStart=/bin/true\n[X-Flotilla]\nWaitFor=db@.container ${condition}\n`;
-  return unmetConditions(parseUnit("web.service", content).model, view, () => since).length === 0;
+  const { model } = parseUnit("web.service", content);
+  return unmetConditions(model, view, new UnitModels(), () => since).length === 0;
 }
 
 it.each([
@@ -49,4 +55,86 @@ it("disregards states from before a power loss, but not a job's recorded success
 it("refuses an unknown condition", () => {
   const content = "[Service]\nExecStart=/bin/true\n[X-Flotilla]\nWaitFor=db.service ready\n";
   expect(parseUnit("web.service", content).diagnostics).toMatchObject([{ severity: "error" }]);
+});
+
+describe.each(["db@.service", "db@1.service"])("a condition for %s, which is in a pod,", (unit) => {
+  const DB = "db@1.service";
+  const POD = "app-pod@1.service";
+  const waits = `[Service]\nExecStart=/bin/true\n[X-Flotilla]\nWaitFor=${unit} healthy optional\n`;
+
+  async function startWorld() {
+    const state = await startImageState("m1");
+    const { store, keys, view, models, put } = state;
+    const { revision: leadership } = await store.put(keys.engine, "m1");
+    const pods = new PodController({ ...state, log: pino({ level: "silent" }) });
+    return {
+      put,
+      lead: () => pods.run(leadership),
+      async putPod(name: string, containers: string[], lines = "") {
+        const files = containers.map((container) => ({
+          file: `${container}@.container`,
+          content: `[Container]\nImage=app\nPod=${name}@.pod\n${lines}`,
+        }));
+        const content = withPodContainers("[Pod]\n", files);
+        await put("unit", `${name}-pod@1.service`, { content, hash: unitHash(content) });
+      },
+      /** A unit that ran before and one whose condition is optional must decide alike. */
+      isAwaited() {
+        const { model } = parseUnit("web.service", waits);
+        const isUnmet = unmetConditions(model, view, models).length > 0;
+        expect(isHopeless(model.flotilla.waitFor[0], view, models)).toBe(!isUnmet);
+        return isUnmet;
+      },
+    };
+  }
+
+  it("is awaited from the pod's launch, before the container exists", async () => {
+    const { put, putPod, isAwaited } = await startWorld();
+    await putPod("app", ["db"]);
+    expect(isAwaited()).toBe(false);
+    await put("desired", POD, { state: "launched" });
+    expect(isAwaited()).toBe(true);
+  });
+
+  it("is awaited from the pod's launch, while the container is still stopped", async () => {
+    const { put, putPod, lead, isAwaited } = await startWorld();
+    await putPod("app", ["db"]);
+    await put("desired", POD, { state: "loaded" });
+    await lead();
+    expect(isAwaited()).toBe(false);
+    await put("desired", POD, { state: "launched" });
+    expect(isAwaited()).toBe(true);
+
+    // The container is stopped by itself, and its pod stays launched.
+    await lead();
+    await put("desired", DB, { state: "loaded" });
+    expect(isAwaited()).toBe(false);
+  });
+
+  it("is awaited while the container still belongs to its previous pod", async () => {
+    const { put, putPod, lead, isAwaited } = await startWorld();
+    await putPod("old", ["db", "side"]);
+    await put("desired", "old-pod@1.service", { state: "loaded" });
+    await lead();
+    await putPod("app", ["db"]);
+    await put("desired", POD, { state: "launched" });
+    expect(isAwaited()).toBe(false);
+    await putPod("old", ["side"]);
+    expect(isAwaited()).toBe(true);
+  });
+
+  it("is not awaited once the leader has left the container stopped", async () => {
+    const { put, putPod, lead, isAwaited } = await startWorld();
+    await putPod("app", ["db"], "StartWithPod=no\n");
+    await put("desired", POD, { state: "launched" });
+    await lead();
+    expect(isAwaited()).toBe(false);
+  });
+
+  it("is not awaited for the sake of other containers", async () => {
+    const { put, putPod, isAwaited } = await startWorld();
+    await putPod("app", ["side"]);
+    await put("desired", POD, { state: "launched" });
+    expect(isAwaited()).toBe(false);
+  });
 });

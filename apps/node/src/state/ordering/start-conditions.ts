@@ -2,7 +2,8 @@ import type { StartCondition, UnitModel } from "@flotilla/units";
 import type { StateRecord } from "../records.js";
 import { launchOf } from "../runs/launch.js";
 import { hasEarlierResult, isClosed, isCompletedJob, runOf } from "../runs/run.js";
-import { withContainers } from "../units/pods.js";
+import { pendingContainers, withContainers } from "../units/pods.js";
+import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 
 /**
@@ -12,9 +13,12 @@ import type { ClusterView } from "../view/cluster-view.js";
 export function unmetConditions(
   { flotilla }: UnitModel,
   view: ClusterView,
+  models: UnitModels,
   sinceRevision: (machine: string) => number = () => 0,
 ): readonly StartCondition[] {
-  return (flotilla.waitFor ?? []).filter((condition) => !isMet(condition, view, sinceRevision));
+  return (flotilla.waitFor ?? []).filter(
+    (condition) => !isMet(condition, view, models, sinceRevision),
+  );
 }
 
 /** Returns the conditions for which a machine is holding back the start of a launched unit. */
@@ -22,10 +26,11 @@ export function holdingConditions(
   model: UnitModel | undefined,
   machine: string,
   view: ClusterView,
+  models: UnitModels,
 ): readonly StartCondition[] {
   if (model === undefined) return [];
   const isStarted = view.states.get(model.name.name)?.get(machine)?.value.launched;
-  return isStarted ? [] : unmetConditions(model, view);
+  return isStarted ? [] : unmetConditions(model, view, models);
 }
 
 /** Returns the start conditions of a unit and of its pod's containers. */
@@ -34,13 +39,25 @@ export function conditionsOf(model: UnitModel | undefined): StartCondition[] {
 }
 
 /** Tells whether an unmet condition stays so until a command starts its unit. */
-export function isHopeless({ unit, state }: StartCondition, view: ClusterView): boolean {
+export function isHopeless(
+  { unit, state }: StartCondition,
+  view: ClusterView,
+  models: UnitModels,
+): boolean {
   const launched = namesOf(unit, view).filter((name) => launchOf(view, name) !== undefined);
   const isOver = (name: string): boolean => {
     const run = runOf(view, name);
     return isClosed(run) || (run.type === "failed" && run.repeats === "if-moved");
   };
-  return launched.every(isOver) || (state === "completed" && launched.some(isOver));
+  const isDown = launched.every(isOver) || (state === "completed" && launched.some(isOver));
+  return isDown && !isPending(unit, view, models);
+}
+
+/** Tells whether a pod may be about to start the unit, or an instance if it is a template. */
+function isPending(unit: string, view: ClusterView, models: UnitModels): boolean {
+  return pendingContainers(view, models).some(
+    ({ name, template }) => name === unit || template === unit,
+  );
 }
 
 /** Describes conditions, as in "db@.service to be healthy". */
@@ -52,6 +69,7 @@ export function describeConditions(conditions: readonly StartCondition[]): strin
 function isMet(
   { unit, state, optional }: StartCondition,
   view: ClusterView,
+  models: UnitModels,
   sinceRevision: (machine: string) => number,
 ): boolean {
   const names = namesOf(unit, view);
@@ -62,7 +80,7 @@ function isMet(
       .map(([, { value }]) => value);
   const isLost = (name: string): boolean =>
     isClosed(runOf(view, name)) || statesOf(name).some(isFailing);
-  if (optional && launched.every(isLost)) return true;
+  if (optional && launched.every(isLost) && !isPending(unit, view, models)) return true;
   if (state === "completed") {
     // A deployment whose job fails leaves the dependants as they were, and they must still scale and restart.
     const isDone = (name: string): boolean =>

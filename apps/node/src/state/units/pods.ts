@@ -1,11 +1,12 @@
 import { splitPins } from "@flotilla/client";
-import { podNameOf, type UnitModel } from "@flotilla/units";
+import { podNameOf, type UnitModel, type UnitName } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
+import { modelOf } from "../placement/ties.js";
 import type { Records } from "../records.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import { unreadableOfUnit } from "../view/unreadable.js";
 import { instancesOf } from "./instances.js";
-import { parseUnit } from "./unit-models.js";
+import { parseUnit, type UnitModels } from "./unit-models.js";
 
 /** The version of a pod that a container's record was made from. */
 export interface PodVersion {
@@ -48,6 +49,25 @@ export function followsPod(container: string, pod: string, view: ClusterView): b
   const [own, asked] = [view.desired.get(container), view.desired.get(pod)];
   if (own === undefined || asked === undefined) return own !== undefined;
   return own.value.follows === requestOf(asked.value) || own.modRevision >= asked.modRevision;
+}
+
+/**
+ * Returns the containers that have yet to get the file or the request of a launched pod. The leader writes
+ * their records a moment after the pod's, and until then they look missing or stopped.
+ */
+export function pendingContainers(view: ClusterView, models: UnitModels): UnitName[] {
+  const isLaunchedPod = (name: string): boolean =>
+    podNameOf(name) !== undefined && view.desired.get(name)?.value.state === "launched";
+  const isPending = (container: string, pod: string): boolean => {
+    if (unreadableOfUnit(view, container) !== undefined) return false;
+    const content = view.units.get(container)?.value.content;
+    if (content === undefined || isLeftOver(content, view)) return true;
+    return podOf(content)?.unit === pod && !followsPod(container, pod, view);
+  };
+  return [...view.units.keys()].filter(isLaunchedPod).flatMap((pod) => {
+    const containers = modelOf(pod, view, models)?.pod?.containers ?? [];
+    return containers.map(({ model }) => model.name).filter(({ name }) => isPending(name, pod));
+  });
 }
 
 /** Returns the field that makes a write of a unit's desired state a new request, if the unit is a pod. */

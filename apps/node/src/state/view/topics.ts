@@ -73,6 +73,11 @@ export function unitFollowers({
   if (model === undefined) return { topics, links };
   const needed = neededTopics(model);
   if (needed.length > 0) links.push([hostTopic(name), needed]);
+  // A machine that waits for a container must know that its pod is about to start it.
+  const containers = model.name.isTemplate ? [] : (model.pod?.containers ?? []);
+  for (const container of containers.flatMap((each) => withTemplate(each.model.name.name))) {
+    links.push([statesTopic(container), [unitTopic(name)]]);
+  }
   // A service's machine must know that a socket activates it, even if that is not loaded.
   if (model.socket) topics.push(hostTopic(model.socket.service));
   return { topics, links };

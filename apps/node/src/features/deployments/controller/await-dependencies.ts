@@ -39,9 +39,9 @@ export function awaitDependencies(run: StepRun): Outcome | undefined {
  * Returns a unit's unmet start conditions, except those between the containers of its pod, which
  * are replaced together.
  */
-function unmetOutside(model: UnitModel | undefined, { view }: StepRun): StartCondition[] {
+function unmetOutside(model: UnitModel | undefined, { view, models }: StepRun): StartCondition[] {
   const parts = model ? withContainers(model) : [];
   return parts
-    .flatMap((part) => unmetConditions(part, view))
+    .flatMap((part) => unmetConditions(part, view, models))
     .filter(({ unit }) => !parts.some(({ name }) => name.name === unit));
 }

@@ -4,7 +4,6 @@ import type { StartCondition } from "@flotilla/units";
 import { isHopeless, namesOf, unmetConditions } from "../../../state/ordering/start-conditions.js";
 import { launchOf } from "../../../state/runs/launch.js";
 import { hasBegun } from "../../../state/runs/run.js";
-import { containerChanges } from "../../pods/index.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
 import { hasStatus } from "../plan/project-state.js";
 import { UNPLACED, UNPLACED_MS } from "../plan/readiness.js";
@@ -15,13 +14,13 @@ const GOALS = { started: "start", healthy: "be healthy", completed: "complete" }
 /** Returns the failure of a container whose first start waits for a condition that cannot be met. */
 export function blockedStart(unit: ProjectUnit, run: StepRun): DeploymentFailure | undefined {
   const { name, model, service, containers } = unit;
-  const { view } = run;
+  const { view, models } = run;
   const isWaiting = containers.some(({ state }) => state !== undefined && !state.launched);
   const launch = launchOf(view, name);
   if (!isWaiting || launch === undefined || hasBegun(view, name, launch)) return undefined;
 
-  const unmet = model ? unmetConditions(model, view) : [];
-  const hopeless = unmet.filter((condition) => isHopeless(condition, view));
+  const unmet = model ? unmetConditions(model, view, models) : [];
+  const hopeless = unmet.filter((condition) => isHopeless(condition, view, models));
   return dependencyFailure(hopeless, `cannot start ${service}`, run);
 }
 
@@ -31,7 +30,7 @@ export function dependencyFailure(
   operation: string,
   run: StepRun,
 ): DeploymentFailure | undefined {
-  const { view, reader, project, memory, nowMs } = run;
+  const { view, models, reader, project, memory, nowMs } = run;
   for (const condition of unmet) {
     const service = serviceOf(condition, run);
     const launched = namesOf(condition.unit, view)
@@ -43,8 +42,7 @@ export function dependencyFailure(
       hint,
     });
 
-    if (isHopeless(condition, view)) {
-      if (hasPodBehind(run)) return undefined;
+    if (isHopeless(condition, view, models)) {
       const up = `in the project's directory, run flotilla compose -p ${project} up ${service} first`;
       if (launched.some((unit) => hasStatus(unit, "failed"))) {
         const rollback = `if a release has broken it, run flotilla compose -p ${project} rollback`;
@@ -62,12 +60,6 @@ export function dependencyFailure(
     }
   }
   return undefined;
-}
-
-/** Tells whether the leader has yet to create or launch the containers of any pod of the project. */
-function hasPodBehind({ reader, project, view, models }: StepRun): boolean {
-  const pods = reader.units(project).filter(({ role }) => role === "pod");
-  return pods.some(({ name }) => containerChanges(name, view, models).length > 0);
 }
 
 function serviceOf({ unit }: StartCondition, { project }: StepRun): string {
