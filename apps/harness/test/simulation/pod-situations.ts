@@ -4,6 +4,8 @@ import { edit, fail, job, run, server, situation, succeed, wait } from "./situat
 
 const BAD = { setting: 2, fault: "crash" };
 const site = { host: "shop.example.com" };
+/** It exits for good if it starts before the database serves. */
+const dbClient = { dependsOn: { db: "healthy" }, uses: "db", seconds: 1, restart: "no" };
 
 /** Deploys an edit with a checkpoint, rolls it back with the data, and undoes that. */
 const thereAndBack = (...edits: Step[]): Step[] => [
@@ -166,6 +168,44 @@ export const POD_SITUATIONS: Record<string, Scenario> = {
     },
     thereAndBack(edit("side", { joins: null })),
     { machines: 3 },
+  ),
+  "a rollback with data restores a database in a pod, and its client": situation(
+    {
+      db: server({ data: "plain", seconds: 4 }),
+      side: server({ joins: "db" }),
+      web: server(dbClient),
+    },
+    thereAndBack(edit("web", { setting: 2 })),
+  ),
+  "a rollback with data returns a database to a pod, and restores its client": situation(
+    {
+      db: server({ data: "plain", seconds: 4 }),
+      side: server({ joins: "db" }),
+      web: server(dbClient),
+    },
+    thereAndBack(edit("side", { joins: null })),
+    { machines: 3 },
+  ),
+  "a rollback with data restores a client in a pod, and its database": situation(
+    {
+      db: server({ data: "plain", seconds: 4 }),
+      side: server({ joins: "web" }),
+      web: server(dbClient),
+    },
+    thereAndBack(edit("side", { joins: null })),
+  ),
+  "a rollback with data restores a pod that ran without its dependency": situation(
+    {
+      db: server(),
+      side: server({ joins: "web" }),
+      web: server({ data: "plain", dependsOn: { db: "healthy" } }),
+    },
+    [
+      succeed("compose stop db"),
+      succeed("compose up --no-deps --checkpoint web"),
+      succeed("compose rollback --data --yes 1"),
+      wait(5),
+    ],
   ),
   "a service is updated while one that only has to start joins a pod": situation(
     {

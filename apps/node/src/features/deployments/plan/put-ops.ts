@@ -155,7 +155,7 @@ function containerRunOps(
   return model.pod.containers.flatMap((container) => {
     const { name } = container.model.name;
     if (!names.includes(name)) return [];
-    const file = containerFile(container, model, { content, hash: unitHash(content) });
+    const file = containerFile(container, model, { content, hash: unitHash(content) }, view);
     const end = exited.includes(name) && { exit: { code: 0, failed: false } };
     const lastRun = { launch: `${file.hash}/${id}`, ...end };
     const run = { state: "launched", run: id, lastRun } as const;

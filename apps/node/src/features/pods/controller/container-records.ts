@@ -41,7 +41,7 @@ export function containerChanges(
     const stored = view.units.get(name)?.value;
     const isOthers = stored !== undefined && podOf(stored.content)?.unit !== pod;
     if (isOthers || unreadableOfUnit(view, name) !== undefined) return [];
-    const derived = files.get(container) ?? containerFile(container, model, own);
+    const derived = files.get(container) ?? derivedFile(container, model, own);
     files.set(container, derived);
     const file = fileToWrite(derived, stored, own);
     const current = view.desired.get(name);
@@ -90,12 +90,20 @@ export function confirmations(
   });
 }
 
-/** Returns a container's file. It has the pod's hash, so it is replaced whenever the pod is. */
+/** Returns the file that the leader would give a container, once its pod has the file `own`. */
 export function containerFile(
   container: PodContainer,
   pod: UnitModel,
   own: UnitRecord,
+  view: ClusterView,
 ): UnitRecord {
+  const derived = derivedFile(container, pod, own);
+  const stored = view.units.get(container.model.name.name)?.value;
+  return fileToWrite(derived, stored, own) ?? stored ?? derived;
+}
+
+/** Derives a container's file. It has the pod's hash, so it is replaced whenever the pod is. */
+function derivedFile(container: PodContainer, pod: UnitModel, own: UnitRecord): UnitRecord {
   const fencing = pod.flotilla.whenCutOff === "stop" ? "\n[X-Flotilla]\nWhenCutOff=stop\n" : "";
   const content = withPins(splitPins(container.content).source + fencing, {
     ...pinsOf(container.model, splitPins(own.content).pins),

@@ -11,7 +11,7 @@ import { templateOf } from "../../plan/names.js";
 import { planUp, readAll, type Target } from "../../plan/plan-up.js";
 import { isWrite, type Program, type Step, type WriteStep } from "../../plan/program.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
-import type { ProjectState } from "../../plan/project-state.js";
+import { conditionsOf, type ProjectState } from "../../plan/project-state.js";
 import type { PlanOptions } from "./select-data.js";
 
 /** The units that were launched when a checkpoint was taken, and whether they had completed. */
@@ -174,13 +174,19 @@ function withJobResults(
 ): { writes: WriteStep[]; completed: Set<string> } {
   const { units: results = {}, jobEnds = {}, jobFiles = {}, at } = checkpoint;
   const planned = program.tasks.flatMap(({ steps }) => steps.filter(isWrite));
-  const launched = planned.flatMap((step) =>
-    step.type === "put" && step.desired === "launched"
-      ? step.units.flatMap((name) => namesIn(name, program.files[step.file ?? ""] ?? ""))
-      : [],
-  );
-
+  const launched = planned.flatMap((step) => launchedBy(step, program.files));
+  const awaitable = [...launched, ...launched.map(templateOf)];
   const wasUp = hadAwaitedJobsCompleted(program, results);
+
+  const hasRun = (model: UnitModel): boolean => {
+    const { name } = model.name;
+    // It ran although a service that it depends on was stopped or removed, and does so again.
+    const ranAlone = isOrWasLaunched(name, results, state) && awaitsOthersThan(awaitable, model);
+    // Frozen services return as after a power cut, when the members of a database need each other.
+    const returns = wasUp && results[name] === "launched" && !isBatch(model);
+    return ranAlone || returns;
+  };
+
   const completed = new Set<string>();
   const writes = planned.flatMap((step): WriteStep[] => {
     if (step.type !== "put" || step.desired !== "launched") return [step];
@@ -195,18 +201,21 @@ function withJobResults(
       }
 
       const { model } = parseUnit(name, file);
-      const exited = (model?.pod?.containers ?? [])
-        .map((container) => container.model.name.name)
+      const containers = model?.pod?.containers.map((container) => container.model) ?? [];
+      const exited = containers
+        .map((container) => container.name.name)
         .filter((container) => results[container] === "completed");
       for (const container of exited) completed.add(container);
 
-      // It ran although a service that it depends on was stopped or removed, and does so again.
-      const ranAlone = isOrWasLaunched(name, results, state) && awaitsOthersThan(launched, model);
-      // Frozen services return as after a power cut, when the members of a database need each other.
-      const returns = wasUp && result === "launched" && model !== undefined && !isBatch(model);
-      const hasRun = ranAlone || returns;
+      // Only a container with start conditions needs the record of an earlier run.
+      const begun = containers
+        .filter((container) => conditionsOf(container).length > 0 && hasRun(container))
+        .map((container) => container.name.name)
+        .filter((container) => launched.includes(container) && !exited.includes(container));
+
       // A job that has completed since must run again, because the data lacks its result.
-      return { ...put, again: result === "launched", exited, ...(hasRun && { hasRun }) };
+      const again = result === "launched";
+      return { ...put, again, exited, begun, ...(model && hasRun(model) && { hasRun: true }) };
     });
   });
   return { writes, completed };
@@ -246,14 +255,22 @@ function desiredNow(name: string, state: ProjectState): Desired | undefined {
   return state.units.find((unit) => unit.name === name)?.desired;
 }
 
-/** Returns the names by which a WaitFor= condition can refer to a unit, or to its pod's containers. */
-function namesIn(name: string, file: string): string[] {
-  const { model } = parseUnit(name, file);
-  const names = model ? withContainers(model).map((member) => member.name.name) : [name];
-  return [...names, ...names.map(templateOf)];
+/** Returns the units that a step launches, with the containers that start with its pods. */
+function launchedBy(step: WriteStep, files: Program["files"]): string[] {
+  if (step.type !== "put" || step.desired !== "launched") return [];
+  const { units, file = "", keeps = [] } = step;
+  return units
+    .flatMap((name) => namesIn(name, files[file] ?? ""))
+    .filter((name) => !keeps.includes(name));
 }
 
-function awaitsOthersThan(names: readonly string[], model: UnitModel | undefined): boolean {
-  const conditions = model?.flotilla.waitFor ?? [];
+/** Returns a unit's name, followed by those of its containers if it is a pod. */
+function namesIn(name: string, file: string): string[] {
+  const { model } = parseUnit(name, file);
+  return model ? withContainers(model).map((member) => member.name.name) : [name];
+}
+
+function awaitsOthersThan(names: readonly string[], model: UnitModel): boolean {
+  const conditions = model.flotilla.waitFor ?? [];
   return conditions.some(({ unit, optional }) => !optional && !names.includes(unit));
 }
