@@ -1,5 +1,5 @@
 import { loadUnit, parseUnitFile, withPodContainers } from "@flotilla/units";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { convert } from "./support.js";
 
 const project = (vpn: string, app: string, more = "") => `services:
@@ -41,4 +41,40 @@ it.each([
 ])("refuses a pod with %j and %j", async (vpn, app, message) => {
   const error = await convert(project(vpn, app)).catch((thrown) => thrown);
   expect(JSON.stringify({ ...error, message: error.message })).toContain(message);
+});
+
+describe("a job beside a pod", () => {
+  const COMPLETED = { condition: "service_completed_successfully" };
+  const withJob = (needs: Record<string, object>) => {
+    const names = ["db", "app", "migrate", "web"];
+    const services = names.map((name) => [
+      name,
+      {
+        image: `localhost/${name}`,
+        depends_on: needs[name],
+        network_mode: name === "app" ? "service:db" : undefined,
+      },
+    ]);
+    return JSON.stringify({ services: Object.fromEntries(services) });
+  };
+
+  it.each([
+    { app: { migrate: COMPLETED }, migrate: ["db"] },
+    { app: { migrate: COMPLETED }, migrate: ["web"], web: ["db"] },
+    { app: ["web"], web: { migrate: COMPLETED }, migrate: ["db"] },
+  ])("is refused if it must run between the pod's services: %j", async (needs) => {
+    const error = await convert(withJob(needs)).catch((thrown) => thrown);
+    const text = JSON.stringify({ ...error, message: error.message });
+    expect(text).toContain("the job migrate cannot run between services that share a network");
+    expect(text).toContain("remove network_mode from app,");
+  });
+
+  it.each([
+    { app: { migrate: COMPLETED }, migrate: ["web"] },
+    { web: { migrate: COMPLETED }, migrate: ["app", "db"] },
+    { app: ["web"], web: ["db"] },
+  ])("is accepted if it can run before or after them: %j", async (needs) => {
+    const { of } = await convert(withJob(needs));
+    expect(of("app").pod).toBe(of("db").pod);
+  });
 });
