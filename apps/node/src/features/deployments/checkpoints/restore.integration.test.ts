@@ -1,7 +1,7 @@
 import { withPodContainers } from "@flotilla/units";
 import { describe, expect, it } from "vitest";
 import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
-import { ADMIN, IMAGE, service } from "../../../../test/support/deployment-world.js";
+import { ADMIN, IMAGE, pod, service } from "../../../../test/support/deployment-world.js";
 import { retainedReferences } from "../../../state/data/retained.js";
 import { launchOf } from "../../../state/runs/launch.js";
 import { anonymousName, listVolumes } from "../../volumes/index.js";
@@ -71,10 +71,10 @@ describe("the jobs of a restored revision", () => {
           "Pod=shop-app@.pod",
         ),
       }));
-      const pod = "[Pod]\nNetwork=shop_default\n[X-Compose]\nProject=shop\nService=app\n";
+      const own = "[Pod]\nNetwork=shop_default\n[X-Compose]\nProject=shop\nService=app\n";
       return [
         ...shop(version),
-        { ...service("app-pod"), content: withPodContainers(pod, containers) },
+        { ...service("app-pod"), content: withPodContainers(own, containers) },
       ];
     };
     const world = await startCheckpointWorld();
@@ -103,6 +103,52 @@ describe("the jobs of a restored revision", () => {
     while (!world.events.includes("up import@1 v1")) await world.tick();
     await world.deploy(ROLLBACK);
     expect(started(world)).toContain("start import@1 v1");
+  });
+});
+
+describe("a restored container in a pod", () => {
+  const APP = "shop-app@1.service";
+
+  it("counts as having run, and keeps the hash that it has inherited", async () => {
+    const withApp = (lines: string) => [
+      ...shop(1),
+      pod({ side: {}, app: { lines: `[X-Flotilla]\nWaitFor=shop-db@.service started\n${lines}` } }),
+    ];
+    const world = await startCheckpointWorld();
+    for (const [id, { value }] of [...world.view.machines]) {
+      const capabilities = [...value.capabilities, "in-place-changes"];
+      await world.put("machine", id, { ...value, capabilities });
+    }
+    await world.up(withApp(""));
+    const { hash } = world.view.units.get(APP).value;
+    const routed = withApp("Ingress=shop.test 80");
+    await world.up(routed);
+    await world.up(routed, { checkpoint: true });
+
+    const { phase } = await world.deploy({ ...ROLLBACK, revision: 2 });
+    expect([phase, world.view.units.get(APP).value.hash]).toEqual(["done", hash]);
+    expect(world.view.desired.get(APP).value.lastRun).toEqual({
+      launch: launchOf(world.view, APP),
+    });
+  });
+
+  it("keeps its result if it does not start with the pod, and has completed", async () => {
+    const withTool = (version: number) => [
+      ...shop(version),
+      pod({ side: {}, app: { lines: "StartWithPod=no" } }),
+    ];
+    const world = await startCheckpointWorld();
+    await world.up(withTool(1));
+    const completed = () => ({
+      launch: launchOf(world.view, APP),
+      exit: { code: 0, failed: false },
+    });
+    const state = world.view.states.get(APP).get("m1").value;
+    await world.put("state", `${APP}/m1`, { ...state, run: completed() });
+    await world.up(withTool(2), { checkpoint: true });
+
+    const { phase } = await world.deploy(ROLLBACK);
+    expect([phase, world.view.desired.get(APP).value.lastRun]).toEqual(["done", completed()]);
   });
 });
 

@@ -11,7 +11,7 @@ import { templateOf } from "../../plan/names.js";
 import { planUp, readAll, type Target } from "../../plan/plan-up.js";
 import { isWrite, type Program, type Step, type WriteStep } from "../../plan/program.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
-import { conditionsOf, type ProjectState } from "../../plan/project-state.js";
+import type { ProjectState } from "../../plan/project-state.js";
 import type { PlanOptions } from "./select-data.js";
 
 /** The units that were launched when a checkpoint was taken, and whether they had completed. */
@@ -93,7 +93,7 @@ function unwantedUnits(
 
   const staysInPod = ({ name, pod = "" }: ProjectUnit): boolean => {
     const file = nextFiles.get(pod);
-    return file !== undefined && namesIn(pod, file).includes(name);
+    return file !== undefined && containersIn(pod, file).includes(name);
   };
   return units.filter(
     (unit) => unit.role !== "one-off" && !nextFiles.has(unit.name) && !staysInPod(unit),
@@ -174,18 +174,7 @@ function withJobResults(
 ): { writes: WriteStep[]; completed: Set<string> } {
   const { units: results = {}, jobEnds = {}, jobFiles = {}, at } = checkpoint;
   const planned = program.tasks.flatMap(({ steps }) => steps.filter(isWrite));
-  const launched = planned.flatMap((step) => launchedBy(step, program.files));
-  const awaitable = [...launched, ...launched.map(templateOf)];
-  const wasUp = hadAwaitedJobsCompleted(program, results);
-
-  const hasRun = (model: UnitModel): boolean => {
-    const { name } = model.name;
-    // It ran although a service that it depends on was stopped or removed, and does so again.
-    const ranAlone = isOrWasLaunched(name, results, state) && awaitsOthersThan(awaitable, model);
-    // Frozen services return as after a power cut, when the members of a database need each other.
-    const returns = wasUp && results[name] === "launched" && !isBatch(model);
-    return ranAlone || returns;
-  };
+  const resumed = resumedUnits(program, planned, results, state);
 
   const completed = new Set<string>();
   const writes = planned.flatMap((step): WriteStep[] => {
@@ -200,25 +189,45 @@ function withJobResults(
         return { ...put, completedAt: jobEnds[name] ?? at, ...(completedFor && { completedFor }) };
       }
 
-      const { model } = parseUnit(name, file);
-      const containers = model?.pod?.containers.map((container) => container.model) ?? [];
-      const exited = containers
-        .map((container) => container.name.name)
-        .filter((container) => results[container] === "completed");
+      const containers = containersIn(name, file);
+      const exited = containers.filter((container) => results[container] === "completed");
       for (const container of exited) completed.add(container);
-
-      // Only a container with start conditions needs the record of an earlier run.
-      const begun = containers
-        .filter((container) => conditionsOf(container).length > 0 && hasRun(container))
-        .map((container) => container.name.name)
-        .filter((container) => launched.includes(container) && !exited.includes(container));
+      const begun = containers.filter((container) => resumed.has(container));
+      // The store refuses a transaction that writes a container's desired state twice.
+      const keeps = (step.keeps ?? []).filter((container) => !exited.includes(container));
 
       // A job that has completed since must run again, because the data lacks its result.
       const again = result === "launched";
-      return { ...put, again, exited, begun, ...(model && hasRun(model) && { hasRun: true }) };
+      return { ...put, again, exited, begun, keeps, ...(resumed.has(name) && { hasRun: true }) };
     });
   });
   return { writes, completed };
+}
+
+/** Returns the units that start as having run before, and so wait for no service that is stopped. */
+function resumedUnits(
+  program: Program,
+  writes: readonly WriteStep[],
+  results: UnitResults,
+  state: ProjectState,
+): Set<string> {
+  const launched = writes.flatMap((step) => launchedBy(step, program.files));
+  const awaitable = launched.flatMap(({ name: { name } }) => [name, templateOf(name)]);
+  const wasUp = hadAwaitedJobsCompleted(program, results);
+
+  const isResumed = (model: UnitModel): boolean => {
+    const { name } = model.name;
+    if (results[name] === "completed") return false;
+    // Each container of a pod adds writes to the transaction, and only start conditions need them.
+    if (model.container?.pod && !model.flotilla.waitFor?.length) return false;
+
+    // It ran although a service that it depends on was stopped or removed, and does so again.
+    const ranAlone = isOrWasLaunched(name, results, state) && awaitsOthersThan(awaitable, model);
+    // Frozen services return as after a power cut, when the members of a database need each other.
+    const returns = wasUp && results[name] === "launched" && !isBatch(model);
+    return ranAlone || returns;
+  };
+  return new Set(launched.filter(isResumed).map(({ name }) => name.name));
 }
 
 /**
@@ -256,18 +265,19 @@ function desiredNow(name: string, state: ProjectState): Desired | undefined {
 }
 
 /** Returns the units that a step launches, with the containers that start with its pods. */
-function launchedBy(step: WriteStep, files: Program["files"]): string[] {
+function launchedBy(step: WriteStep, files: Program["files"]): UnitModel[] {
   if (step.type !== "put" || step.desired !== "launched") return [];
   const { units, file = "", keeps = [] } = step;
   return units
-    .flatMap((name) => namesIn(name, files[file] ?? ""))
-    .filter((name) => !keeps.includes(name));
+    .flatMap((name) => parseUnit(name, files[file] ?? "").model ?? [])
+    .flatMap(withContainers)
+    .filter(({ name }) => !keeps.includes(name.name));
 }
 
-/** Returns a unit's name, followed by those of its containers if it is a pod. */
-function namesIn(name: string, file: string): string[] {
+/** Returns the names of a unit's containers, if it is a pod. */
+function containersIn(name: string, file: string): string[] {
   const { model } = parseUnit(name, file);
-  return model ? withContainers(model).map((member) => member.name.name) : [name];
+  return model?.pod?.containers.map((container) => container.model.name.name) ?? [];
 }
 
 function awaitsOthersThan(names: readonly string[], model: UnitModel): boolean {
