@@ -66,12 +66,11 @@ it.runIf(canRunNetworkCluster)(
   },
 );
 
-/** The clients exit for good if they start before the database serves. */
+/** The clients exit permanently if they start before the database serves. */
 const databaseModel = (isInPod: boolean) => {
-  const client = (required: boolean) =>
-    script("wget -qO/dev/null db/ready && exec sleep 9999", {
-      depends_on: { db: { condition: "service_healthy", required } },
-    });
+  const client = (depends_on: object) =>
+    script("wget -qO/dev/null db/ready && exec sleep 9999", { depends_on });
+  const healthy = { condition: "service_healthy" };
   return {
     services: {
       db: script("touch /data/ready; sleep 4; exec httpd -f -h /data", {
@@ -79,8 +78,10 @@ const databaseModel = (isInPod: boolean) => {
         healthcheck: { test: "wget -qO/dev/null 127.0.0.1/ready", interval: "1s", retries: 30 },
       }),
       side: script("exec sleep 9999", isInPod ? { network_mode: "service:db" } : {}),
-      web: client(true),
-      tolerant: client(false),
+      migrate: script("true", { depends_on: { db: healthy } }),
+      web: client({ db: healthy }),
+      tolerant: client({ db: { ...healthy, required: false } }),
+      indirect: client({ migrate: { condition: "service_completed_successfully" } }),
     },
     volumes: { data: {} },
   };
@@ -95,8 +96,9 @@ it.runIf(canRunNetworkCluster)(
     const project = shellProject(cluster, "shop", databaseModel(true));
     const clientsRun = () =>
       waitFor("the clients to be past their first request", async () => {
-        for (const client of ["web", "tolerant"]) {
-          expect(await runIn(cluster.api, `shop-${client}@1`, "ps")).toMatch(/\d sleep 9999/);
+        for (const client of ["web", "tolerant", "indirect"]) {
+          const program = await runIn(cluster.api, `shop-${client}@1`, "cat /proc/1/comm");
+          expect(program.trim()).toBe("sleep");
         }
         return true;
       });

@@ -133,6 +133,31 @@ export const SITUATIONS: Record<string, Scenario> = {
     { db: server({ data: "plain" }), web: server({ dependsOn: { db: "healthy" } }) },
     [run("compose rm -f -s db"), run("compose up --checkpoint"), rollBackData],
   ),
+  "a client that depends on its database only through jobs is restored, started and rebooted":
+    situation(
+      {
+        db: server({ data: "plain", seconds: 4 }),
+        migrate: job({ dependsOn: { db: "healthy" } }),
+        seed: job(afterMigration),
+        web: server({
+          dependsOn: { seed: "completed_successfully" },
+          uses: "db",
+          seconds: 1,
+          restart: "no",
+        }),
+      },
+      [
+        succeed("compose up --checkpoint"),
+        succeed("compose rollback --data --yes 1"),
+        succeed("compose stop"),
+        succeed("compose start"),
+        wait(10),
+        succeed("compose exec web true"),
+        reboot,
+        wait(30),
+        succeed("compose exec web true"),
+      ],
+    ),
   "a rollback with data to a revision that cannot start": situation(
     { db: server({ data: "plain" }), web: server({ dependsOn: { db: "healthy" } }) },
     [

@@ -1,8 +1,12 @@
-import { NEEDS, namedBy, type UnitModel } from "@flotilla/units";
+import { NEEDS, namedBy, type StartCondition, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import { longestTtlSeconds } from "../../state/membership/cluster-size.js";
 import { awaitedElsewhere, isElsewhere } from "../../state/ordering/dependencies.js";
-import { isHopeless, unmetConditions } from "../../state/ordering/start-conditions.js";
+import {
+  completedJobsBefore,
+  isHopeless,
+  unmetConditions,
+} from "../../state/ordering/start-conditions.js";
 import { stoppedDependency } from "../../state/ordering/stopped-dependency.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
 import { replacementsOf } from "../../state/rollouts/replacements.js";
@@ -25,8 +29,8 @@ export interface StartWaitsOptions extends Omit<TargetSources, "planner"> {
 
 /** Maximum wait for an ordering-only dependency on another machine, in milliseconds. */
 const EARLIER_MS = 90_000;
-/** Maximum wait of a container that ran before for its WaitFor= conditions, in milliseconds. */
-const RETURN_MS = 60_000;
+/** Maximum wait for WaitFor= conditions that only keep the order of starts, in milliseconds. */
+const ORDER_MS = 60_000;
 
 /** Decides whether a loaded unit must wait for other units before it starts. */
 export class StartWaits {
@@ -39,8 +43,8 @@ export class StartWaits {
   readonly #templates: ConnectionTemplates;
   /** The time at which each unit began waiting for dependencies on other machines. */
   readonly #waitingSince = new Map<string, number>();
-  /** The time at which each unit that ran before began waiting for its WaitFor= conditions. */
-  readonly #returningSince = new Map<string, number>();
+  /** The time at which each unit began waiting for conditions that only keep the order. */
+  readonly #orderedSince = new Map<string, number>();
 
   constructor(
     options: StartWaitsOptions,
@@ -61,7 +65,7 @@ export class StartWaits {
 
   /** Forgets the waits of units that this machine no longer has. */
   keepOnly(targets: ReadonlyMap<string, UnitTarget>): void {
-    for (const since of [this.#waitingSince, this.#returningSince]) {
+    for (const since of [this.#waitingSince, this.#orderedSince]) {
       for (const name of since.keys()) if (!targets.has(name)) since.delete(name);
     }
   }
@@ -92,7 +96,7 @@ export class StartWaits {
     const model = isNext ? models.get(name, target).model : undefined;
     if (model === undefined) {
       this.#waitingSince.delete(name);
-      this.#returningSince.delete(name);
+      this.#orderedSince.delete(name);
       return false;
     }
     // Otherwise BindsTo= would start a pod that is stopped or has conditions of its own.
@@ -120,6 +124,7 @@ export class StartWaits {
   /**
    * The first start of a Compose container waits for its conditions. A later one only keeps the order:
    * the members of a database cluster may need each other, and a job may have been stopped since.
+   * Every start also keeps the order behind the dependencies of its completed jobs.
    */
   #awaitsConditions(model: UnitModel, launch: string): boolean {
     const { view, models, runs, log } = this.#options;
@@ -127,16 +132,21 @@ export class StartWaits {
     const recorded = recordedRunOf(view, name);
     if (recorded?.launch === launch && recorded.skipsWaits) return false;
 
-    const unmet = view.isSaved
-      ? awaitedOffline(model, view, models, this.awaitable)
-      : unmetConditions(model, view, models, (writer) => this.#trustedRevision(name, writer));
-    if (unmet.length === 0 || !runs?.hasRun(name, launch)) return unmet.length > 0;
+    const unmetOf = (waiting: UnitModel): readonly StartCondition[] =>
+      view.isSaved
+        ? awaitedOffline(waiting, view, models, this.awaitable)
+        : unmetConditions(waiting, view, models, (writer) => this.#trustedRevision(name, writer));
+    const own = unmetOf(model);
+    if (own.length > 0 && !runs?.hasRun(name, launch)) return true;
+    const unmet = [...own, ...completedJobsBefore(model, view, models).flatMap(unmetOf)];
+    if (unmet.length === 0) return false;
+
     const now = performance.now();
-    const since = this.#returningSince.get(name) ?? now;
-    this.#returningSince.set(name, since);
+    const since = this.#orderedSince.get(name) ?? now;
+    this.#orderedSince.set(name, since);
     const canBeMet = unmet.some((condition) => !isHopeless(condition, view, models));
-    if (canBeMet && now - since < RETURN_MS) return true;
-    log.warn({ unit: name, unmet }, "starting a unit that ran before, without its dependencies");
+    if (canBeMet && now - since < ORDER_MS) return true;
+    log.warn({ unit: name, unmet }, "starting a unit without its dependencies");
     return false;
   }
 

@@ -96,6 +96,21 @@ describe("a worker's view", () => {
     expect([...view.desired.keys()].sort()).toEqual(["a.service", "db-pod@1.service"]);
   });
 
+  it("has what its jobs have waited for", async () => {
+    const waitsFor = (name: string) => `[X-Flotilla]\nWaitFor=${name}@.service started\n`;
+    const job = `${SERVICE}Type=oneshot\n`;
+    const { view } = await oneWorker({
+      ...unitRecords("a.service", SERVICE + waitsFor("seed"), "w"),
+      ...unitRecords("seed@1.service", job + waitsFor("migrate")),
+      ...unitRecords("migrate@1.service", job + waitsFor("db")),
+      ...unitRecords("db@1.service", SERVICE + waitsFor("log"), "other"),
+      ...unitRecords("log@1.service", SERVICE, "other"),
+      ...activeOn("db@1.service", "other"),
+      ...activeOn("log@1.service", "other"),
+    });
+    expect([...view.states.keys()]).toEqual(["db@1.service"]);
+  });
+
   it("gets a network together with the placement of a container in it", async () => {
     const { view, change } = await oneWorker({
       ...unitRecords("a.service", container("Network=front\n")),

@@ -1,8 +1,9 @@
 import type { StartCondition, UnitModel } from "@flotilla/units";
+import { modelOf } from "../placement/ties.js";
 import type { StateRecord } from "../records.js";
 import { launchOf } from "../runs/launch.js";
 import { hasEarlierResult, isClosed, isCompletedJob, runOf } from "../runs/run.js";
-import { pendingContainers, withContainers } from "../units/pods.js";
+import { isPendingContainer, withContainers } from "../units/pods.js";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 
@@ -38,6 +39,26 @@ export function conditionsOf(model: UnitModel | undefined): StartCondition[] {
   return (model ? withContainers(model) : []).flatMap(({ flotilla }) => flotilla.waitFor ?? []);
 }
 
+/**
+ * Returns the completed jobs that a unit waits for, directly or through each other. They do not run
+ * again, so they no longer keep the unit from starting before their own dependencies.
+ */
+export function completedJobsBefore(
+  model: UnitModel,
+  view: ClusterView,
+  models: UnitModels,
+): UnitModel[] {
+  const reached = new Map([[model.name.name, model]]);
+  // The loop also visits the jobs that it adds.
+  for (const { flotilla } of reached.values()) {
+    for (const name of (flotilla.waitFor ?? []).flatMap(({ unit }) => namesOf(unit, view))) {
+      const job = isCompletedJob(runOf(view, name)) ? modelOf(name, view, models) : undefined;
+      if (job !== undefined) reached.set(name, job);
+    }
+  }
+  return [...reached.values()].slice(1);
+}
+
 /** Tells whether an unmet condition stays so until a command starts its unit. */
 export function isHopeless(
   { unit, state }: StartCondition,
@@ -50,14 +71,7 @@ export function isHopeless(
     return isClosed(run) || (run.type === "failed" && run.repeats === "if-moved");
   };
   const isDown = launched.every(isOver) || (state === "completed" && launched.some(isOver));
-  return isDown && !isPending(unit, view, models);
-}
-
-/** Tells whether a pod may be about to start the unit, or an instance if it is a template. */
-function isPending(unit: string, view: ClusterView, models: UnitModels): boolean {
-  return pendingContainers(view, models).some(
-    ({ name, template }) => name === unit || template === unit,
-  );
+  return isDown && !isPendingContainer(unit, view, models);
 }
 
 /** Describes conditions, as in "db@.service to be healthy". */
@@ -80,7 +94,7 @@ function isMet(
       .map(([, { value }]) => value);
   const isLost = (name: string): boolean =>
     isClosed(runOf(view, name)) || statesOf(name).some(isFailing);
-  if (optional && launched.every(isLost) && !isPending(unit, view, models)) return true;
+  if (optional && launched.every(isLost) && !isPendingContainer(unit, view, models)) return true;
   if (state === "completed") {
     // A deployment whose job fails leaves the dependants as they were, and they must still scale and restart.
     const isDone = (name: string): boolean =>

@@ -1,5 +1,5 @@
 import { splitPins } from "@flotilla/client";
-import { podNameOf, type UnitModel, type UnitName } from "@flotilla/units";
+import { podNameOf, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import { modelOf } from "../placement/ties.js";
 import type { Records } from "../records.js";
@@ -52,21 +52,24 @@ export function followsPod(container: string, pod: string, view: ClusterView): b
 }
 
 /**
- * Returns the containers that have yet to get the file or the request of a launched pod. The leader writes
- * their records a moment after the pod's, and until then they look missing or stopped.
+ * Tells whether a container, or an instance of a template, is in a launched pod and has outdated
+ * records. The leader updates them a moment after the pod's. Until then, it looks missing or stopped.
  */
-export function pendingContainers(view: ClusterView, models: UnitModels): UnitName[] {
+export function isPendingContainer(unit: string, view: ClusterView, models: UnitModels): boolean {
   const isLaunchedPod = (name: string): boolean =>
     podNameOf(name) !== undefined && view.desired.get(name)?.value.state === "launched";
-  const isPending = (container: string, pod: string): boolean => {
+  const lagsBehind = (container: string, pod: string): boolean => {
     if (unreadableOfUnit(view, container) !== undefined) return false;
     const content = view.units.get(container)?.value.content;
     if (content === undefined || isLeftOver(content, view)) return true;
     return podOf(content)?.unit === pod && !followsPod(container, pod, view);
   };
-  return [...view.units.keys()].filter(isLaunchedPod).flatMap((pod) => {
+  return [...view.units.keys()].filter(isLaunchedPod).some((pod) => {
     const containers = modelOf(pod, view, models)?.pod?.containers ?? [];
-    return containers.map(({ model }) => model.name).filter(({ name }) => isPending(name, pod));
+    return containers
+      .map(({ model }) => model.name)
+      .filter(({ name, template }) => name === unit || template === unit)
+      .some(({ name }) => lagsBehind(name, pod));
   });
 }
 

@@ -1,5 +1,6 @@
 import { isValidUnitName, NEEDS, namedBy, parseUnitName, type UnitModel } from "@flotilla/units";
 import type { Audience, FollowedRecord, Link } from "../kinds/kind.js";
+import { isBatch } from "../runs/launch.js";
 
 // A worker's view has the records of the topics that it follows. It follows EVERYONE, its own
 // machine's topic, those that it asks for, and every topic that a link leads to from these.
@@ -73,14 +74,26 @@ export function unitFollowers({
   if (model === undefined) return { topics, links };
   const needed = neededTopics(model);
   if (needed.length > 0) links.push([hostTopic(name), needed]);
-  // A machine that waits for a container must know that its pod is about to start it.
-  const containers = model.name.isTemplate ? [] : (model.pod?.containers ?? []);
-  for (const container of containers.flatMap((each) => withTemplate(each.model.name.name))) {
-    links.push([statesTopic(container), [unitTopic(name)]]);
-  }
+  if (!model.name.isTemplate) links.push(...awaiterLinks(model));
   // A service's machine must know that a socket activates it, even if that is not loaded.
   if (model.socket) topics.push(hostTopic(model.socket.service));
   return { topics, links };
+}
+
+/**
+ * Returns the links for the machines that wait for a unit. They must know that a pod is about to start a
+ * container, and the states of the units that a job has waited for.
+ */
+function awaiterLinks(model: UnitModel): Link[] {
+  const from = (awaited: UnitModel, topics: readonly string[]): Link[] =>
+    withTemplate(awaited.name.name).map((name) => [statesTopic(name), topics]);
+  if (model.pod) {
+    return model.pod.containers.flatMap((each) => from(each.model, [unitTopic(model.name.name)]));
+  }
+
+  const conditions = isBatch(model) ? (model.flotilla.waitFor ?? []) : [];
+  const topics = conditions.flatMap(({ unit }) => observerTopics(unit));
+  return topics.length > 0 ? from(model, topics) : [];
 }
 
 /** Returns the topics of the units that a unit names. It waits only for the states of some. */
