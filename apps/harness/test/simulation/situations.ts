@@ -136,7 +136,7 @@ export const SITUATIONS: Record<string, Scenario> = {
   "a client that depends on its database only through jobs is restored, started and rebooted":
     situation(
       {
-        db: server({ data: "plain", seconds: 4 }),
+        db: server({ data: "plain", seconds: 15 }),
         migrate: job({ dependsOn: { db: "healthy" } }),
         seed: job(afterMigration),
         web: server({
@@ -158,6 +158,20 @@ export const SITUATIONS: Record<string, Scenario> = {
         succeed("compose exec web true"),
       ],
     ),
+  "a service is updated while the machine of its migration's database is down": situation(
+    {
+      db: server({ data: "plain" }),
+      migrate: job({ dependsOn: { db: "healthy" } }),
+      web: server({ data: "plain", ...afterMigration }),
+    },
+    [
+      { type: "power-off", machine: "@home:shop:db" },
+      wait(40),
+      edit("web", { setting: 2 }),
+      succeed("compose up --no-deps --wait-timeout 30 web"),
+    ],
+    { machines: 3 },
+  ),
   "a rollback with data to a revision that cannot start": situation(
     { db: server({ data: "plain" }), web: server({ dependsOn: { db: "healthy" } }) },
     [

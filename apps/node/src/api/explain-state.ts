@@ -3,7 +3,11 @@ import { retryAt } from "../engine/retries/next-retry.js";
 import { nextOf } from "../engine/timers/next-elapse.js";
 import { pastOf } from "../engine/timers/timer-past.js";
 import { awaitedDependencies } from "../state/ordering/dependencies.js";
-import { describeConditions, unmetConditions } from "../state/ordering/start-conditions.js";
+import {
+  completedJobsBefore,
+  describeConditions,
+  unmetConditions,
+} from "../state/ordering/start-conditions.js";
 import { stoppedDependency } from "../state/ordering/stopped-dependency.js";
 import { fileOn } from "../state/rollouts/file-on.js";
 import { isClusterTimer, launchOf } from "../state/runs/launch.js";
@@ -64,7 +68,8 @@ export function awaitedBy(name: string, view: ClusterView, models: UnitModels): 
     const isBlocked = model !== undefined && !value.launched && launchOf(view, name) !== undefined;
     const stopped = isBlocked && stoppedDependency(name, view, models);
     if (stopped) return `it requires ${stopped}, which was stopped`;
-    const unmet = isBlocked ? unmetConditions(model, view, models) : [];
+    const waiting = isBlocked ? [model, ...completedJobsBefore(model, view, models)] : [];
+    const unmet = waiting.flatMap((one) => unmetConditions(one, view, models));
     if (unmet.length > 0) return `it waits for ${describeConditions(unmet)}`;
     if (value.notStarted !== "missing") continue;
     const required = model === undefined ? [] : namedBy(model, NEEDS);

@@ -47,8 +47,8 @@ function refuseJobsWithinPods(
 ): void {
   const membersWith = (name: string): string[] =>
     pods.has(name) ? [...pods.keys()].filter((other) => pods.get(other) === pods.get(name)) : [];
-  const deployedBefore = (job: string): Set<string> => {
-    const reached = new Set([job]);
+  const deployedBefore = (service: string): Set<string> => {
+    const reached = new Set([service]);
     // The loop also visits the services that it adds.
     for (const name of reached) {
       const dependencies = Object.keys(services[name]?.depends_on ?? {});
@@ -64,7 +64,9 @@ function refuseJobsWithinPods(
       const before = [...deployedBefore(job)];
       if (!before.includes(name)) continue;
 
-      const joined = before.filter((other) => pods.has(other) && pods.get(other)?.owner !== other);
+      const joined = before
+        .filter((other) => pods.has(other) && pods.get(other)?.owner !== other)
+        .filter((other) => deployedBefore(other).has(job));
       report.refuse(
         ["services", name, "depends_on", job],
         `the job ${job} cannot run between services that share a network through network_mode`,

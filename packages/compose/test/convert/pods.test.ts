@@ -46,27 +46,27 @@ it.each([
 describe("a job beside a pod", () => {
   const COMPLETED = { condition: "service_completed_successfully" };
   const withJob = (needs: Record<string, object>) => {
-    const names = ["db", "app", "migrate", "web"];
+    const names = ["db", "app", "migrate", "web", "side", "cache"];
     const services = names.map((name) => [
       name,
       {
         image: `localhost/${name}`,
         depends_on: needs[name],
-        network_mode: name === "app" ? "service:db" : undefined,
+        network_mode: { app: "service:db", side: "service:cache" }[name],
       },
     ]);
     return JSON.stringify({ services: Object.fromEntries(services) });
   };
 
   it.each([
-    { app: { migrate: COMPLETED }, migrate: ["db"] },
+    { app: { migrate: COMPLETED }, migrate: ["cache", "db"] },
     { app: { migrate: COMPLETED }, migrate: ["web"], web: ["db"] },
     { app: ["web"], web: { migrate: COMPLETED }, migrate: ["db"] },
   ])("is refused if it must run between the pod's services: %j", async (needs) => {
     const error = await convert(withJob(needs)).catch((thrown) => thrown);
     const text = JSON.stringify({ ...error, message: error.message });
     expect(text).toContain("the job migrate cannot run between services that share a network");
-    expect(text).toContain("remove network_mode from app,");
+    expect(text).toContain("remove network_mode from app, and");
   });
 
   it.each([

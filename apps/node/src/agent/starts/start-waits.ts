@@ -5,6 +5,7 @@ import { awaitedElsewhere, isElsewhere } from "../../state/ordering/dependencies
 import {
   completedJobsBefore,
   isHopeless,
+  isStarting,
   unmetConditions,
 } from "../../state/ordering/start-conditions.js";
 import { stoppedDependency } from "../../state/ordering/stopped-dependency.js";
@@ -31,6 +32,8 @@ export interface StartWaitsOptions extends Omit<TargetSources, "planner"> {
 const EARLIER_MS = 90_000;
 /** Maximum wait for WaitFor= conditions that only keep the order of starts, in milliseconds. */
 const ORDER_MS = 60_000;
+/** The time that a launched unit gets to be placed and reported as starting, in milliseconds. */
+const REPORT_MS = 5_000;
 
 /** Decides whether a loaded unit must wait for other units before it starts. */
 export class StartWaits {
@@ -124,7 +127,7 @@ export class StartWaits {
   /**
    * The first start of a Compose container waits for its conditions. A later one only keeps the order:
    * the members of a database cluster may need each other, and a job may have been stopped since.
-   * Every start also keeps the order behind the dependencies of its completed jobs.
+   * Every start also waits for the dependencies of its completed jobs, but only while they are starting.
    */
   #awaitsConditions(model: UnitModel, launch: string): boolean {
     const { view, models, runs, log } = this.#options;
@@ -138,13 +141,16 @@ export class StartWaits {
         : unmetConditions(waiting, view, models, (writer) => this.#trustedRevision(name, writer));
     const own = unmetOf(model);
     if (own.length > 0 && !runs?.hasRun(name, launch)) return true;
-    const unmet = [...own, ...completedJobsBefore(model, view, models).flatMap(unmetOf)];
+    const ofJobs = completedJobsBefore(model, view, models).flatMap(unmetOf);
+    const unmet = [...own, ...ofJobs];
     if (unmet.length === 0) return false;
 
     const now = performance.now();
     const since = this.#orderedSince.get(name) ?? now;
     this.#orderedSince.set(name, since);
-    const canBeMet = unmet.some((condition) => !isHopeless(condition, view, models));
+    const isReported = now - since >= REPORT_MS;
+    const awaited = [...own, ...ofJobs.filter((one) => !isReported || isStarting(one, view))];
+    const canBeMet = awaited.some((condition) => !isHopeless(condition, view, models));
     if (canBeMet && now - since < ORDER_MS) return true;
     log.warn({ unit: name, unmet }, "starting a unit without its dependencies");
     return false;

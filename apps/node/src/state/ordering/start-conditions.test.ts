@@ -5,7 +5,7 @@ import { startImageState } from "../../../test/support/image-state.js";
 import { PodController } from "../../features/pods/controller/pod-controller.js";
 import { parseUnit, UnitModels } from "../units/unit-models.js";
 import { unitHash } from "../writes/registry.js";
-import { isHopeless, unmetConditions } from "./start-conditions.js";
+import { isHopeless, isStarting, unmetConditions } from "./start-conditions.js";
 
 const HEALTHY = { active: "active", health: "healthy" };
 const STARTING = { active: "active", health: "starting" };
@@ -50,6 +50,17 @@ it.each([
 it("disregards states from before a power loss, but not a job's recorded success", () => {
   expect(isMet("healthy", [HEALTHY], 11)).toBe(false);
   expect(isMet("completed", [FINISHED], 11)).toBe(true);
+});
+
+it.each([
+  [NOWHERE, false],
+  [{ launched: false, ...FAILED }, true],
+  [{ launched: true, restarts: 0, ...STARTING }, true],
+  [{ launched: true, restarts: 1, ...STARTING }, false],
+  [{ launched: true, restarts: 0, active: "active", health: "unhealthy" }, false],
+])("a unit with the state %j is starting: %s", (value, expected) => {
+  const states = new Map(value ? [["db.service", new Map([["m", { value }]])]] : []);
+  expect(isStarting({ unit: "db.service", state: "healthy" }, { states })).toBe(expected);
 });
 
 it("refuses an unknown condition", () => {

@@ -74,6 +74,13 @@ export function isHopeless(
   return isDown && !isPendingContainer(unit, view, models);
 }
 
+/** Tells whether a live machine has the unit of an unmet condition, and has seen no failure of its start. */
+export function isStarting({ unit }: StartCondition, view: ClusterView): boolean {
+  return namesOf(unit, view)
+    .flatMap((name) => [...(view.states.get(name)?.values() ?? [])])
+    .some(({ value }) => !value.launched || (!isFailing(value) && value.restarts === 0));
+}
+
 /** Describes conditions, as in "db@.service to be healthy". */
 export function describeConditions(conditions: readonly StartCondition[]): string {
   const verbs = { started: "start", healthy: "be healthy", completed: "complete" };
