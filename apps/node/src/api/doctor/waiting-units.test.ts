@@ -20,6 +20,8 @@ it.each([
     desired: new Map(launched.map((name) => [name, { value: { state: "launched" } }])),
     schedule: new Map(),
     rollouts: new Map(),
+    finished: new Map(),
+    isUnreadable: () => false,
     states: new Map([["web.service", new Map([["m1", { value: { hash: "web.service" } }]])]]),
   };
   expect(waitingUnitFindings(view, new UnitModels())).toMatchObject([{ hint }]);
