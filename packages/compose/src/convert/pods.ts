@@ -1,6 +1,7 @@
 import { isPodOwnedKey } from "@flotilla/units";
 import type { KeyPath, Project } from "../model/project.js";
 import { type ProjectContext, replicasOf, type ServiceContext } from "./context.js";
+import { checkJobsWithinPods } from "./jobs-within-pods.js";
 import type { Report } from "./report.js";
 import type { ConvertedPod } from "./types.js";
 import { type UnitKey, UnitWriter } from "./unit-writer.js";
@@ -35,47 +36,6 @@ function networkOwner({ services }: Project, name: string, known: Map<string, st
   return owner;
 }
 
-/**
- * Refuses a job that would have to run between two services of one pod. They are deployed together, so
- * a new version could start before its migration.
- */
-function refuseJobsWithinPods(
-  names: readonly string[],
-  pods: ReadonlyMap<string, PodWriter>,
-  { services }: Project,
-  report: Report,
-): void {
-  const membersWith = (name: string): string[] =>
-    pods.has(name) ? [...pods.keys()].filter((other) => pods.get(other) === pods.get(name)) : [];
-  const deployedBefore = (service: string): Set<string> => {
-    const reached = new Set([service]);
-    // The loop also visits the services that it adds.
-    for (const name of reached) {
-      const dependencies = Object.keys(services[name]?.depends_on ?? {});
-      for (const other of [...dependencies, ...membersWith(name)]) reached.add(other);
-    }
-    return reached;
-  };
-
-  for (const name of names) {
-    for (const [job, { condition }] of Object.entries(services[name]?.depends_on ?? {})) {
-      // A job in a pod is refused for itself.
-      if (condition !== "service_completed_successfully" || pods.has(job)) continue;
-      const before = [...deployedBefore(job)];
-      if (!before.includes(name)) continue;
-
-      const joined = before
-        .filter((other) => pods.has(other) && pods.get(other)?.owner !== other)
-        .filter((other) => deployedBefore(other).has(job));
-      report.refuse(
-        ["services", name, "depends_on", job],
-        `the job ${job} cannot run between services that share a network through network_mode`,
-        `remove network_mode from ${joined.join(", ")}, and address each service by its name`,
-      );
-    }
-  }
-}
-
 /** Builds the pod of the services that share one service's network. */
 export class PodWriter {
   /** The service that owns the network. */
@@ -94,10 +54,8 @@ export class PodWriter {
   }
 
   /** Returns the pod of each of these services that has one. */
-  static plan(
-    names: readonly string[],
-    { project, report }: ProjectContext,
-  ): ReadonlyMap<string, PodWriter> {
+  static plan(names: readonly string[], context: ProjectContext): ReadonlyMap<string, PodWriter> {
+    const { project, report } = context;
     const pods = new Map<string, PodWriter>();
     const owners = new Map<string, string>();
     for (const name of names) {
@@ -106,7 +64,7 @@ export class PodWriter {
       const pod = pods.get(owner) ?? new PodWriter(project, owner, report);
       pods.set(owner, pod).set(name, pod);
     }
-    if (pods.size > 0) refuseJobsWithinPods(names, pods, project, report);
+    if (pods.size > 0) checkJobsWithinPods(names, (name) => pods.get(name)?.owner, context);
     return pods;
   }
 

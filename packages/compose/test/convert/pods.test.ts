@@ -45,7 +45,7 @@ it.each([
 
 describe("a job beside a pod", () => {
   const COMPLETED = { condition: "service_completed_successfully" };
-  const withJob = (needs: Record<string, object>) => {
+  const withJob = (needs: Record<string, object>, keys = {}) => {
     const names = ["db", "app", "migrate", "web", "side", "cache"];
     const services = names.map((name) => [
       name,
@@ -53,6 +53,7 @@ describe("a job beside a pod", () => {
         image: `localhost/${name}`,
         depends_on: needs[name],
         network_mode: { app: "service:db", side: "service:cache" }[name],
+        ...keys[name],
       },
     ]);
     return JSON.stringify({ services: Object.fromEntries(services) });
@@ -76,5 +77,50 @@ describe("a job beside a pod", () => {
   ])("is accepted if it can run before or after them: %j", async (needs) => {
     const { of } = await convert(withJob(needs));
     expect(of("app").pod).toBe(of("db").pod);
+  });
+
+  const BETWEEN = { app: { migrate: COMPLETED }, migrate: ["db"] };
+
+  const aboutJob = (notices) => notices.filter(({ key }) => key.endsWith(".depends_on.migrate"));
+
+  it("is accepted if it has no replica", async () => {
+    const { notices } = await convert(withJob(BETWEEN, { migrate: { scale: 0 } }));
+    expect(aboutJob(notices)).toEqual([]);
+  });
+
+  async function deployedFiles(text: string) {
+    const { services } = await convert(text);
+    const files = services.map(({ pod, unit, content }) => {
+      if (!pod) return [unit, content];
+      const members = services.filter((other) => other.pod === pod);
+      return [pod.unit, withPodContainers(pod.content, members)];
+    });
+    return new Map(files);
+  }
+
+  it("only gets a warning if it is deployed between them already", async () => {
+    const deployed = await deployedFiles(withJob({ ...BETWEEN, migrate: ["web"] }));
+    const job = deployed.get("shop-migrate@.service");
+    deployed.set("shop-migrate@.service", job.replace("WaitFor=shop-web@", "WaitFor=shop-db@"));
+
+    const { notices } = await convert(withJob(BETWEEN), {}, { deployed });
+    expect(aboutJob(notices)).toMatchObject([
+      {
+        kind: "warning",
+        key: "services.app.depends_on.migrate",
+        message: expect.stringContaining("can start before the job migrate"),
+      },
+    ]);
+  });
+
+  it.each([
+    ["the job", withJob({ migrate: ["db"] })],
+    ["the job's dependency", withJob({ app: { migrate: COMPLETED } })],
+    ["network_mode", withJob(BETWEEN, { app: { network_mode: undefined } })],
+  ])("is refused if a release adds %s", async (_added, earlier) => {
+    const deployed = await deployedFiles(earlier);
+    await expect(convert(withJob(BETWEEN), {}, { deployed })).rejects.toThrow(
+      "the job migrate cannot run between",
+    );
   });
 });
