@@ -26,7 +26,8 @@ it("counts neither loopback nor the ports of a neighbour in the same namespace",
   const open = async (namespace, routed = []) =>
     new Set(await openPorts({ pid: shell.pid, namespace, routed, published: [] }));
 
-  expect(await open("pod")).toEqual(new Set([outer]));
-  expect(await open("pod", [local, other])).toEqual(new Set([outer, other]));
-  expect(await open("host", [local, other])).toEqual(new Set([outer]));
+  // A single call can miss the listeners while other programs close their connections.
+  await expect.poll(() => open("pod")).toEqual(new Set([outer]));
+  await expect.poll(() => open("pod", [local, other])).toEqual(new Set([outer, other]));
+  await expect.poll(() => open("host", [local, other])).toEqual(new Set([outer]));
 });
