@@ -62,6 +62,7 @@ export const AREAS = {
     tests: [
       harnessTests("compose comparison/seeds checkpoints/upgrades projects applications demo"),
       harnessTests("compatibility/paths-upgrade folders/paths"),
+      harnessTests("migrate compatibility/moved-server-upgrade"),
       harnessTests(
         "simulation windows compatibility/compose-upgrade ingress/compose packages/deploy",
       ),

@@ -116,6 +116,12 @@ describe("a change", () => {
     );
   });
 
+  it.each(["compose", "deploy"])("of the package %s affects the move, which uses it", (name) => {
+    const tests = affected(`packages/${name}/src/index.ts`);
+    expect(tests).toContain("migrate/histories.full.test.ts");
+    expect(tests).toContain("compatibility/moved-server-upgrade.full.test.ts");
+  });
+
   it.each([
     ["CHANGELOG.md", []],
     ["packages/raft/README.md", []],
