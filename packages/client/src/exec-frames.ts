@@ -9,8 +9,7 @@ export const EXEC_FRAMES = "application/vnd.flotilla.exec-frames";
 
 /** An {@link ExecInput} with bytes in place of base64. */
 export type RawExecInput =
-  | Exclude<ExecInput, { type: "input" }>
-  | { readonly type: "input"; readonly data: Uint8Array };
+  Exclude<ExecInput, { type: "input" }> | { readonly type: "input"; readonly data: Uint8Array };
 
 /** An {@link ExecOutput} with bytes in place of base64. */
 export type RawExecOutput =
@@ -79,7 +78,7 @@ export async function* decodeExecFrames(
   let missing = HEADER_BYTES;
   let pieces: Uint8Array[] = [];
   for await (const chunk of chunks) {
-    for (let offset = 0; offset < chunk.length; ) {
+    for (let offset = 0; offset < chunk.length;) {
       const data = chunk.subarray(offset, offset + missing);
       offset += data.length;
       missing -= data.length;

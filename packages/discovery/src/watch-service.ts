@@ -68,7 +68,7 @@ async function* snapshots(
   signal?.addEventListener("abort", onAbort, { once: true });
   await using cache = new RecordCache(store, prefix, () => wake());
   try {
-    for (let last = ""; ; ) {
+    for (let last = ""; ;) {
       await changed;
       if (ended()) return;
       changed = new Promise((resolve) => {

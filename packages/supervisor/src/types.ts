@@ -3,12 +3,7 @@ import type { CpuCounters } from "./runtime.js";
 
 export type LoadState = "loaded" | "not-found" | "bad-setting" | "error" | "masked";
 export type ActiveState =
-  | "active"
-  | "reloading"
-  | "inactive"
-  | "failed"
-  | "activating"
-  | "deactivating";
+  "active" | "reloading" | "inactive" | "failed" | "activating" | "deactivating";
 export type ServiceSubState =
   | "dead"
   /** Preparation hooks are running. systemd has no such state. */

@@ -131,24 +131,11 @@ export interface ExecCommand {
 
 /** When a service counts as started (systemd.service(5), "Type="). */
 export type ServiceType =
-  | "simple"
-  | "exec"
-  | "forking"
-  | "oneshot"
-  | "dbus"
-  | "notify"
-  | "notify-reload"
-  | "idle";
+  "simple" | "exec" | "forking" | "oneshot" | "dbus" | "notify" | "notify-reload" | "idle";
 
 /** The value of Restart=. */
 export type RestartPolicy =
-  | "no"
-  | "on-success"
-  | "on-failure"
-  | "on-abnormal"
-  | "on-watchdog"
-  | "on-abort"
-  | "always";
+  "no" | "on-success" | "on-failure" | "on-abnormal" | "on-watchdog" | "on-abort" | "always";
 
 /** Exit codes and signal names of SuccessExitStatus= and related keys. */
 export interface ExitStatusSet {

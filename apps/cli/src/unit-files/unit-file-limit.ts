@@ -16,7 +16,7 @@ export function readUnitBytes(path: string): Buffer {
   const chunks: Buffer[] = [];
   const descriptor = openSync(path, "r");
   try {
-    for (let size = 0; ; ) {
+    for (let size = 0; ;) {
       const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
       const count = readSync(descriptor, chunk);
       if (count === 0) return Buffer.concat(chunks);

@@ -37,7 +37,7 @@ export interface ReplayOptions {
 /** Waits until the machine has been idle for this long in all, so that a busy host causes no difference. */
 async function idleFor({ machine }: Server, idleMs: number): Promise<void> {
   const deadline = performance.now() + idleMs * SLOWDOWN_MAX;
-  for (let left = idleMs; left > 0 && performance.now() < deadline; ) {
+  for (let left = idleMs; left > 0 && performance.now() < deadline;) {
     await sleep(SAMPLE_MS);
     if (!isBusy(machine)) left -= SAMPLE_MS;
   }

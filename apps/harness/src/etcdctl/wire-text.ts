@@ -8,7 +8,7 @@ const DEPTH_MAX = 8;
  */
 export function wireText(bytes: Buffer, path = "", depth = 0): readonly string[] | null {
   const lines: string[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const tag = varint(bytes, at);
     if (tag === null || tag.value >> 3n === 0n) return null;
     const name = `${path}${tag.value >> 3n}`;

@@ -24,7 +24,7 @@ export async function shrinkSteps<Scenario extends { readonly steps: readonly un
 
   /** After a success, it continues at the same position of the new candidates. */
   async function simplify(candidatesOf: (scenario: Scenario) => Iterable<Scenario>): Promise<void> {
-    for (let index = 0; index < [...candidatesOf(best)].length; ) {
+    for (let index = 0; index < [...candidatesOf(best)].length;) {
       if (!(await accept([...candidatesOf(best)][index]!))) index++;
     }
   }
@@ -33,7 +33,7 @@ export async function shrinkSteps<Scenario extends { readonly steps: readonly un
   async function removeSteps(size: number): Promise<boolean> {
     const before = best.steps.length;
     for (; size >= 1; size = Math.floor(size / 2)) {
-      for (let start = 0; start < best.steps.length; ) {
+      for (let start = 0; start < best.steps.length;) {
         if (!(await accept({ ...best, steps: best.steps.toSpliced(start, size) }))) start += size;
       }
     }

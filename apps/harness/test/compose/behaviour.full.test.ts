@@ -94,7 +94,7 @@ describe.runIf(canRunNetworkCluster)("Compose on a manager and a worker", () => 
         (await app.ok("exec", "-T", "--index=2", "web", "wc", "-l", "/starts")).split(" ")[0];
       let fewest = 2;
       const restarting = app.ok("restart", "-t", "0", "web");
-      for (let isOver = false; !isOver; ) {
+      for (let isOver = false; !isOver;) {
         const web = (await cluster.api.states()).filter(({ name }) =>
           name.startsWith(`${prefix}turns-web`),
         );

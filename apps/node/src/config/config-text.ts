@@ -18,7 +18,7 @@ function readBounded(path: string): Buffer {
   const buffer = Buffer.allocUnsafe(BYTES_MAX + 1);
   const descriptor = openSync(path, "r");
   try {
-    for (let length = 0; length <= BYTES_MAX; ) {
+    for (let length = 0; length <= BYTES_MAX;) {
       const count = readSync(descriptor, buffer, length, buffer.length - length, null);
       if (count === 0) return buffer.subarray(0, length);
       length += count;

@@ -13,7 +13,7 @@ export function parseAhead(view: ClusterView, models: UnitModels): () => Promise
   const unseen = view.follow();
   return async () => {
     let began = performance.now();
-    for (let hasPaused = true; hasPaused; ) {
+    for (let hasPaused = true; hasPaused;) {
       hasPaused = false;
       const { everything, units } = unseen.take();
       for (const name of everything ? [...view.units.keys()] : units) {

@@ -50,7 +50,7 @@ export class RotatedFile {
       // The file keeps growing until rotation succeeds.
     }
     try {
-      for (let at = 0; at < bytes.length; ) at += writeSync(this.#descriptor, bytes, at);
+      for (let at = 0; at < bytes.length;) at += writeSync(this.#descriptor, bytes, at);
       this.#bytes += bytes.length;
     } catch {
       // Drop this line, and try again with the next.

@@ -164,7 +164,7 @@ export class PoolWorld {
   }
 
   async run(ms: number, stepMs = 10_000): Promise<void> {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       await this.advance(stepMs);
       await this.pass();
     }

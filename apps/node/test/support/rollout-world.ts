@@ -13,13 +13,7 @@ import { unitHash } from "../../src/state/writes/registry.js";
 
 /** The state of an instance before the first deploy. */
 export type Fault =
-  | "none"
-  | "stopped"
-  | "crashes"
-  | "crashes-on-v2"
-  | "unready"
-  | "unready-on-v1"
-  | "unplaceable";
+  "none" | "stopped" | "crashes" | "crashes-on-v2" | "unready" | "unready-on-v1" | "unplaceable";
 
 const TEMPLATE = "web@.service";
 const STRATEGY = { atOnce: 1, healthyMs: 2_000, deadlineMs: 15_000, canaries: 0, revert: true };

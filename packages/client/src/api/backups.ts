@@ -184,15 +184,11 @@ export interface BackupFile {
 
 /** A line of the response to a backup operation. The last is `done` or `error`. */
 export type BackupEvent =
-  | ImageProgress
-  | ImageFailure
-  | { readonly type: "done"; readonly result: BackupStatus };
+  ImageProgress | ImageFailure | { readonly type: "done"; readonly result: BackupStatus };
 
 /** A line of the response to a restore. The last is `done` or `error`. */
 export type BackupRestoreEvent =
-  | ImageProgress
-  | ImageFailure
-  | { readonly type: "done"; readonly result: RestoredData[] };
+  ImageProgress | ImageFailure | { readonly type: "done"; readonly result: RestoredData[] };
 
 /** The routes for backups. An operation continues if the client disconnects. */
 export interface BackupRoutes {

@@ -7,10 +7,7 @@
  * - `contention` (`unit-differs`): concurrent changes came first. The request may be repeated.
  */
 export type ErrorReason =
-  | "no-such-route"
-  | "subnet-has-route"
-  | "restart-in-progress"
-  | "contention";
+  "no-such-route" | "subnet-has-route" | "restart-in-progress" | "contention";
 
 /** The body of every error response. */
 export interface ErrorBody {

@@ -276,21 +276,15 @@ export interface ImageFailure extends ErrorBody {
 
 /** A line of a transfer's response. The last is `done` or `error`. Empty lines are keepalives. */
 export type ImageEvent =
-  | ImageProgress
-  | ImageFailure
-  | { readonly type: "done"; readonly result: readonly ImageInfo[] };
+  ImageProgress | ImageFailure | { readonly type: "done"; readonly result: readonly ImageInfo[] };
 
 /** A line of the response to a removal or prune. */
 export type ImageRemovalEvent =
-  | ImageProgress
-  | ImageFailure
-  | { readonly type: "done"; readonly result: ImageRemoval };
+  ImageProgress | ImageFailure | { readonly type: "done"; readonly result: ImageRemoval };
 
 /** A line of the response to a run. */
 export type RunEvent =
-  | RunProgress
-  | ImageFailure
-  | { readonly type: "done"; readonly result: RunResult };
+  RunProgress | ImageFailure | { readonly type: "done"; readonly result: RunResult };
 
 /** Routes for container images. `:reference` is a tag, a digest or a unique digest prefix. */
 export interface ImageRoutes {

@@ -65,12 +65,7 @@ export interface DownMachine {
 
 /** Why a unit left a machine. `scheduler` covers constraints, preemption and rebalancing. */
 export type DepartureCause =
-  | "machine-down"
-  | "machine-shutdown"
-  | "drain"
-  | "failure"
-  | "unload"
-  | "scheduler";
+  "machine-down" | "machine-shutdown" | "drain" | "failure" | "unload" | "scheduler";
 
 /** A machine that a unit has left. */
 export interface Departure {

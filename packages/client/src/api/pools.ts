@@ -55,13 +55,7 @@ export interface RemovePoolQuery {
  * - `abandoned`: no server appeared. If one still does, it is deleted.
  */
 export type PoolMachineState =
-  | "creating"
-  | "joining"
-  | "ready"
-  | "draining"
-  | "stopping"
-  | "deleting"
-  | "abandoned";
+  "creating" | "joining" | "ready" | "draining" | "stopping" | "deleting" | "abandoned";
 
 /** A machine of a pool. */
 export interface PoolMachineInfo {

@@ -8,11 +8,7 @@ const BRAND = Symbol.for("@flotilla/cloud/ProviderError");
  * - `unavailable`: no usable answer. This is the only code after which the call may have had an effect.
  */
 export type ProviderErrorCode =
-  | "quota"
-  | "rate-limit"
-  | "authentication"
-  | "invalid"
-  | "unavailable";
+  "quota" | "rate-limit" | "authentication" | "invalid" | "unavailable";
 
 /** The options of {@link ProviderError}. */
 export interface ProviderErrorOptions extends ErrorOptions {

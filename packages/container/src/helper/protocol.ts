@@ -87,7 +87,7 @@ export class FrameReader {
 
 function splitFields(body: Buffer): Buffer[] {
   const fields: Buffer[] = [];
-  for (let at = 0; at + 4 <= body.length; ) {
+  for (let at = 0; at + 4 <= body.length;) {
     const length = body.readUInt32BE(at);
     fields.push(body.subarray(at + 4, at + 4 + length));
     at += 4 + length;

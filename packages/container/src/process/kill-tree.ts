@@ -45,7 +45,7 @@ export async function killTree(
 /** Returns the members of the sessions, to which it adds those that their descendants have begun. */
 function treeOf(members: readonly Member[], sessions: Set<number>): Member[] {
   const sessionOf = new Map(members.map(({ pid, session }) => [pid, session]));
-  for (let known = 0; known < sessions.size; ) {
+  for (let known = 0; known < sessions.size;) {
     known = sessions.size;
     for (const { parent, session } of members) {
       if (sessions.has(sessionOf.get(parent) ?? -1)) sessions.add(session);

@@ -31,7 +31,7 @@ function questionsEnd(message: Buffer): number {
 export function recordPlaces(message: Buffer): RecordPlace[] {
   const count = RECORD_COUNT_OFFSETS.reduce((sum, at) => sum + message.readUInt16BE(at), 0);
   const places: RecordPlace[] = [];
-  for (let end = questionsEnd(message); places.length < count; ) {
+  for (let end = questionsEnd(message); places.length < count;) {
     const typeOffset = nameEnd(message, end);
     const ttlOffset = typeOffset + TYPE_AND_CLASS_BYTES;
     // The TTL has four bytes, and the length of the data two.
@@ -61,7 +61,7 @@ export function isResponseTo(query: Buffer, message: Buffer): boolean {
 }
 
 function nameEnd(message: Buffer, start: number): number {
-  for (let offset = start; ; ) {
+  for (let offset = start; ;) {
     const length = message[offset] ?? 0;
     if (length === 0) return offset + 1;
     if (length >= POINTER) return offset + 2;

@@ -107,7 +107,7 @@ export class MemoryStore implements KeyValue {
     await this.#called("watch");
     const broken = this.#brokenWatches;
     if (startRevision <= this.#compacted) throw errorWithCode("compacted");
-    for (let at = startRevision; !signal.aborted; ) {
+    for (let at = startRevision; !signal.aborted;) {
       if (this.#brokenWatches !== broken) throw errorWithCode("unavailable");
       const next = this.#history.find(
         ({ revision, key }) => revision >= at && key.startsWith(prefix),

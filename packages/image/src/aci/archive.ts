@@ -90,7 +90,7 @@ class LayerRewriter {
     if (path === "." && type !== "directory") throw invalid("rootfs is not a directory");
     // An explicit parent replaces a dependency's symbolic link, which must not be followed.
     const missing: ByteString[] = [];
-    for (let at = posix.dirname(path); at !== "." && !this.#written.has(at); ) {
+    for (let at = posix.dirname(path); at !== "." && !this.#written.has(at);) {
       missing.push(at);
       this.#note(at, false);
       at = posix.dirname(at);

@@ -36,7 +36,7 @@ export function* rechunk(chunks: Iterable<Buffer>): Generator<Buffer> {
   let block = Buffer.allocUnsafe(CHUNK_BYTES);
   let filled = 0;
   for (const chunk of chunks) {
-    for (let offset = 0; offset < chunk.length; ) {
+    for (let offset = 0; offset < chunk.length;) {
       const copied = chunk.copy(block, filled, offset);
       offset += copied;
       filled += copied;

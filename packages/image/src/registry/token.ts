@@ -27,8 +27,7 @@ export interface TokenRequest {
 
 /** A bearer token, or the reason why the token service refused one. */
 export type TokenResult =
-  | { readonly token: string; readonly lifetimeMs: number }
-  | { readonly refused: string };
+  { readonly token: string; readonly lifetimeMs: number } | { readonly refused: string };
 
 /** Formats an `Authorization` value for basic authentication. */
 export function basicAuthorization(username: string, password: string): string {

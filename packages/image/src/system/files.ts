@@ -20,13 +20,13 @@ export async function publish(from: string, to: string): Promise<void> {
 
 /** Writes a whole chunk. A single write is short when the disk fills up. */
 export function writeAllSync(fd: number, chunk: Uint8Array): void {
-  for (let done = 0; done < chunk.length; ) done += writeSync(fd, chunk, done);
+  for (let done = 0; done < chunk.length;) done += writeSync(fd, chunk, done);
 }
 
 /** Reads a file from its start, up to `limit` bytes. Each chunk is valid until the next is read. */
 export function* readChunksSync(fd: number, limit: number = Infinity): Generator<Buffer> {
   const buffer = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, limit));
-  for (let position = 0; position < limit; ) {
+  for (let position = 0; position < limit;) {
     const length = readSync(fd, buffer, 0, Math.min(buffer.length, limit - position), position);
     if (length === 0) return;
     position += length;

@@ -113,7 +113,7 @@ async function* packFile(path: ByteString, header: TarHeader): AsyncGenerator<Ui
   try {
     const { size } = await file.stat();
     yield encodeHeader({ ...header, size });
-    for (let done = 0; done < size; ) {
+    for (let done = 0; done < size;) {
       const buffer = Buffer.allocUnsafe(Math.min(READ_BYTES, size - done));
       const { bytesRead } = await file.read(buffer, 0, buffer.length, done);
       if (bytesRead === 0) {

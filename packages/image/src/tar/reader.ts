@@ -42,7 +42,7 @@ function numeric(block: Buffer, start: number, length: number): number {
 }
 
 function parsePax(data: ByteString, records: Records): void {
-  for (let start = 0; start < data.length; ) {
+  for (let start = 0; start < data.length;) {
     const space = data.indexOf(" ", start);
     const equals = data.indexOf("=", space);
     const end = start + Number(data.slice(start, space));
@@ -131,7 +131,7 @@ export class TarReader {
     // Some writers omit the last padding and the end marker.
     await this.#take(this.#padding);
     const records: Records = new Map();
-    for (let extensionBytes = 0; ; ) {
+    for (let extensionBytes = 0; ;) {
       const block = await this.#take(BLOCK);
       if (block.length === 0 || block.equals(ZERO_BLOCK)) {
         if (records.size > 0) throw damaged("is truncated after an extended header");

@@ -190,7 +190,7 @@ async function writeRest(file: fs.FileHandle, reader: TarReader, size: number): 
   const buffer = Buffer.allocUnsafe(Math.min(size, WRITE_BYTES));
   let filled = 0;
   for (let piece = await reader.read(); piece; piece = await reader.read()) {
-    for (let copied = 0; copied < piece.length; ) {
+    for (let copied = 0; copied < piece.length;) {
       const length = piece.copy(buffer, filled, copied);
       copied += length;
       filled += length;

@@ -29,7 +29,7 @@ export class Feed {
   async copy(input: AsyncIterable<Uint8Array>): Promise<void> {
     try {
       for await (const chunk of input) {
-        for (let offset = 0; offset < chunk.length; ) {
+        for (let offset = 0; offset < chunk.length;) {
           if (!(await this.#waitForSlot())) return;
           const piece = chunk.subarray(offset, offset + CHUNK_BYTES - this.#filled);
           this.#ring.set(piece, (this.#produced % SLOTS) * CHUNK_BYTES + this.#filled);

@@ -120,7 +120,7 @@ export class Caller {
     let { attemptMs } = options;
     let before: KvError | undefined;
     const isAborted = (): boolean => signal?.aborted === true;
-    for (let backoffMs = BACKOFF_MS_MIN; ; ) {
+    for (let backoffMs = BACKOFF_MS_MIN; ;) {
       this.#checkOpen();
       if (isAborted()) throw aborted(signal, before).error;
       const endpoint = this.next(tried, options.sticky ? this.#stickyUrl : undefined);

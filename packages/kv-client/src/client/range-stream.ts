@@ -60,7 +60,7 @@ export async function* rangeStream(
   }
   const { first, rest, cancel } = opened;
   try {
-    for (let part: Part | null = first; part !== null; ) {
+    for (let part: Part | null = first; part !== null;) {
       const next = await rest();
       yield partOf(part, next === null);
       part = next;

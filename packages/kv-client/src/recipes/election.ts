@@ -106,7 +106,7 @@ async function* leadersOf(
 ): AsyncGenerator<KeyValuePair | null, void, undefined> {
   let { first, revision } = await firstOf(kv, name, options);
   yield first;
-  for (let isOver = false; !isOver; ) {
+  for (let isOver = false; !isOver;) {
     const watched = { prefix: true, startRevision: revision + 1, ...options };
     isOver = true;
     for await (const batch of untilCompacted(kv.watch(queueOf(name), watched))) {

@@ -46,7 +46,7 @@ export class AuditFile {
     const bytes = Buffer.from([...lossLines, ...lines].join(""));
     try {
       if (this.#bytes > 0 && this.#bytes + bytes.length > this.#options.maxBytes) this.#rotate();
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         at += writeSync(this.#descriptor, bytes, at);
       }
       this.#bytes += bytes.length;

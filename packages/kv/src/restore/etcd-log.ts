@@ -56,7 +56,7 @@ async function etcdLogFiles(folder: string): Promise<readonly string[]> {
 
 /** Yields length-prefixed records. The length's top byte encodes padding. Zeros end the file. */
 function* records(path: string, file: Buffer): Generator<Buffer, void, undefined> {
-  for (let at = 0; at + LENGTH_BYTES <= file.length; ) {
+  for (let at = 0; at + LENGTH_BYTES <= file.length;) {
     const high = file.readUInt32LE(at + 4);
     const length = file.readUInt32LE(at) + (high & 0xff_ffff) * 0x1_0000_0000;
     if (length === 0) return;

@@ -217,7 +217,7 @@ export class Backend {
     { options, deadline }: { options: { signal: AbortSignal } | undefined; deadline: number },
   ): Promise<CommandResult> {
     let error = refusal;
-    for (let refusals = 0; ; ) {
+    for (let refusals = 0; ;) {
       if (!RaftError.is(error) || error.code !== "proposal-dropped") throw toKvError(error);
       const isFull = this.leadership.leader !== 0 && !LEADERSHIP_MOVES.test(error.message);
       if (isFull && ++refusals > REFUSALS_MAX) {

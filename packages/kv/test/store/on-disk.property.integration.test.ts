@@ -66,7 +66,7 @@ class Files {
     let isPassing = false;
     const open = this.opener(whole);
     const chunks = async function* () {
-      for (let from = 0; from < whole.length; ) {
+      for (let from = 0; from < whole.length;) {
         const frameBytes = 8 + whole.readUInt32LE(Math.min(from + 4, whole.length - 4));
         const chunk = whole.subarray(from, from + (chunkBytes || frameBytes));
         from += chunk.length;

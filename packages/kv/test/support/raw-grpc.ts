@@ -113,7 +113,7 @@ export function framed(message: Uint8Array): Buffer {
 
 function unframed(bytes: Buffer): Buffer[] {
   const messages: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const start = at + 5;
     at = start + bytes.readUInt32BE(at + 1);
     messages.push(bytes.subarray(start, at));

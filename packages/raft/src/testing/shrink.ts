@@ -91,7 +91,7 @@ class Shrinking {
     if (error === null) return null;
     this.#error = error;
     this.#kind = kindOf(error);
-    for (let before = -1; before !== this.#size(); ) {
+    for (let before = -1; before !== this.#size();) {
       before = this.#size();
       this.#shorten();
       for (const simpler of SIMPLER) this.#keepIfFailing(this.#seconds, simpler(this.#scenario));
@@ -123,7 +123,7 @@ class Shrinking {
   #dropFaults(): void {
     let faults = this.#injectedFaults();
     for (let size = Math.ceil(faults.length / 2); size >= 1; size = Math.floor(size / 2)) {
-      for (let at = 0; at < faults.length && this.#runs < this.#maxRuns; ) {
+      for (let at = 0; at < faults.length && this.#runs < this.#maxRuns;) {
         const fewer = [...faults.slice(0, at), ...faults.slice(at + size)];
         const scenario = { ...this.#scenario, onlyFaults: fewer };
         if (this.#keepIfFailing(this.#seconds, scenario)) faults = fewer;

@@ -38,7 +38,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
 /** Data as Go's %q prints it: UTF-8 as text, other bytes and what cannot be seen as escapes. */
 function quote(data: Uint8Array): string {
   let out = "";
-  for (let at = 0; at < data.length; ) {
+  for (let at = 0; at < data.length;) {
     const char = characterAt(data, at);
     out += char === null ? hex("\\x", data[at]!, 2) : escaped(char);
     at += char === null ? 1 : Buffer.byteLength(char);

@@ -87,7 +87,7 @@ function readSnapshot(snapshot: Uint8Array, random: Random): boolean {
       const at = { index: 20, term: 2, clusterId: IDENTITY.clusterId };
       checkSnapshotHead(parseSnapshotHead(head, "f.snap"), "f.snap", at);
     });
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const to = at + 1 + below(random, 5000);
       parser.add(bytes.subarray(at, to));
       at = to;

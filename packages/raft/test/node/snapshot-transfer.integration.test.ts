@@ -194,7 +194,7 @@ describe("a snapshot's transfer", () => {
       made.proxy.cutAfter = passed;
     };
     cutNext();
-    for (let cuts = 0; ; ) {
+    for (let cuts = 0; ;) {
       made.sending.sent = [];
       made.sender.send([snapshotMessage(10, 3)]);
       await until("the sending ended", () => made.sending.sent.length === 1);

@@ -25,7 +25,7 @@ function someState(bytes: number, seed: number): { whole: Uint8Array; chunks: Ui
   const random = generator(seed);
   const whole = Uint8Array.from({ length: bytes }, () => random() * 256);
   const chunks: Uint8Array[] = [];
-  for (let at = 0; at < bytes; ) {
+  for (let at = 0; at < bytes;) {
     const size = Math.floor(random() ** 3 * 600_000);
     chunks.push(whole.subarray(at, at + size));
     at += size;

@@ -176,7 +176,7 @@ describe("a recorded log", () => {
     const { bytes } = log.segments[last]!;
     const nonce = new DataView(bytes.buffer).getUint32(12, true);
     const frames: { at: number; size: number }[] = [];
-    for (let at = from; ; ) {
+    for (let at = from; ;) {
       const frame = readFrame(bytes, at, nonce);
       if (!frame) break;
       frames.push({ at, size: frame.size });

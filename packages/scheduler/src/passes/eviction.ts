@@ -122,7 +122,7 @@ function isLater(unit: UnitNode, other: UnitNode): boolean {
 
 /** Restores the evicted units that are compatible with all units that stayed. */
 function restoreCompatible(machine: MachineNode, cluster: Cluster, leaving: Set<UnitNode>): void {
-  for (let again = leaving.size > 0; again; ) {
+  for (let again = leaving.size > 0; again;) {
     again = false;
     for (const unit of sortedByName(leaving)) {
       if (!passesAll(unit, machine, cluster)) continue;

@@ -40,7 +40,7 @@ export function preempt(
   if (need === undefined || !cluster.hasBelow(need.priority)) return undefined;
   if (group.some(({ replaces }) => replaces !== undefined)) return undefined;
   const kind = cluster.units.kindOfAll(group);
-  for (const failed = new Set<MachineNode>(); ; ) {
+  for (const failed = new Set<MachineNode>(); ;) {
     const preemption = cheapestPreemption(group, kind, need, failed, scheduling);
     if (preemption === undefined) return undefined;
     if (applyPreemption(group, preemption, cluster))

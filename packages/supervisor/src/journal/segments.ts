@@ -45,7 +45,7 @@ export async function* readBlocks(
   if (!file) return;
   try {
     let buffer = Buffer.allocUnsafe(BLOCK_BYTES);
-    for (let end = from; ; ) {
+    for (let end = from; ;) {
       const { bytesRead } = await file.read(buffer, 0, buffer.length, end);
       const last = buffer.subarray(0, bytesRead).lastIndexOf(NEWLINE);
       if (last >= 0) {

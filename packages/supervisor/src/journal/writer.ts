@@ -225,7 +225,7 @@ export class JournalWriter {
     const file = await this.#segment();
     const room = (this.retention ?? this.#limits).segmentBytesMax - this.#size;
     const { text, count } = linesFitting(entries, from, this.#nextCursor, room);
-    for (let done = 0; done < text.length; ) {
+    for (let done = 0; done < text.length;) {
       const { bytesWritten } = await file.write(text, done, undefined, this.#size + done);
       done += bytesWritten;
     }

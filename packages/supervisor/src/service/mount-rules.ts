@@ -152,7 +152,7 @@ function stricter(one: MountRule | undefined, other: MountRule): MountRule {
 
 /** True under an inaccessible path, where no mount point exists. */
 function isHidden(path: string, rules: ReadonlyMap<string, MountRule>): boolean {
-  for (let at = path; at !== "/"; ) {
+  for (let at = path; at !== "/";) {
     at = dirname(at);
     if (rules.get(at)?.kind === "inaccessible") return true;
   }

@@ -10,11 +10,7 @@ import type { UnitSettings } from "../settings/unit-settings.js";
 
 /** The event that a time span is relative to (systemd.timer(5)). */
 export type TimerBase =
-  | "OnActiveSec"
-  | "OnBootSec"
-  | "OnStartupSec"
-  | "OnUnitActiveSec"
-  | "OnUnitInactiveSec";
+  "OnActiveSec" | "OnBootSec" | "OnStartupSec" | "OnUnitActiveSec" | "OnUnitInactiveSec";
 
 export type TimerValue =
   | { readonly base: TimerBase; readonly ms: number }

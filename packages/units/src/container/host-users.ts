@@ -9,8 +9,7 @@ export interface Privileges {
 
 /** The setting that has no effect in a user namespace. */
 export type HostUsersNeed =
-  | { readonly kind: "capability"; readonly name: string }
-  | { readonly kind: "network" | "pids" };
+  { readonly kind: "capability"; readonly name: string } | { readonly kind: "network" | "pids" };
 
 /**
  * The capabilities that do their usual job in a user namespace. For all others, the kernel asks for

@@ -55,7 +55,7 @@ export function specifierAt(
   valueStart: number,
   offset: number,
 ): { readonly start: number; readonly letter: string } | undefined {
-  for (let start = text.indexOf("%", valueStart); start !== -1 && start <= offset; ) {
+  for (let start = text.indexOf("%", valueStart); start !== -1 && start <= offset;) {
     if (offset < start + 2) return { start, letter: text.charAt(start + 1) };
     start = text.indexOf("%", start + 2);
   }

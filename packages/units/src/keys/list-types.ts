@@ -37,7 +37,7 @@ export function readWords(
   { from = 0, severity = "warning" }: { from?: number; severity?: Severity } = {},
 ): Word[] {
   const words: Word[] = [];
-  for (let at = from; ; ) {
+  for (let at = from; ;) {
     const word = nextWord(value, at, options);
     if (word === undefined) return words;
     if ("problem" in word) {

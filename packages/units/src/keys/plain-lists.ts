@@ -42,7 +42,7 @@ import {
 /** Applies a check to each space-separated word. */
 function everyWord(isPlain: IsPlain): IsPlain {
   return (codes, from, to, known) => {
-    for (let start = from; start < to; ) {
+    for (let start = from; start < to;) {
       let end = start;
       while (end < to && codes[end] !== SPACE) end++;
       if (end > start && !isPlain(codes, start, end, known)) return false;

@@ -47,7 +47,7 @@ export function systemUnitPaths(fileSystem: UnitFileSystem): readonly string[] {
  */
 export function folderNames(name: string): readonly string[] {
   const names: string[] = [];
-  for (let unit: UnitName | undefined = parseUnitName(name); unit !== undefined; ) {
+  for (let unit: UnitName | undefined = parseUnitName(name); unit !== undefined;) {
     names.push(unit.name, ...templateNames(unit));
     unit = shorter(unit);
   }

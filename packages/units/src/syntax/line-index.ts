@@ -61,7 +61,7 @@ function lineStarts(text: string): number[] {
     }
     return starts;
   }
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const code = text.charCodeAt(at);
     if (code === LF || code === CR || code === NUL) {
       at = skipLineEnd(text, at);

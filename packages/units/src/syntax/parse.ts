@@ -245,7 +245,7 @@ class Parser {
     const joined = new JoinedText();
     joined.add(text, start, firstEnd, true);
     let bytes = utf8Length(text.slice(start, firstEnd));
-    for (let continues = true; continues && this.#next < text.length; ) {
+    for (let continues = true; continues && this.#next < text.length;) {
       const from = this.#next;
       const end = this.#readLine();
       const first = skipBlanks(this.#codes, from, end);

@@ -44,7 +44,7 @@ export function parseEnvironment(value: string): {
 } {
   const assignments: string[] = [];
   const invalid: { text: string; start: number; end: number }[] = [];
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const word = nextWord(value, at);
     if (word === undefined) break;
     if ("problem" in word) {

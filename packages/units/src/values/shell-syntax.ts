@@ -28,7 +28,7 @@ export function findShellSyntax(
   let isDated = false;
   let isGrouped = false;
   let program = NO_PROGRAM;
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const word = nextWord(value, at, { relaxEscapes: true, relaxQuotes: true });
     if (word === undefined || "problem" in word) return undefined;
     const raw = value.slice(word.start, word.end);

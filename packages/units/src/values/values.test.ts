@@ -86,7 +86,7 @@ describe("words", () => {
   it("never throws or hangs on any text", () => {
     fc.assert(
       fc.property(anyText(40), (text) => {
-        for (let at = 0; ; ) {
+        for (let at = 0; ;) {
           const word = nextWord(text, at);
           if (word === undefined || "problem" in word) return;
           expect(word.end).toBeGreaterThan(at);

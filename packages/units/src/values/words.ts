@@ -122,7 +122,7 @@ function literalEnd(text: string, from: number, quoted: boolean): number {
 export function splitWords(text: string, options: WordOptions = {}): string[] {
   warnOfUnknownOptions("splitWords", options, WORD_OPTIONS);
   const words: string[] = [];
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const word = nextWord(text, at, options);
     if (word === undefined) return words;
     if ("problem" in word) {
@@ -148,7 +148,7 @@ export function unescapeText(
   { nul = false }: { readonly nul?: boolean } = {},
 ): string | undefined {
   let result = "";
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     if (text[at] !== "\\") {
       result += text[at++];
       continue;

@@ -112,7 +112,7 @@ async function provideImage(
 async function awaitDetached(context: Context, unit: string, starts: boolean): Promise<void> {
   const { api, output } = context;
   using poller = new ClusterPoller(api);
-  for (const deadline = performance.now() + LOAD_MS; ; ) {
+  for (const deadline = performance.now() + LOAD_MS; ;) {
     const container = containersIn(await poller.next()).find((one) => one.unit.name === unit);
     if (container?.state !== undefined) {
       await output.write(`${container.id}\n`);

@@ -28,7 +28,7 @@ export function recoverVariables(
 
   // Each value may leave only one answer for another template.
   const recovered: Record<string, string> = {};
-  for (let before = -1; before < Object.keys(recovered).length; ) {
+  for (let before = -1; before < Object.keys(recovered).length;) {
     before = Object.keys(recovered).length;
     for (const [templates, results] of clues) {
       for (const template of templates)

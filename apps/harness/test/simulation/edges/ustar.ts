@@ -1,6 +1,6 @@
 /** Reads the archives that the CLI writes. Those of the simulated projects have only short names. */
 export function* entriesOf(archive: Buffer) {
-  for (let at = 0; at < archive.length && archive[at] !== 0; ) {
+  for (let at = 0; at < archive.length && archive[at] !== 0;) {
     const field = (start: number, end: number) =>
       archive.toString("utf8", at + start, at + end).split("\0")[0];
     const size = Number.parseInt(field(124, 136), 8);

@@ -113,7 +113,7 @@ export class FeedClient implements RecordFeed {
     const { ttlMs, log } = this.#options;
     const retry = new RetryDelay(RETRY_MS);
     const fallback = new StoreFallback();
-    for (let timeoutFactor = 1; ; ) {
+    for (let timeoutFactor = 1; ;) {
       const version = this.#version;
       const round = await this.#connect(revision(), timeoutFactor, signal);
       if (round.stream !== undefined) {

@@ -81,7 +81,7 @@ export class Trail {
       serializable: true,
       signal,
     };
-    for (let from = this.#keyAt(lane, until); ; ) {
+    for (let from = this.#keyAt(lane, until); ;) {
       const { kvs, more } = await this.#store.range(from, page);
       yield* kvs;
       const last = kvs.at(-1);
@@ -107,7 +107,7 @@ export class Trail {
   }
 
   async #commit(operations: readonly RequestOp[], signal: AbortSignal): Promise<void> {
-    for (let at = 0; at < operations.length; ) {
+    for (let at = 0; at < operations.length;) {
       const size = Math.max(1, Math.min(deletionsMax(this.#store), this.#operationsMax));
       const success = operations.slice(at, at + size);
       try {

@@ -170,7 +170,7 @@ export class UpdateAgent implements AsyncDisposable {
     const limitMs = policy.healthyMs + (slots.kind === "os" ? REBOOT_RECOVERY_MS : RECOVERY_MS);
     const trial = { units: healthyUnits(this.#units()), healthyMs: policy.healthyMs, limitMs };
     // The write succeeds only while the turn is valid. From then on, the leader sees a busy machine.
-    for (let isAnnounced = false; !isAnnounced; ) {
+    for (let isAnnounced = false; !isAnnounced;) {
       const latest = view.records.update.get(LATEST);
       if (!isOpen(latest?.value.turns[machineId], turn)) return this.#loop.wake();
       isAnnounced = await this.#report({ step: "restarting", trial }, latest?.modRevision);

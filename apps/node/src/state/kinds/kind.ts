@@ -30,11 +30,7 @@ export interface RecordKind {
  * (`machine`), the workers that run or name the unit that is its first part (`unit`), or a rule.
  */
 export type Followers =
-  | "all"
-  | "managers"
-  | "machine"
-  | "unit"
-  | ((record: FollowedRecord<never>) => Audience);
+  "all" | "managers" | "machine" | "unit" | ((record: FollowedRecord<never>) => Audience);
 
 /** The input of a rule for followers. The rule must depend on nothing else. */
 export interface FollowedRecord<T> {

@@ -36,8 +36,7 @@ export type CertificateClaim = {
 
 /** A claim after the cluster's records were applied to it. */
 export type Identity =
-  | CertificateClaim
-  | { readonly kind: "revoked"; readonly name: string; readonly reason: string };
+  CertificateClaim | { readonly kind: "revoked"; readonly name: string; readonly reason: string };
 
 /** The records that override what certificates claim. */
 export interface IdentityRecords {

@@ -96,7 +96,7 @@ export function withDependents({
   staysHere = () => true,
 }: DependentsOptions): ReadonlySet<string> {
   const leaving = new Set<string>();
-  for (let before = -1; before < leaving.size; ) {
+  for (let before = -1; before < leaving.size;) {
     before = leaving.size;
     // The iteration also visits the entries that it adds.
     for (const name of leaving) {

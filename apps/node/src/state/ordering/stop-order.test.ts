@@ -11,7 +11,7 @@ const unit = (name: string, container = "", flotilla = "") =>
 /** Returns the names of the units in the order in which they stop. */
 function order(...units) {
   const stages = [];
-  for (let running = units; running.length > 0; ) {
+  for (let running = units; running.length > 0;) {
     const next = nextToStop(running);
     stages.push(next.map(({ name }) => name.name.split("@")[0]).join(" "));
     running = running.filter((one) => !next.includes(one));

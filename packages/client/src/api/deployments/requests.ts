@@ -261,9 +261,4 @@ export interface RemoveRequest extends ServiceSelection {
 
 /** A change of a project. */
 export type DeploymentRequest =
-  | UpRequest
-  | UpdateRequest
-  | RollbackRequest
-  | LifecycleRequest
-  | DownRequest
-  | RemoveRequest;
+  UpRequest | UpdateRequest | RollbackRequest | LifecycleRequest | DownRequest | RemoveRequest;

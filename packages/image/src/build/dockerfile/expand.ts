@@ -42,7 +42,7 @@ function trim(value: string, operator: string, pattern: string): string {
 function replace(value: string, pattern: string, replacement: string, all: boolean): string {
   const tokens = tokensOf(pattern);
   let result = "";
-  for (let index = 0; index < value.length; ) {
+  for (let index = 0; index < value.length;) {
     const length = prefixMatches(tokens, value.slice(index)).at(-1) ?? 0;
     result += length > 0 ? replacement : value[index];
     index += length || 1;

@@ -37,7 +37,7 @@ class ContentReader implements Disposable {
   }
 
   *read(entry: Entry): Generator<Buffer> {
-    for (let done = 0; done < entry.size; ) {
+    for (let done = 0; done < entry.size;) {
       const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, entry.size - done));
       this.fill(chunk, entry, done);
       done += chunk.length;
@@ -47,7 +47,7 @@ class ContentReader implements Disposable {
 
   /** Fills a buffer with an entry's content, from byte `start` on. */
   fill(buffer: Buffer, entry: Entry, start: number): void {
-    for (let done = 0; done < buffer.length; ) {
+    for (let done = 0; done < buffer.length;) {
       const fd = this.#descriptorOf(entry.hostPath!);
       const position = (entry.offset ?? 0) + start + done;
       const length = readSync(fd, buffer, done, buffer.length - done, position);

@@ -39,7 +39,7 @@ export function* readBlobFile(blob: BlobFile, context: JobContext): Generator<Bu
   const fd = openBlob(blob, context);
   try {
     let isComplete = false;
-    for (let position = 0; position < blob.size; ) {
+    for (let position = 0; position < blob.size;) {
       const length = readSync(fd, buffer, 0, buffer.length, position);
       position += length;
       if (length > 0) yield buffer.subarray(0, length);

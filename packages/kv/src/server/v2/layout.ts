@@ -24,14 +24,7 @@ export interface Interval {
 }
 
 export type Action =
-  | "get"
-  | "set"
-  | "create"
-  | "update"
-  | "compareAndSwap"
-  | "delete"
-  | "compareAndDelete"
-  | "expire";
+  "get" | "set" | "create" | "update" | "compareAndSwap" | "delete" | "compareAndDelete" | "expire";
 
 /** The stored JSON of a node. */
 export interface NodeRecord {

@@ -80,7 +80,7 @@ export function visitHistory(
 /** Returns the new changes from log position `start`. Their previous values all still exist. */
 export function newChanges(keyspace: Keyspace, start: number): RevisionChanges[] {
   const all: RevisionChanges[] = [];
-  for (let place = start; place < keyspace.log.end; ) {
+  for (let place = start; place < keyspace.log.end;) {
     const size = revisionSize(keyspace, place);
     all.push(new LoggedChanges(keyspace, place, size, false));
     place += size;

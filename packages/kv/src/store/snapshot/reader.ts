@@ -117,7 +117,7 @@ function readLeases(keyspace: Keyspace, payload: Buffer): void {
 }
 
 function readRecords(records: Uint8Array[], payload: Buffer): void {
-  for (let at = 0; at < payload.length; ) {
+  for (let at = 0; at < payload.length;) {
     const end = at + 4 + (payload.length - at < 4 ? 0 : payload.readUInt32LE(at));
     if (end > payload.length) throw corrupt("truncated record");
     records.push(payload.subarray(at + 4, end));

@@ -65,7 +65,7 @@ export class SnapshotStream implements AsyncIterableIterator<Uint8Array>, StateC
   /** Produces the next few chunks, one per step. Returns none at the end. */
   *#make(): Steps<Uint8Array[]> {
     const made: Uint8Array[] = [];
-    for (let bytes = 0; bytes < AHEAD_BYTES; ) {
+    for (let bytes = 0; bytes < AHEAD_BYTES;) {
       const next = this.#source.chunks.next();
       if (next.done === true) break;
       if (typeof next.value === "function") {

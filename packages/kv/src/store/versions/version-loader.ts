@@ -54,7 +54,7 @@ export class VersionLoader {
     const words = new Int32Array(bytes.buffer, 0, bytes.buffer.byteLength >>> 2);
     const frame = { bytes, words, file, position };
     const end = bytes.byteOffset + bytes.length;
-    for (let at = bytes.byteOffset; at < end; ) {
+    for (let at = bytes.byteOffset; at < end;) {
       if (at + VERSION_HEAD > end) throw corrupt("truncated key version");
       const start = at + VERSION_HEAD;
       const keyLength = words[(at >>> 2) + LENGTHS]!;

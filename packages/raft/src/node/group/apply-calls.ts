@@ -23,7 +23,7 @@ export class ApplyCalls<Command, Result> {
    */
   apply(entries: readonly AppliedEntry<Command>[]): readonly (Result | undefined)[] {
     const results: (Result | undefined)[] = [];
-    for (let start = 0; start < entries.length; ) {
+    for (let start = 0; start < entries.length;) {
       const hasCommands = entries[start]!.command !== null;
       const limit = Math.min(entries.length, start + this.#entriesMax);
       let end = start + 1;

@@ -73,7 +73,7 @@ export class PieceWriter {
   }
 
   async #put(bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (this.#used === this.#block.length) await this.#nextBlock();
       const part = bytes.subarray(at, at + this.#block.length - this.#used);
       this.#block.set(part, this.#used);
@@ -129,7 +129,7 @@ export class PieceParser {
    */
   add(bytes: Uint8Array): Uint8Array[] {
     const whole: Uint8Array[] = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (this.#ended) throw this.#corrupt("unexpected data after the end");
       if (this.#have === 0) this.#need = sizeAt(bytes, at);
       const part = bytes.subarray(at, at + this.#need - this.#have);

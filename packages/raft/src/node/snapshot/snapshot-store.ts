@@ -113,7 +113,7 @@ export class SnapshotStore {
     if (!place) throw new RaftError("snapshot-temporarily-unavailable", `no snapshot at ${index}`);
     const file = await this.#disk.open(this.#path(place), "existing");
     try {
-      for (let at = from; ; ) {
+      for (let at = from; ;) {
         const chunk = new Uint8Array(SNAPSHOT_PIECE);
         const got = await readAll(file, chunk, at);
         if (got > 0) yield chunk.subarray(0, got);

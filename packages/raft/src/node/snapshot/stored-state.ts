@@ -52,7 +52,7 @@ export class StoredStateFile implements StoredState {
       return length * VIEWED_PART < bytes.length ? copyOf(found) : found;
     }
     const joined = new Uint8Array(length);
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const piece = this.#pieceAt(position + done);
       const part = piece.bytes.subarray(piece.from, piece.from + length - done);
       joined.set(part, done);

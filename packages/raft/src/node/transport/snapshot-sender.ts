@@ -97,7 +97,7 @@ async function* chunksOf(file: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
   let parts: Uint8Array[] = [];
   let length = 0;
   for await (const piece of file) {
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       const part = piece.subarray(at, at + CHUNK - length);
       parts.push(part);
       length += part.length;

@@ -134,7 +134,7 @@ export class WalReplay {
     let last = 0;
     let end = 0;
     let torn = false;
-    for (let at = head.size; ; ) {
+    for (let at = head.size; ;) {
       const batch = readBatch(bytes, end, at, head.nonce);
       if (batch.commit) {
         this.#take(batch, batch.commit, end, { path, nonce: head.nonce }, count);

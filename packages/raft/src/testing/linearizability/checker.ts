@@ -158,7 +158,7 @@ class Search<State, Input, Output> {
   run(): Verdict<Input, Output> {
     let state = this.#model.init();
     let at = this.#head?.next ?? null;
-    for (let steps = 0; this.#remaining > 0; ) {
+    for (let steps = 0; this.#remaining > 0;) {
       if (at !== null && at.match !== null) {
         if (++steps > this.#maxSteps) return { result: "unknown", longest: this.#order() };
         const next = this.#take(at, state);

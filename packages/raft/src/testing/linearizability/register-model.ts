@@ -2,8 +2,7 @@ import type { Model } from "./checker.js";
 
 /** An operation on a register that holds a number, at first 0. */
 export type RegisterInput =
-  | { readonly type: "read" }
-  | { readonly type: "write"; readonly value: number };
+  { readonly type: "read" } | { readonly type: "write"; readonly value: number };
 
 /** The model of a register. A write's output is ignored. */
 export const registerModel: Model<number, RegisterInput, number> = {

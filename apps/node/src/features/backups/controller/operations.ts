@@ -52,9 +52,7 @@ export interface Operation extends Job {
 }
 
 type ResultChange =
-  | { readonly last: NonNullable<Result["last"]> }
-  | { readonly missing: true }
-  | Failure;
+  { readonly last: NonNullable<Result["last"]> } | { readonly missing: true } | Failure;
 
 /** A failed attempt. `incomplete` is the ID of a snapshot that it has left. */
 export interface Failure extends Pick<Result, "lostMounts" | "unknown" | "damage"> {

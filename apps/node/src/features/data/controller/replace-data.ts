@@ -217,7 +217,7 @@ async function write(
   { isNew = false } = {},
 ): Promise<void> {
   const { view, store, keys, now } = options;
-  for (const deadline = now() + STORE_MS; now() < deadline; ) {
+  for (const deadline = now() + STORE_MS; now() < deadline;) {
     signal.throwIfAborted();
     const known = view.records.checkpoint.get(id);
     const isOpen = known === undefined ? isNew : known.value.state === "taking";

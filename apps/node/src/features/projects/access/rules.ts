@@ -18,8 +18,7 @@ type Sent<R extends Route> = Routes[R] extends { stream: "application/x-ndjson" 
 
 /** A route's rule for limited callers: `check` runs before the handler, and `show` on its response. */
 export type Rule<T> =
-  | "refused"
-  | { readonly check?: Check; readonly show?: (value: T, scope: Scope) => T | undefined };
+  "refused" | { readonly check?: Check; readonly show?: (value: T, scope: Scope) => T | undefined };
 
 /** The response says nothing about any project. */
 const OPEN = {};

@@ -71,7 +71,7 @@ async function* privateValues({
     [all.key, skipped.key],
     [skipped.rangeEnd!, all.rangeEnd!],
   ] as const) {
-    for (let from = first; ; ) {
+    for (let from = first; ;) {
       const { kvs, more } = await store.range(from, { rangeEnd, limit: PAGE_SIZE, signal });
       yield* kvs;
       if (!more) break;

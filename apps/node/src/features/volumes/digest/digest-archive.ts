@@ -93,7 +93,7 @@ function padded(size: number): number {
 /** Each record is `LENGTH KEY=VALUE\n`, and its length counts all of that. */
 function splitRecords(text: string): string[] {
   const records: string[] = [];
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const space = text.indexOf(" ", at);
     const end = at + Number(text.slice(at, space));
     if (space === -1 || !(end > space))
