@@ -47,7 +47,7 @@ listed() {
 
 suggest_npm() {
   package=$(listed '\.tgz')
-  fail "$1" "with Node 20.19 or later, run: npm install -g --allow-remote=all $release/${package:-flotilla-VERSION.tgz}"
+  fail "$1" "with Node 26 or later, run: npm install -g --allow-remote=all $release/${package:-flotilla-VERSION.tgz}"
 }
 
 download_archive() {
@@ -86,6 +86,19 @@ choose_user() {
   [ -z "$sudo" ] || sudo true || fail "cannot write to $prefix" "run the script as root, or add --prefix ~/.local"
 }
 
+# Fails with a hint unless the archive's Node runs. A minimal system lacks only libatomic.
+check_node() {
+  reason=$($sudo "$1" --version 2>&1) && return
+  printf '%s\n' "$reason" >&2
+  case $reason in
+    *libatomic.so*)
+      fail "the archive's Node needs the library libatomic" \
+        "as root, run apt-get install libatomic1 or dnf install libatomic, and repeat the command"
+      ;;
+  esac
+  suggest_npm "the archive's Node does not run here; it needs glibc 2.28 and libstdc++"
+}
+
 # Unpacks the archive beside its destination, and moves it there only if it runs.
 install_archive() {
   $sudo mkdir -p "$prefix/bin" "$prefix/lib"
@@ -93,8 +106,7 @@ install_archive() {
   $sudo mkdir "$stage/new"
   $sudo tar -xzf "$downloads/$archive" -C "$stage/new" --strip-components=1 --no-same-owner ||
     fail "cannot unpack $archive in $prefix/lib" "fix the cause, and repeat the command"
-  $sudo "$stage/new/lib/flotilla/node" --version >/dev/null ||
-    suggest_npm "the archive's Node does not run here; it needs glibc 2.28 and libstdc++"
+  check_node "$stage/new/lib/flotilla/node"
   $sudo sync -f "$stage"
 
   # An interruption between these steps would leave no command.

@@ -27,12 +27,12 @@ export const TEXT_LOADERS = {
   ".zsh": "text",
 } as const;
 
-/** What every package builds: ESM for Node 20 with source maps; declarations come from tsc. */
+/** What every package builds: ESM for Node 26 with source maps; declarations come from tsc. */
 export function esm(entry: Record<string, string>): Options {
   return {
     entry,
     format: "esm",
-    target: "node20",
+    target: "node26",
     platform: "node",
     outDir: "dist",
     loader: TEXT_LOADERS,

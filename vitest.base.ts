@@ -50,7 +50,8 @@ export function tests(overrides: TestOptions = {}): ViteUserConfig {
         reporters: ["minimal", join(root, "scripts/test/reporter.mjs")],
       }),
       // Transforming the sources takes longer than most files' tests, so the results are kept between runs.
-      experimental: { fsModuleCache: true, fsModuleCachePath: MODULE_CACHE },
+      fsModuleCache: true,
+      fsModuleCachePath: MODULE_CACHE,
       // They end what hangs: on a busy machine it must not be what is slow. So no test has a shorter one.
       testTimeout: 120_000,
       hookTimeout: 120_000,

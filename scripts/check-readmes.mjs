@@ -21,8 +21,8 @@ const options = {
   strict: true,
   skipLibCheck: true,
   noEmit: true,
-  target: ts.ScriptTarget.ES2022,
-  lib: ["lib.es2023.d.ts", "lib.esnext.disposable.d.ts"],
+  target: ts.ScriptTarget.ES2025,
+  lib: ["lib.es2025.d.ts", "lib.esnext.disposable.d.ts"],
   module: ts.ModuleKind.NodeNext,
   types: ["node"],
 };

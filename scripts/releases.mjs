@@ -5,13 +5,16 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   symlinkSync,
+  writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { root as REPOSITORY } from "./run.mjs";
+import { newestPath } from "./tested-programs.mjs";
 
 /** The releases' commits, oldest first. Their programs and data must keep working. */
 export const RELEASES = [
@@ -29,18 +32,25 @@ const exec = promisify(execFile);
 const QUICKLY = ["--no-sourcemap", "--no-treeshake"];
 const BUILDS = join(REPOSITORY, ".flotilla/releases");
 
-/** False in a shallow clone or an archive, where tests that need a release are skipped. */
-export const hasRelease = await exec("git", ["cat-file", "-e", `${RELEASES[0]}^{commit}`], {
+/** The archives of these releases had Node 24. Before fdec1d889, a machine cannot join on a later one. */
+export const RELEASED_NODE = newestPath("node24");
+
+/** False in a shallow clone or an archive. */
+export const hasHistory = await exec("git", ["cat-file", "-e", `${RELEASES[0]}^{commit}`], {
   cwd: REPOSITORY,
 }).then(
   () => true,
   () => false,
 );
 
+/** Whether the tests that need a release can run. Otherwise they are skipped. */
+export const hasRelease = hasHistory && existsSync(RELEASED_NODE);
+
 /**
  * Builds a release from git history, once per checkout, and returns its root. It uses this checkout's
  * third-party packages, so it needs no network. Its programs are `bin/flotillad` and `bin/flotilla`.
- * `optimized` builds it as it was published. That takes longer, and matters only for measurements.
+ * They run on {@link RELEASED_NODE}. `optimized` is for measurements: it builds the release as it was
+ * published, which takes longer, and leaves it on the Node that starts it.
  */
 export async function releasedBuild(release = RELEASES[0], { optimized = false } = {}) {
   const root = join(BUILDS, optimized ? `${release}.optimized` : release);
@@ -49,6 +59,7 @@ export async function releasedBuild(release = RELEASES[0], { optimized = false }
   const building = mkdtempSync(`${root}-`);
   try {
     await build(release, building, optimized ? [] : QUICKLY);
+    if (!optimized) useReleasedNode(building);
     renameSync(building, root);
   } catch (error) {
     rmSync(building, { recursive: true, force: true });
@@ -56,6 +67,18 @@ export async function releasedBuild(release = RELEASES[0], { optimized = false }
     if (!existsSync(root)) throw error;
   }
   return root;
+}
+
+/** Makes a release's programs replace the Node that starts them. The process keeps its ID. */
+function useReleasedNode(root) {
+  const node = JSON.stringify(RELEASED_NODE);
+  const argv = `[${node}, ...process.execArgv, ...process.argv.slice(1)]`;
+  const statement = `if (!process.version.startsWith("v24.")) process.execve(${node}, ${argv}, process.env);`;
+  for (const name of ["flotilla", "flotillad"]) {
+    const program = join(root, "bin", name);
+    const [shebang, ...lines] = readFileSync(program, "utf8").split("\n");
+    writeFileSync(program, [shebang, statement, ...lines].join("\n"));
+  }
 }
 
 async function build(release, root, flags) {

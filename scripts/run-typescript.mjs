@@ -1,6 +1,6 @@
 // Runs a TypeScript program of a workspace, from its folder:
 //   node ../../scripts/run-typescript.mjs FILE [ARGUMENT…]
-// Node 20 reads no TypeScript, so tsup bundles the workspace's own sources first. The bundle lies in
+// Node does not resolve the sources' `.js` imports, so tsup bundles them first. The bundle lies in
 // the workspace, where its dependencies are found; siblings are used as they were built.
 import { mkdtemp, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -15,7 +15,7 @@ try {
     silent: true,
     entry: { main: resolve(file) },
     format: "esm",
-    target: "node20",
+    target: "node26",
     platform: "node",
     outDir,
     outExtension: () => ({ js: ".mjs" }),

@@ -14,16 +14,22 @@ const fromNpm = (version) => ({ version, source: "npm", tier: "full" });
 const IN_SET_UP = "The newest runs on the server of the tests of the set-up over SSH.";
 const COMPARED = "Only tests use it.";
 
-/** By command. `builds` are ordered oldest first. `packageName` defaults to the command, and its `folder` to `bin`. */
+/** By name, which is the default of `command` and `packageName`. `builds` are ordered oldest first. `folder` defaults to `bin`. */
 export const PROGRAMS = {
   node: {
     packageName: "nodejs",
-    builds: [conda("20.20.2", "full"), conda("24.16.0", "full"), conda("26.10.0", "full")],
-    note: "Each runs a join, a deployment, an exec, a backup and a restore. CI runs its tests on 20 and 24.",
+    builds: [conda("26.1.0", "full"), conda("26.10.0", "full")],
+    note: "Each runs a join, a deployment, an exec, a backup and a restore. CI runs its tests on the latest 26.",
+  },
+  node24: {
+    command: "node",
+    packageName: "nodejs",
+    builds: [conda("24.16.0", "middle")],
+    note: "The tests of updates run earlier releases on it.",
   },
   npm: {
-    builds: [fromNpm("10.9.11"), fromNpm("12.2.3")],
-    note: "CI uses 11. The others run the documented commands that install Flotilla.",
+    builds: [fromNpm("11.21.3"), fromNpm("12.2.3")],
+    note: "Each runs the documented commands that install Flotilla.",
   },
   caddy: { builds: [debian12("2.6.2"), forky("2.11.4", "full")] },
   lego: { builds: [debian12("4.9.1"), forky("4.35.2", "full")], note: "lego 5 has not been run." },
@@ -79,8 +85,8 @@ export const PROGRAMS = {
  * Returns a program's builds, oldest first. `path` is where its command or library is once it is installed. It is
  * undefined for a build that runs only inside a system of its own.
  */
-export function buildsOf(command) {
-  const { packageName = command, folder = "bin", builds, isLibrary } = PROGRAMS[command];
+export function buildsOf(name) {
+  const { command = name, packageName = name, folder = "bin", builds, isLibrary } = PROGRAMS[name];
   return builds.map((build) => {
     const prefix = build.tier && join(root, ".cache", `${packageName}-${build.version}`);
     const directory = prefix ? join(prefix, folder) : build.source === "Debian 12" && "/usr/bin";

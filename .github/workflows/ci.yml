@@ -17,16 +17,11 @@ concurrency:
 
 jobs:
   test:
-    name: Node ${{ matrix.node }}
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 24]
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     # The tests compare with Debian's programs, and need root for namespaces, mounts and cgroups.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       options: --privileged --init --cgroupns=host --volume /tmp
     steps:
       - uses: actions/checkout@v4
@@ -34,7 +29,6 @@ jobs:
           # The compatibility tests build earlier releases from the history.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: npm install --global npm@11
       # The checks and the tests use it to install the programs that Debian lacks.
       - name: Install micromamba
         uses: mamba-org/setup-micromamba@v2
@@ -57,7 +51,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: npm install && npm test
 
   package:
@@ -67,7 +61,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: npm install
       - run: npm run package
       - uses: actions/upload-artifact@v4
@@ -94,7 +88,7 @@ jobs:
           sparse-checkout: scripts
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/download-artifact@v4
         with:
           name: package

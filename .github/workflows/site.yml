@@ -25,7 +25,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - id: pages
         if: github.event_name == 'push'
         uses: actions/configure-pages@v5

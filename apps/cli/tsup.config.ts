@@ -73,7 +73,7 @@ export default defineConfig([
   {
     entry: ["src/load-main.ts"],
     format: "cjs",
-    target: "node20",
+    target: "node26",
     external: ["./main.js"],
     esbuildOptions(options) {
       options.conditions = ["@flotilla/source"];
@@ -83,7 +83,7 @@ export default defineConfig([
   {
     entry: { bundle: "src/main.ts" },
     format: "cjs",
-    target: "node20",
+    target: "node26",
     loader: TEXT_LOADERS,
     noExternal: [BUNDLED],
     external: [/^@flotilla\//],

@@ -68,7 +68,7 @@ function licencesIn(code: string): string[] {
 export const bundle: Options = {
   entry: { bundle: "src/daemon/main.ts" },
   format: "cjs",
-  target: "node20",
+  target: "node26",
   loader: TEXT_LOADERS,
   noExternal: [/./],
   removeNodeProtocol: false,

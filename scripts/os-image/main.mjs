@@ -37,7 +37,7 @@ Options:
   --kernel-option OPTION     addition to the kernel's command line; repeatable
   --apt-source LINE          "deb URL trixie main" (default: this machine's); repeatable
   --archive FILE             Flotilla's archive with Node (default: built from the clone)
-  --node PATH                Node binary for that archive (default: download Node 24)
+  --node PATH                Node binary for that archive (default: download Node 26)
   --metadata-url URL         OpenStack metadata service for machines without a config drive
   --stored-format N          newest format of stored data that the release reads (default: 1)
   --out DIRECTORY            output directory (default: dist)

@@ -40,7 +40,7 @@ export async function buildArchive(outputDirectory, node = process.execPath, pla
   });
 }
 
-/** Like `buildArchive`, with the Node 24 that `chooseNode` downloads. */
+/** Like `buildArchive`, with the Node 26 that `chooseNode` downloads. */
 export async function buildArchiveWithLatestNode(outputDirectory, architecture) {
   const scratch = await mkdtemp(join(tmpdir(), "flotilla-node-"));
   try {

@@ -5,7 +5,9 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 
-const MAJOR = 24;
+const MAJOR = 26;
+/** The end of that version's security updates. */
+const END_OF_LIFE = Date.UTC(2029, 4);
 const RELEASES = "https://nodejs.org/dist";
 const DOWNLOAD_MS = 600_000;
 const ARCHITECTURES = ["x64", "arm64"];
@@ -13,7 +15,7 @@ const ARCHITECTURES = ["x64", "arm64"];
 class Unreachable extends Error {}
 
 /**
- * Downloads the latest Node 24 for Linux into `directory`, and returns `{ binary, platform }`. If
+ * Downloads the latest Node 26 for Linux into `directory`, and returns `{ binary, platform }`. If
  * nodejs.org cannot be reached, it calls `warn` and returns the running Node.
  */
 export async function chooseNode(directory, architecture, warn, running = process) {
@@ -68,9 +70,6 @@ async function download(url) {
   }
 }
 
-/** Up to Node 26, support for an even version ends after its third April, and for an odd one in June. */
 function isEndOfLife(version) {
-  const major = Number.parseInt(version.slice(1), 10);
-  const end = major % 2 === 0 ? Date.UTC(2016 + major / 2, 4) : Date.UTC(2013 + (major + 1) / 2, 5);
-  return major <= 26 && Date.now() >= end;
+  return version.startsWith(`v${MAJOR}.`) && Date.now() >= END_OF_LIFE;
 }

@@ -2,7 +2,7 @@
 // turbo runs and caches the quick tier, one task for each workspace. The other tiers depend on the machine's programs,
 // which no cache key covers. They run in one vitest, as does a selection of files. Every tier adds to the record.
 import { join } from "node:path";
-import { hasRelease, RELEASES, releasedBuild } from "../releases.mjs";
+import { hasHistory, RELEASES, releasedBuild } from "../releases.mjs";
 import { root } from "../run.mjs";
 import { failedSteps, step, turbo } from "../steps.mjs";
 import { cleanUpWhenInterrupted } from "./interruption.mjs";
@@ -95,7 +95,7 @@ async function runInVitest(vitestArgs, needsReleases) {
     await step("test programs", isFull ? [...installer, "--full"] : installer);
   }
   // A test builds a missing release itself, but beside other tests that can use up its time limit.
-  if (hasRelease && mode in RELEASES_OF && needsReleases) {
+  if (hasHistory && mode in RELEASES_OF && needsReleases) {
     await step("earlier releases", () =>
       Promise.all(RELEASES_OF[mode].map((release) => releasedBuild(release))),
     );

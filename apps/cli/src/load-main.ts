@@ -2,6 +2,7 @@
 import { statSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
 import { loadBundle } from "@flotilla/internal/code-cache";
+import { outdatedNodeError } from "@flotilla/internal/node-version";
 import type { main } from "./main.js";
 import type { Environment } from "./options/global-options.js";
 
@@ -32,8 +33,14 @@ export async function loadMain(
   argv: readonly string[],
   environment: Environment,
 ): Promise<typeof main> {
+  const refusal = outdatedNodeError("flotilla");
+  if (refusal !== undefined) {
+    process.stderr.write(refusal);
+    return async () => 1;
+  }
+
   const user = process.getuid?.();
-  // Without users, a cache cannot be trusted. The bundle needs require() for ES modules.
+  // Without users, a cache cannot be trusted. The bundle needs require() for ES modules, which a flag can turn off.
   if (user === undefined || !process.features.require_module) {
     return (await import("./main.js")).main;
   }

@@ -30,15 +30,8 @@ describe.each(workspaces)("the README of %s", (workspace) => {
   const readme = readFileSync(join(folder, "README.md"), "utf8");
   const programs = [...readme.matchAll(/^```[jt]s\n([\s\S]*?)^```$/gm)].map(([, source]) => source);
 
-  it("uses only syntax that Node 20 has, such as no `await using`", () => {
-    expect(programs).not.toEqual([]);
-    for (const source of programs) {
-      const { ESNext, ES2023 } = ts.ScriptTarget;
-      expect(withoutTypes(source, ESNext)).toBe(withoutTypes(source, ES2023));
-    }
-  });
-
   it("says to install the packages that its programs import", () => {
+    expect(programs).not.toEqual([]);
     const { name } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
     const installed = [...readme.matchAll(/npm install ([^`\n]*)/g)].flatMap(([, all]) =>
       all.split(" "),

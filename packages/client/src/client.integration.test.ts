@@ -9,7 +9,7 @@ import { parseEndpoint } from "./endpoint.js";
 import { ClientError } from "./errors.js";
 
 const server = setupServer();
-beforeAll(() => server.listen({ onUnhandledRequest: "error" }));
+beforeAll(() => server.listen({ onUnhandledFrame: "error" }));
 afterEach(() => server.resetHandlers());
 afterAll(() => server.close());
 
@@ -55,7 +55,7 @@ it("goes on to the next endpoint when a worker refuses a request that needs a ma
 
 it("leaves a node that takes connections and says nothing, and asks it last from then on", async () => {
   server.close();
-  onTestFinished(() => server.listen({ onUnhandledRequest: "error" }));
+  onTestFinished(() => server.listen({ onUnhandledFrame: "error" }));
   let connections = 0;
   const hangs = createServer(() => void connections++).listen(0, "127.0.0.1");
   const healthy = createHttpServer((_, response) => void response.end("[]")).listen(0, "127.0.0.1");
@@ -77,7 +77,7 @@ it("leaves a node that takes connections and says nothing, and asks it last from
 
 it("waits for a node that is slow and alive, and asks no other meanwhile", async () => {
   server.close();
-  onTestFinished(() => server.listen({ onUnhandledRequest: "error" }));
+  onTestFinished(() => server.listen({ onUnhandledFrame: "error" }));
   let others = 0;
   const slow = createHttpServer(({ url }, response) => {
     if (url === "/health") response.end("{}");
@@ -173,7 +173,7 @@ it.each([
   ["http", (socket: Socket) => socket.once("data", () => socket.end()), /try https:/],
 ])("tells who speaks %s to a port that does not", async (scheme, answer, hint) => {
   server.close();
-  onTestFinished(() => server.listen({ onUnhandledRequest: "error" }));
+  onTestFinished(() => server.listen({ onUnhandledFrame: "error" }));
   const other = createServer(answer).listen(0, "127.0.0.1");
   onTestFinished(() => void other.close());
   await once(other, "listening");

@@ -60,6 +60,7 @@ APT::Sandbox::User "root"; Acquire::AllowInsecureRepositories "${allowsUnsigned}
   write("etc/apt/apt.conf.d/none", "");
   const add = (name, body) => write(`bin/${name}`, `#!/bin/sh\n${body}\n`, 0o755);
   for (const { program } of HOST_PACKAGES) if (program !== "caddy") add(program, "echo iputils");
+  add("ldconfig", "echo libatomic.so.1");
   add("systemctl", "");
   for (const name of ["apt-cache", "apt-config", "sed", "tail", "rm"]) {
     add(name, `PATH=/usr/bin:/bin exec ${name} "$@"`);

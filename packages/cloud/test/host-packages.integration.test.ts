@@ -21,6 +21,7 @@ function install(
   const add = (name, body) => writeFileSync(join(bin, name), `#!/bin/sh\n${body}`, { mode: 0o755 });
   for (const { program } of HOST_PACKAGES)
     if (!missing.includes(program)) add(program, "echo iputils");
+  add("ldconfig", missing.includes("libatomic") ? "echo libc.so.6" : "echo libatomic.so.1");
   const record = `echo "\${0##*/} $*" >> ${bin}/calls`;
   add("systemctl", record);
   if (manager) add(manager, `${record}; case "$*" in *${unavailable}) echo no such; exit 1; esac`);
@@ -46,6 +47,13 @@ it("installs what is missing with apt, and stops the packaged Caddy", () => {
     "systemctl disable caddy.service",
     "apt-get install iputils-arping",
   ]);
+});
+
+it.each([
+  ["apt-get", "libatomic1"],
+  ["dnf", "libatomic"],
+])("installs the library that Node needs with %s", (manager, name) => {
+  expect(install(manager, ["libatomic"]).calls.at(-1)).toBe(`${manager} install ${name}`);
 });
 
 it("replaces an arping that is not that of iputils", () => {

@@ -12,7 +12,7 @@ export async function buildSources(): Promise<{ module: string; remove(): Promis
     silent: true,
     entry: { index: fileURLToPath(new URL("../src/index.ts", import.meta.url)) },
     format: "esm",
-    target: "node20",
+    target: "node26",
     outDir: directory,
     outExtension: () => ({ js: ".mjs" }),
     noExternal: [/.*/],

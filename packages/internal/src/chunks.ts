@@ -1,8 +1,6 @@
 import { on } from "node:events";
 import type { Readable, Writable } from "node:stream";
 
-let closedPort: InstanceType<typeof MessageChannel>["port1"] | undefined;
-
 /**
  * Frees the memory behind a chunk, if the chunk is its last part. Nothing may use that memory any
  * more, least of all a pending write.
@@ -13,12 +11,7 @@ let closedPort: InstanceType<typeof MessageChannel>["port1"] | undefined;
 export function freeChunk({ buffer, byteOffset, byteLength }: Uint8Array): void {
   // Small buffers share a pool.
   if (buffer.byteLength <= Buffer.poolSize || byteOffset + byteLength < buffer.byteLength) return;
-  if (closedPort === undefined) {
-    closedPort = new MessageChannel().port1;
-    closedPort.close();
-  }
-  // Node 20 has no ArrayBuffer.prototype.transfer. A closed port drops what is transferred to it.
-  closedPort.postMessage(null, [buffer as ArrayBuffer]);
+  (buffer as ArrayBuffer).transfer(0);
 }
 
 /** Passes chunks on, and frees each when the next one is requested. */

@@ -1,4 +1,4 @@
-// Runs a CommonJS bundle from V8's code cache. Node's own compile cache needs Node 22, and leaves the cost
+// Runs a CommonJS bundle from V8's code cache. Node's own compile cache leaves the cost
 // of finding and loading hundreds of modules.
 import { isAscii } from "node:buffer";
 import {
@@ -69,7 +69,7 @@ function readAsFunction(filename: string): string {
   try {
     const source = Buffer.allocUnsafe(OPENING.length + fstatSync(descriptor).size + CLOSING.length);
     const end = source.length - CLOSING.length;
-    for (let at = source.write(OPENING); at < end; ) {
+    for (let at = source.write(OPENING); at < end;) {
       const count = readSync(descriptor, source, at, end - at, null);
       if (count === 0) throw new Error(`cannot read ${filename}: it was truncated meanwhile`);
       at += count;

@@ -8,7 +8,7 @@ export { replaceFile, replaceFileSync } from "./replace-file.js";
 export { syncPath, syncPathSync } from "./sync-path.js";
 export { IS_WINDOWS, isWindowsPath, withSlashes } from "./windows.js";
 
-/** Deletes a file or a link, if it exists. Before Node 24.13.1, `rmSync` may leave a dangling link. */
+/** Deletes a file or a link, if it exists. */
 export function unlinkIfPresent(path: string | Buffer): void {
   try {
     unlinkSync(path);

@@ -15,7 +15,7 @@ const NO_NAME = "unnamed.invalid";
 /**
  * Returns the settings that expect `name`, or else the host of `address`, in the server's certificate.
  *
- * grpc-js always sends a server name, and Node 25 and later refuse to send an IP address as one. So an
+ * grpc-js always sends a server name, and Node refuses to send an IP address as one. So an
  * address is replaced in the handshake, and the certificate is still checked against it.
  */
 export function grpcServerName(address: string, name?: string): GrpcServerName {

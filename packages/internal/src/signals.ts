@@ -34,7 +34,7 @@ const sourcesOf = new WeakMap<AbortSignal, readonly AbortSignal[]>();
 
 /**
  * Returns a signal that aborts when any of `signals` does. Use it in place of `AbortSignal.any`, whose
- * result does not keep its sources alive: Node 20 then collects an `AbortSignal.timeout` among them,
+ * result does not keep its sources alive: Node can then collect an `AbortSignal.timeout` among them,
  * which never fires. Any signal from a caller may be such a timeout.
  */
 export function anySignal(signals: readonly (AbortSignal | undefined)[]): AbortSignal {

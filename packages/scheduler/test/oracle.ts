@@ -335,7 +335,7 @@ export class Oracle {
       const asked = here.reduce((sum, unit) => sum + requestOf(unit, what), 0);
       const used = what === "cpu" ? asked + weight / 10 : asked;
       const share = Math.floor((used / (machine.capacity?.[what] ?? Infinity)) * 256);
-      return share <= 256 ? share : 256;
+      return Number.isNaN(share) ? 256 : Math.min(share, 256);
     });
     return Math.max(here.length, ...shares);
   }

@@ -30,11 +30,11 @@ it("downloads Node for a CPU only if it matches its checksum", async () => {
   const sha256 = createHash("sha256").update("good").digest("hex");
   const names = ["darwin-x64.tar.gz", "linux-x64.tar.xz", "linux-x64.tar.gz", "linux-arm64.tar.gz"];
   const files = {
-    "/latest-v24.x/SHASUMS256.txt": names
-      .map((name) => `${sha256}  node-v24.1.0-${name}\n`)
+    "/latest-v26.x/SHASUMS256.txt": names
+      .map((name) => `${sha256}  node-v26.1.0-${name}\n`)
       .join(""),
-    "/v24.1.0/node-v24.1.0-linux-x64.tar.gz": "good",
-    "/v24.1.0/node-v24.1.0-linux-arm64.tar.gz": "damaged",
+    "/v26.1.0/node-v26.1.0-linux-x64.tar.gz": "good",
+    "/v26.1.0/node-v26.1.0-linux-arm64.tar.gz": "damaged",
   };
   const server = createServer(({ url = "" }, response) =>
     // A request to a proxy has the whole URL.

@@ -2,10 +2,8 @@ import { createHash } from "node:crypto";
 import { buffer } from "node:stream/consumers";
 import { createTransport, proxyFromEnvironment } from "@flotilla/image/registry";
 import { messageOf } from "@flotilla/internal";
+import { NODE_MAJOR } from "@flotilla/internal/node-version";
 import { CliError } from "../errors.js";
-
-/** The release line that Flotilla ships with. */
-export const NODE_MAJOR = 24;
 
 const DOWNLOAD_MS = 600_000;
 const REDIRECTS_MAX = 5;

@@ -3,9 +3,10 @@ import { createReadStream, existsSync, readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { basename, dirname, join } from "node:path";
+import { NODE_MAJOR } from "@flotilla/internal/node-version";
 import { CliError } from "../errors.js";
 import { buildArchive, packProgram } from "./archive.js";
-import { downloadNode, NODE_MAJOR } from "./node-download.js";
+import { downloadNode } from "./node-download.js";
 
 /** A way to get Flotilla for one CPU. */
 export interface Source {

@@ -7,7 +7,7 @@ import { REPOSITORY } from "../cluster/executables.js";
 /** The exports of scripts/releases.mjs. */
 interface Releases {
   readonly RELEASES: readonly string[];
-  readonly hasRelease: boolean;
+  readonly hasHistory: boolean;
   releasedBuild(commit: string, options: { optimized: boolean }): Promise<string>;
 }
 
@@ -17,9 +17,9 @@ interface Releases {
  */
 export async function findRelease(release: string): Promise<string> {
   const script = pathToFileURL(join(REPOSITORY, "scripts/releases.mjs")).href;
-  const { RELEASES, hasRelease, releasedBuild } = (await import(script)) as Releases;
+  const { RELEASES, hasHistory, releasedBuild } = (await import(script)) as Releases;
   if (/^[\da-f]{8,40}$/.test(release)) {
-    if (!hasRelease) {
+    if (!hasHistory) {
       throw new Error(`cannot build ${release}: this clone lacks it\nhint: git fetch --unshallow`);
     }
     console.error(`Building ${release}, unless it is built`);

@@ -41,7 +41,7 @@ export class StoreProxy implements AsyncDisposable {
     this.#watch = watch;
     this.#server = createServer();
     this.#server.on("session", (session) => this.#accept(session));
-    this.#server.on("stream", (stream, headers) => {
+    this.#server.on("stream", (stream: ServerHttp2Stream, headers) => {
       this.#relay(stream, headers).catch(() => stream.close(constants.NGHTTP2_CANCEL));
     });
   }

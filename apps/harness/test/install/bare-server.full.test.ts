@@ -72,6 +72,12 @@ describe.runIf(canRun)("install.sh", { timeout: 600_000 * PATIENCE }, () => {
       await network?.[Symbol.asyncDispose]();
     }, 300_000);
 
+    it("names the library that the archive's Node lacks, and installs nothing", async () => {
+      await expect(asUser(INSTALL)).rejects.toThrow("apt-get install libatomic1");
+      expect(await server.sh("find /usr/local/bin /usr/local/lib -name '*flotilla*'")).toBe("");
+      await server.sh("apt-get update -qq && apt-get install -qqy libatomic1");
+    });
+
     it("gets a user with sudo to a running site in three commands", async () => {
       expect(await asUser("cat /etc/debian_version; command -v node git cc || :")).toMatch(
         new RegExp(`^${version}\\S*\n$`),

@@ -153,6 +153,11 @@ describe("a failure", () => {
     await expectRefusal(/SHA256SUMS lists no file of Flotilla/);
   });
 
+  it("of a Node that lacks libatomic names its package", async () => {
+    publish("2.0.0", "echo 'error while loading shared libraries: libatomic.so.1' >&2; exit 127");
+    await expectRefusal(/needs the library libatomic.*apt-get install libatomic1/s);
+  });
+
   it("of the archive's Node names the npm package", async () => {
     publish("2.0.0", "exit 1");
     await expectRefusal(/Node does not run here.*npm install .*flotilla-2\.0\.0\.tgz/s);

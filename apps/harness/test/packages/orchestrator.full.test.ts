@@ -35,7 +35,7 @@ async function install(): Promise<PackedProject> {
   await writeFile(join(directory, "cluster.ts"), patient);
   expect(ports).toEqual([]);
 
-  const compiler = project.start(join(REPOSITORY, "node_modules/typescript/bin/tsc"));
+  const compiler = project.start(join(REPOSITORY, "node_modules/@typescript/native/bin/tsc"));
   expect(await compiler.ended, compiler.lines.join("\n")).toBe(0);
   return project;
 }

@@ -68,7 +68,7 @@ export function encodingsOf(value) {
 
 /** The regular files below a directory, by path. */
 export function filesBelow(directory, files = new Map()) {
-  // Node 24's `recursive` follows links, and the data directory has one to tmpfs.
+  // Node's `recursive` follows links, and the data directory has one to tmpfs.
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
     const path = join(entry.parentPath, entry.name);
     try {

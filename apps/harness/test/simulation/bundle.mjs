@@ -62,7 +62,7 @@ function productPlugin(sources, edges) {
 
 /** Writes `main.mjs` and a file for each program to `directory`. `sources` is a checkout's root. */
 export async function bundle(sources, directory) {
-  const common = { bundle: true, platform: "node", target: "node20", logLevel: "error" };
+  const common = { bundle: true, platform: "node", target: "node26", logLevel: "error" };
   const programs = Object.entries(PROGRAMS).map(([name, contents]) =>
     build({
       ...common,

@@ -96,16 +96,16 @@ export class Laptop implements AsyncDisposable {
 function mirrorNode(home: string, nodes: Record<string, string>): string {
   const mirror = join(home, "mirror");
   for (const [cpu, binary] of Object.entries(nodes)) {
-    const name = `node-v24.0.0-linux-${cpu}`;
-    for (const folder of [`${name}/bin`, "v24.0.0", "latest-v24.x"]) {
+    const name = `node-v26.0.0-linux-${cpu}`;
+    for (const folder of [`${name}/bin`, "v26.0.0", "latest-v26.x"]) {
       mkdirSync(join(mirror, folder), { recursive: true });
     }
     copyFileSync(binary, join(mirror, name, "bin/node"));
     writeFileSync(join(mirror, name, "LICENSE"), "MIT\n");
-    const file = join(mirror, "v24.0.0", `${name}.tar.gz`);
+    const file = join(mirror, "v26.0.0", `${name}.tar.gz`);
     execFileSync("tar", ["-I", "gzip -1", "-cf", file, "-C", mirror, name]);
     const sha256 = createHash("sha256").update(readFileSync(file)).digest("hex");
-    appendFileSync(join(mirror, "latest-v24.x/SHASUMS256.txt"), `${sha256}  ${name}.tar.gz\n`);
+    appendFileSync(join(mirror, "latest-v26.x/SHASUMS256.txt"), `${sha256}  ${name}.tar.gz\n`);
   }
   return mirror;
 }

@@ -149,7 +149,7 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 * PATIENCE }, () =>
     const { stdout } = await succeeds(init("--dry-run"));
     laptop.useKey("right");
     expect(stdout).toMatch(
-      /^Plan for .*\n {2}install the packages crun iproute2 nftables .*\n {2}install Flotilla .* with Node 24 .*\n {2}use the address 10\.77\.0\.\d+, at which SSH reached it.*\n {2}create a cluster\n$/,
+      /^Plan for .*\n {2}install the packages crun iproute2 nftables .*\n {2}install Flotilla .* with Node 26 .*\n {2}use the address 10\.77\.0\.\d+, at which SSH reached it.*\n {2}create a cluster\n$/,
     );
     await m1.sh('test ! -e /usr/sbin/nft; test -z "$(ls -A /usr/local/lib)"');
   });

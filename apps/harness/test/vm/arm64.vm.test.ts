@@ -1,13 +1,13 @@
 // `npm run arm64 -w @flotilla/harness`
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { RealProcess, waitFor } from "../../src/index.js";
 import { writeFiles } from "../images/support.js";
 import { NODE_MIRROR } from "../ssh-setup/laptop.js";
-import { DEBIAN_13_ARM, debianTree } from "./debian-disk.js";
+import { ARM_NODE, DEBIAN_13_ARM, debianTree } from "./debian-disk.js";
 import { GuestCluster } from "./guest-cluster.js";
 import { GUEST_IP, HOST_IP, HOUR } from "./virtual-machine.js";
 
@@ -66,6 +66,9 @@ describe("Debian 13 on arm64 as the worker of an x86-64 manager", { timeout: HOU
   let registry: RealProcess;
 
   beforeAll(async () => {
+    if (!existsSync(ARM_NODE)) {
+      throw new Error(`${ARM_NODE} is missing\nhint: unpack Node 26 for linux-arm64 there`);
+    }
     const { root } = cluster.site;
     await cluster.start(DEBIAN_13_ARM);
     const images = writeImages(root, {

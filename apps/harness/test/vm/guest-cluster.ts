@@ -4,7 +4,7 @@ import { waitFor } from "../../src/index.js";
 import type { Machine } from "../membership/machines.js";
 import { Laptop, NODE_MIRROR } from "../ssh-setup/laptop.js";
 import { UpdateSite } from "../updates/support.js";
-import { debianTree, type Guest, installDebian } from "./debian-disk.js";
+import { ARM_NODE, type Guest, installDebian } from "./debian-disk.js";
 import { GUEST_IP, HOST_IP, HOUR, Lan, SLOW, VirtualMachine } from "./virtual-machine.js";
 
 /** An emulated machine stalls for longer than the default lease. */
@@ -24,7 +24,7 @@ export class GuestCluster implements AsyncDisposable {
     const { architecture } = guest;
     const lan = await Lan.create(root);
     this.lan = lan;
-    const arm = { x64: process.execPath, arm64: join(debianTree(guest), "usr/bin/node") };
+    const arm = { x64: process.execPath, arm64: ARM_NODE };
     this.laptop = new Laptop(
       join(root, "laptop"),
       { enter: lan.prefix },

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { crc32 } from "node:zlib";
 import { loadBundle } from "@flotilla/internal/code-cache";
+import { outdatedNodeError } from "@flotilla/internal/node-version";
 import type { Environment } from "./arguments.js";
 import type { main } from "./main.js";
 
@@ -18,18 +19,20 @@ const USUAL_GROWTH = "--semi-space-growth-factor=2";
 /**
  * By Node's major version, because V8 complains about a flag that it lacks.
  *
- * Most of a daemon's code runs too rarely to repay optimization, so optimizing later saves CPU time while
- * units start. After each burst of work, V8 would collect the whole heap two or three times. Only the
- * first frees memory.
+ * After each burst of work, V8 would collect the whole heap two or three times. Only the first frees memory.
  */
 const LASTING_FLAGS: Readonly<Record<number, readonly string[]>> = {
-  20: ["--interrupt-budget=1000000", "--memory-reducer-single-gc"],
-  24: ["--memory-reducer-gc-count=1"],
   26: ["--memory-reducer-gc-count=1"],
 };
 
 /** Runs flotillad, and returns its exit code. The first daemon that comes up saves the code cache. */
 export async function launch(argv: readonly string[], environment: Environment): Promise<number> {
+  const refusal = outdatedNodeError("flotillad");
+  if (refusal !== undefined) {
+    process.stderr.write(refusal);
+    return 1;
+  }
+
   let growth = GROWTH_AT_START;
   setFlagsFromString(growth);
   for (const flag of LASTING_FLAGS[Number.parseInt(process.versions.node, 10)] ?? []) {

@@ -1,9 +1,9 @@
 /** The package manager of Debian and Ubuntu, or of Fedora and RHEL. */
 export type PackageManager = "apt" | "dnf";
 
-/** A program that a machine uses, and its packages for each package manager. */
+/** A program or library that a machine uses, and its packages for each package manager. */
 export interface HostPackage extends Readonly<Record<PackageManager, readonly string[]>> {
-  /** The executable that shows whether it is installed. */
+  /** The executable that shows whether it is installed, or the name of a library, which has a `test`. */
   readonly program: string;
   /** Completes "needed for …". */
   readonly purpose: string;
@@ -67,6 +67,13 @@ export const HOST_PACKAGES: readonly HostPackage[] = [
     purpose: "closing connections to dead containers",
   },
   { program: "wg", ...same("wireguard-tools"), purpose: "encrypted traffic between machines" },
+  {
+    program: "libatomic",
+    apt: ["libatomic1"],
+    dnf: ["libatomic"],
+    purpose: "the Node in Flotilla's archive",
+    test: "case $(ldconfig -p) in *libatomic.so.1*) ;; *) false ;; esac",
+  },
   {
     program: "runc",
     ...same("runc"),

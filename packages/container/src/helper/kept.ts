@@ -1,4 +1,3 @@
-import { deferred } from "../deferred.js";
 import { type HelperFailure, type ProcessEvents, toFailure } from "./events.js";
 
 /** A process started by an earlier daemon, with its past or future outcome. */
@@ -26,8 +25,8 @@ export class KeptState {
   addProcess([id = "", pid, tag = "", executed, status = "", ...failed]: readonly string[]):
     | { readonly pid: number; readonly events: ProcessEvents }
     | undefined {
-    const execution = deferred<HelperFailure | undefined>();
-    const exit = deferred<number>();
+    const execution = Promise.withResolvers<HelperFailure | undefined>();
+    const exit = Promise.withResolvers<number>();
     const process = { pid: Number(pid), tag, executed: execution.promise, exited: exit.promise };
     this.sandboxes.get(id)?.push({ ...process, hasEnded: status !== "" });
     if (executed === "1") execution.resolve(toFailure(failed));

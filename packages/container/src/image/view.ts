@@ -2,7 +2,6 @@ import { chmod, mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { makeDirectories } from "@flotilla/internal/node";
 import { readCounters } from "../cgroup/usage.js";
-import { deferred } from "../deferred.js";
 import { type Step, stepsCommand } from "../oci/steps.js";
 import type { ContainerRoot } from "../runtime.js";
 import type { Bundle } from "./bundle.js";
@@ -105,7 +104,7 @@ async function mountViews(host: ImageHost, requests: readonly Request[]): Promis
   const stageOf = (index: number): string => bundle.stage + "/next".repeat(index);
   const steps = requests.flatMap((request, index) => viewSteps(request, stageOf(index)));
   const program = stepsCommand(host, bundle.errorFile, [["unshare"], ...steps, ["hold"]]);
-  const ready = deferred<boolean>();
+  const ready = Promise.withResolvers<boolean>();
   let output = "";
   const command = await host.commands.start(program, (text) => {
     output += text;
@@ -120,7 +119,7 @@ async function mountViews(host: ImageHost, requests: readonly Request[]): Promis
     throw new StartFailure("NAMESPACE", `${reason.trim() || "cannot mount the image"}${hint}`);
   }
   const answers = output.split("\n");
-  const closed = deferred<void>();
+  const closed = Promise.withResolvers<void>();
   const gone = closed.promise.then(() => command.kill());
   let open = requests.length;
   return requests.map(({ probed }, index) => ({

@@ -1,4 +1,3 @@
-import { deferred } from "../deferred.js";
 import type { Helper } from "../helper/client.js";
 import { processSettings } from "../process/settings.js";
 
@@ -63,7 +62,7 @@ export class RuntimeCommands {
     onOutput: (text: string) => void,
   ): Promise<Command> {
     const helper = await this.#attachedHelper();
-    const exit = deferred<boolean>();
+    const exit = Promise.withResolvers<boolean>();
     let isRunning = true;
     const pid = await helper.exec(SANDBOX, processSettings({ ...program, environment: {} }), {
       started: (started) => this.#readers.set(started, onOutput),

@@ -1,7 +1,6 @@
 import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type { SandboxCgroup } from "../cgroup/sandbox-cgroup.js";
 import { usageOf } from "../cgroup/usage.js";
-import { deferred } from "../deferred.js";
 import { ContainerError } from "../errors.js";
 import type { Helper } from "../helper/client.js";
 import type { SandboxEvents } from "../helper/events.js";
@@ -167,7 +166,7 @@ export class HelperSandbox implements Sandbox {
     this.#helper = helper;
     this.#adopted = kept.map(({ pid, tag, executed, exited }) => {
       this.#processes++;
-      const over = deferred<ProcessExit>();
+      const over = Promise.withResolvers<ProcessExit>();
       void exited.then((status) => {
         this.#processes--;
         this.#reportExit(true, () => over.resolve(exitOf(status)), pid);
@@ -221,8 +220,8 @@ export class HelperSandbox implements Sandbox {
     const launch = await launcher.launch(
       oomScoreAdjust === undefined ? spec : { oomScoreAdjust, ...spec },
     );
-    const executed = deferred<SpawnFailure | undefined>();
-    const exited = deferred<ProcessExit>();
+    const executed = Promise.withResolvers<SpawnFailure | undefined>();
+    const exited = Promise.withResolvers<ProcessExit>();
     // A health check writes elsewhere, and must not time out behind the service's output.
     const writesOutput = spec.stdout === undefined || spec.stderr === undefined;
     this.#processes++;
@@ -294,7 +293,7 @@ export class HelperSandbox implements Sandbox {
 
   async watch(pid: number): Promise<Pick<RunningProcess, "pid" | "exited">> {
     const helper = await this.#attached();
-    const exited = deferred<ProcessExit>();
+    const exited = Promise.withResolvers<ProcessExit>();
     const events = {
       executed: () => {},
       exited: (status: number) => this.#reportExit(true, () => exited.resolve(exitOf(status))),

@@ -10,6 +10,11 @@ const SERVICES_MAX = 256;
 /** Shorter than undici's 10 s, because another endpoint is tried next. */
 const CONNECT_MS = 2_000;
 
+/** The requests of undici 7 may have handlers of its older interface. */
+interface Undici7Handler {
+  onError?(error: Error): void;
+}
+
 /** Options of {@link createServiceDispatcher}, and of undici's connection pools. */
 export interface ServiceDispatcherOptions extends Omit<Pool.Options, "connect"> {
   /** "flotilla.local" by default, which also covers "flotilla.internal". */
@@ -70,16 +75,17 @@ class ServiceDispatcher extends Dispatcher {
     this.#store = store;
     this.#domain = labels(domain, "domain").join(".");
     this.#pool = pool;
-    this.#connector = buildConnector({ timeout: CONNECT_MS, ...connect });
-    this.#others = new Agent({ ...pool, connect });
+    // undici 8 would offer HTTP/2 by default, and undici 7 would not.
+    const { allowH2 = false } = pool;
+    this.#connector = buildConnector({ timeout: CONNECT_MS, allowH2, ...connect });
+    this.#others = new Agent({ ...pool, allowH2, connect });
   }
 
   override dispatch(
     request: Dispatcher.DispatchOptions,
-    handler: Dispatcher.DispatchHandler,
+    handler: Dispatcher.DispatchHandler & Undici7Handler,
   ): boolean {
     this.#dispatch(request, handler).catch((error: Error) => {
-      // Node's own fetch has handlers of undici's older interface.
       if (handler.onResponseError) handler.onResponseError(undefined as never, error);
       else handler.onError?.(error);
     });

@@ -7,7 +7,7 @@ export interface LinkedController {
   unlink(): void;
 }
 
-/** Like `AbortSignal.any`, which leaks memory on a long-lived signal in Node.js 20. */
+/** Like `AbortSignal.any`, whose result stays in memory while it has a listener and a source lives. */
 export function linkSignals(...parents: (AbortSignal | undefined)[]): LinkedController {
   const controller = new AbortController();
   setMaxListeners(0, controller.signal);

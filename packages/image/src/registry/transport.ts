@@ -7,6 +7,11 @@ import { bypassesProxy, isListed } from "./hosts.js";
 
 /** Each distinct proxy and TLS setting has its own connection pool. */
 const DISPATCHERS_MAX = 32;
+/**
+ * undici offers HTTP/2 by default. Its streams share a connection and its buffers, whereas layers are
+ * downloaded in parallel, and their readers free each chunk.
+ */
+const HTTP_1 = { allowH2: false };
 
 /** The certificates to use with one registry. */
 export interface TlsSettings {
@@ -129,7 +134,7 @@ async function createDispatcher(
 ): Promise<Dispatcher> {
   const { trusting } = await import("./secure-context.js");
   const trust = trusting({ ca: [...ca, ...(tls.ca ?? [])], client: tls.client });
-  const connect = { ...trust, rejectUnauthorized: verify, timeout: idleTimeoutMs };
+  const connect = { ...trust, ...HTTP_1, rejectUnauthorized: verify, timeout: idleTimeoutMs };
   const timeouts = { headersTimeout: idleTimeoutMs, bodyTimeout: idleTimeoutMs };
   if (proxy === undefined) return createAgent({ ...timeouts, connect });
   const { Pool, ProxyAgent } = await import("undici");
@@ -137,7 +142,7 @@ async function createDispatcher(
     ...timeouts,
     uri: proxy,
     requestTls: connect,
-    proxyTls: /^https:/i.test(proxy) ? trusting({ ca }) : {},
+    proxyTls: /^https:/i.test(proxy) ? { ...trusting({ ca }), ...HTTP_1 } : {},
     proxyTunnel: false,
     clientFactory: (origin, settings) =>
       failingOnClose(new Pool(origin, { ...settings, ...timeouts })),

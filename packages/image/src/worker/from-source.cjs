@@ -1,4 +1,4 @@
-// Node.js 20 cannot start a worker from TypeScript. When this package runs from its sources (the
+// Node does not resolve the sources' `.js` imports. When this package runs from its sources (the
 // `@flotilla/source` condition, in tests), the worker is bundled first. The built package never
 // loads this file.
 const { createHash, randomUUID } = require("node:crypto");
@@ -24,7 +24,7 @@ module.exports = function bundle(entry) {
     },
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node26",
     define: { "import.meta.url": JSON.stringify(pathToFileURL(entry).href) },
     write: false,
   }).outputFiles;

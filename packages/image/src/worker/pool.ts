@@ -1,5 +1,6 @@
 import { createRequire } from "node:module";
 import { Worker } from "node:worker_threads";
+import { messageOf } from "@flotilla/internal";
 import { ImageError } from "../errors.js";
 import { CHUNK_BYTES } from "../system/files.js";
 import { packageFile } from "../system/syscalls.js";
@@ -107,7 +108,7 @@ export class WorkerPool {
       thread.listener?.({ type: "failed", code: "io", message, hint: undefined, reusable: false });
     };
     worker.on("message", (message: JobMessage) => thread.listener?.(message));
-    worker.on("error", (error) => fail(error.message));
+    worker.on("error", (error) => fail(messageOf(error)));
     worker.on("exit", (status) => fail(`it exited with status ${status}`));
     return thread;
   }

@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
+import { createSecureServer } from "node:http2";
 import { createServer as createTlsServer } from "node:https";
 import { type AddressInfo, connect, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
@@ -62,6 +63,14 @@ describe.skipIf(tls === undefined)("TLS", () => {
     await expect(open(host).getManifest("1", {})).rejects.toThrow("certificate is not trusted");
     expect(await open(host, { ca: [tls!.cert] }).getManifest("1", {})).toEqual(manifest);
     expect(await open(host, { insecure: ["127.0.0.0/8"] }).getManifest("1", {})).toEqual(manifest);
+  });
+
+  test("speaks HTTP/1.1 to a registry that prefers HTTP/2", async () => {
+    const versions = [];
+    const server = createSecureServer({ ...tls, allowHTTP1: true }, serve);
+    server.on("request", (request) => versions.push(request.httpVersion));
+    await open(`127.0.0.1:${await listen(server)}`, { ca: [tls.cert] }).getManifest("1", {});
+    expect(versions).toEqual(["1.1"]);
   });
 
   /** Returns a function that writes a file below a temporary directory, and that directory. */

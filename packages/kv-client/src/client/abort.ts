@@ -30,8 +30,8 @@ export async function unlessAborted<T>(
 }
 
 /**
- * Runs `act` with a signal that aborts when any of `signals` does. It avoids AbortSignal.any, which
- * in Node 20 leaks memory in long-lived signals.
+ * Runs `act` with a signal that aborts when any of `signals` does. It avoids AbortSignal.any, whose
+ * result stays in memory while it has a listener and a source lives.
  */
 export async function untilAny<T>(
   signals: readonly (AbortSignal | undefined)[],

@@ -119,7 +119,7 @@ function running(): Worker | null {
       // A failed thread's last hash can arrive after its error, when `jobs` belongs to a new thread.
       if (thread === started) jobs.shift()?.resolve(hash);
     });
-    started.on("error", (error) => {
+    started.on("error", (error: Error) => {
       if (thread === started) thread = null;
       const waiting = jobs;
       jobs = [];

@@ -32,7 +32,7 @@ async function bundle(mutant, outDir) {
     silent: true,
     entry: { main: join(raft, PROGRAMS[mutant.by]) },
     format: "esm",
-    target: "node20",
+    target: "node26",
     platform: "node",
     outDir,
     outExtension: () => ({ js: ".mjs" }),

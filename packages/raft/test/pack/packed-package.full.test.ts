@@ -78,8 +78,8 @@ console.log(
 
 const TSCONFIG = {
   compilerOptions: {
-    target: "es2023",
-    lib: ["es2023", "esnext.disposable"],
+    target: "es2025",
+    lib: ["es2025", "esnext.disposable"],
     module: "nodenext",
     types: ["node"],
     strict: true,
@@ -111,7 +111,10 @@ describe.skipIf(!isBuilt)("the packed package in an empty project", { timeout: 1
   });
 
   it("type-checks strictly, compiles, and runs with all three entries", async () => {
-    const tsc = createRequire(import.meta.url).resolve("typescript/bin/tsc");
+    const tsc = join(
+      dirname(createRequire(import.meta.url).resolve("@typescript/native/package.json")),
+      "bin/tsc",
+    );
     const compiled = await run(process.execPath, [tsc, "-p", app], { cwd: app }).catch(
       ({ stdout }: { stdout: string }) => ({ stdout }),
     );

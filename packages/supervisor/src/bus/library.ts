@@ -10,7 +10,7 @@ export async function loadDbusLibrary(): Promise<typeof import("dbus-native")> {
     const library = await imported;
     return "default" in library ? (library.default as typeof library) : library;
   } catch (cause) {
-    const message = "D-Bus support requires the package dbus-native: npm install dbus-native@0.13";
+    const message = "D-Bus support requires the package dbus-native: npm install dbus-native@0.16";
     throw new SupervisorError("unsupported", message, { cause });
   }
 }

@@ -30,7 +30,7 @@ export async function buildDaemon(): Promise<DaemonProgram> {
     silent: true,
     entry: { main: join(import.meta.dirname, "daemon.ts") },
     format: "esm",
-    target: "node20",
+    target: "node26",
     platform: "node",
     outDir: folder,
     outExtension: () => ({ js: ".mjs" }),

@@ -36,7 +36,7 @@ function fill(codes: CharacterCodes, text: string): CharacterCodes {
   if (read === text.length && written === read) return codes;
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
-    codes[at] = code < BEYOND ? code : BEYOND;
+    codes[at] = Math.min(code, BEYOND);
   }
   return codes;
 }

@@ -11,7 +11,7 @@ import { omahaChannel } from "./index.js";
 
 const ORIGIN = "http://localhost:1";
 const server = setupServer();
-beforeAll(() => server.listen({ onUnhandledRequest: "error" }));
+beforeAll(() => server.listen({ onUnhandledFrame: "error" }));
 afterAll(() => server.close());
 
 const { signal } = new AbortController();

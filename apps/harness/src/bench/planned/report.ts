@@ -26,7 +26,7 @@ const COUNT_KEYS = Object.keys(COUNTS) as (keyof typeof COUNTS)[];
 export function formatResult(result: Result): string {
   const counts = COUNT_KEYS.map((key) => `${result[key]} ${COUNTS[key]}`).join(", ");
   const wait = `longest wait ${seconds(result.longestWaitMs)}`;
-  const kinds = groupBy(result.failures, ({ failure = "" }) => failure.split("\n")[0]!);
+  const kinds = Map.groupBy(result.failures, ({ failure = "" }) => failure.split("\n")[0]!);
   const details = [...kinds].map(([kind, writes]) => {
     const times = writes.map(({ sentAt }) => sentAt).sort();
     const servers = [...new Set(writes.map(({ server }) => server))].join(" ");
@@ -37,7 +37,7 @@ export function formatResult(result: Result): string {
 
 /** Returns two Markdown tables: the sums of each operation's rounds, and the median times of each cell. */
 export function formatTables(runs: readonly Run[]): string {
-  const cells = [...groupBy(runs, ({ labels }) => labels.join()).values()];
+  const cells = [...Map.groupBy(runs, ({ labels }) => labels.join()).values()];
   const waits = ["longest wait", "in the median round"];
   const counts = [...LABELS, "operation", "rounds", ...Object.values(COUNTS), ...waits];
   const times = [...LABELS, "first up", "own stop and start", "wait in quiet-update", "excess"];
@@ -50,7 +50,7 @@ type Row = readonly (string | number)[];
 
 function operationRows(runs: readonly Run[]): Row[] {
   const results = runs.flatMap(({ results }) => results);
-  return [...groupBy(results, ({ operation }) => operation)].map(([operation, rounds]) => {
+  return [...Map.groupBy(results, ({ operation }) => operation)].map(([operation, rounds]) => {
     const sums = COUNT_KEYS.map((key) => rounds.reduce((sum, round) => sum + round[key], 0));
     const waits = rounds.map(({ longestWaitMs }) => longestWaitMs);
     const times = [Math.max(...waits), median(waits)].map(seconds);
@@ -75,13 +75,4 @@ function table(titles: readonly string[], rows: readonly Row[]): string {
 /** Formats a time. One that was not measured stays empty. */
 export function seconds(ms: number): string {
   return Number.isNaN(ms) ? "" : `${(ms / 1_000).toFixed(1)} s`;
-}
-
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    groups.set(key, [...(groups.get(key) ?? []), item]);
-  }
-  return groups;
 }

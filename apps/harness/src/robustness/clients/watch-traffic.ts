@@ -82,8 +82,8 @@ export class Watchers {
   }
 
   /**
-   * Runs `work` until the watchers stop or `ms` has passed. It uses its own timer, because Node 20
-   * garbage-collects an AbortSignal.timeout that only AbortSignal.any references, so that it never
+   * Runs `work` until the watchers stop or `ms` has passed. It uses its own timer, because Node can
+   * garbage-collect an AbortSignal.timeout that only AbortSignal.any references, so that it never
    * fires.
    */
   async #during<T>(ms: number | null, work: (signal: AbortSignal) => Promise<T>): Promise<T> {

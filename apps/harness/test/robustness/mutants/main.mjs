@@ -41,7 +41,7 @@ async function bundle(mutant, outDir) {
     silent: true,
     entry: { etcd: entry },
     format: "esm",
-    target: "node20",
+    target: "node26",
     platform: "node",
     outDir,
     outExtension: () => ({ js: ".mjs" }),

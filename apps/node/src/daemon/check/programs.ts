@@ -28,8 +28,8 @@ export function installHint(program: string, path: string): string {
 
 /** Returns a problem for each program that is not on `path`, or is unsuitable. No unit runs without Perl. */
 export async function programProblems(path: string): Promise<Problem[]> {
-  // The problem about crun covers runc.
-  const packages = HOST_PACKAGES.filter(({ program }) => program !== "runc");
+  // The problem about crun covers runc, and the running Node has the libraries that it needs.
+  const packages = HOST_PACKAGES.filter(({ program }) => !["runc", "libatomic"].includes(program));
   const problems = packages.flatMap((each): Problem[] => {
     const { program, purpose, isOptional } = each;
     const fault = faultOf(each, path);

@@ -67,7 +67,7 @@ export const MEMBER_FLAGS = {
     "20s",
     "Time to wait for a ping response before closing the connection.",
   ),
-  "socket-reuse-port": ignored("bool", "Node 20 cannot set SO_REUSEPORT", ["false"]),
+  "socket-reuse-port": ignored("bool", "SO_REUSEPORT is never set", ["false"]),
   "socket-reuse-address": ignored("bool", "SO_REUSEADDR is always set"),
   "enable-grpc-gateway": ignored("bool", "the JSON gateway is always enabled", ["true"]),
   "raft-read-timeout": ignored("duration", "members detect dead connections with pings"),

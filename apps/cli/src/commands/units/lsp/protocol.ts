@@ -9,7 +9,7 @@ import {
   type Diagnostic as LspDiagnostic,
   type Position,
   type Range,
-} from "vscode-languageserver/node.js";
+} from "vscode-languageserver/node";
 import type { UnitDocument } from "./document.js";
 
 /** Lines and columns count from 1 here, and from 0 in the protocol; both columns are UTF-16 units. */

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
-import { RenameFile, TextDocumentEdit } from "vscode-languageserver/node.js";
+import { RenameFile, TextDocumentEdit } from "vscode-languageserver/node";
 import { UnitDocument } from "./document.js";
 import { renameUnit } from "./rename.js";
 

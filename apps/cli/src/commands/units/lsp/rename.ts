@@ -7,7 +7,7 @@ import {
   ResponseError,
   TextDocumentEdit,
   type WorkspaceEdit,
-} from "vscode-languageserver/node.js";
+} from "vscode-languageserver/node";
 import type { UnitDocument } from "./document.js";
 import { toRange } from "./protocol.js";
 import type { FileReference } from "./references.js";

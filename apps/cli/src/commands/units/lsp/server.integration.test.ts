@@ -9,7 +9,7 @@ import {
   type MessageConnection,
   StreamMessageReader,
   StreamMessageWriter,
-} from "vscode-languageserver/node.js";
+} from "vscode-languageserver/node";
 
 /** The built command, on a real pipe. */
 const COMMAND = join(import.meta.dirname, "../../../../bin/flotilla.js");

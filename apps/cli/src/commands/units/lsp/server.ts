@@ -13,7 +13,7 @@ import {
   type Location,
   SymbolKind,
   TextDocumentSyncKind,
-} from "vscode-languageserver/node.js";
+} from "vscode-languageserver/node";
 import { UnitDocument } from "./document.js";
 import { OpenDiagnostics } from "./open-diagnostics.js";
 import { toCompletion, toDiagnostic, toFoldings, toRange, wholeRange } from "./protocol.js";

@@ -37,12 +37,12 @@ export function isAmong(
 
 /** Judges all snapshots of a repository. `rejected` has the IDs of those that are known to lack files. */
 export function judge(all: readonly Snapshot[], rejected: readonly string[]): Judged[] {
-  const recorded = groupBy(
+  const recorded = Map.groupBy(
     all.flatMap(({ verdicts }) => wordsOf(verdicts)),
     (entry) => entry.split(":")[0]!,
   );
-  const byBackup = groupBy(all, ({ backup }) => backup);
-  const byFingerprint = groupBy(all, ({ fingerprint }) => fingerprint);
+  const byBackup = Map.groupBy(all, ({ backup }) => backup);
+  const byFingerprint = Map.groupBy(all, ({ fingerprint }) => fingerprint);
 
   return all.map((snapshot) => {
     // Without --forget, `rewrite` leaves several versions of a snapshot.
@@ -123,14 +123,4 @@ function contentOf({ original, tree }: Snapshot, evidence: Evidence): Judged["co
   const firstTrees = [...untouched.map((one) => one.tree), ...recorded];
   if (firstTrees.length === 0) return "unproved";
   return firstTrees.some((first) => tree.startsWith(first)) ? "intact" : "rewritten";
-}
-
-function groupBy<T>(values: readonly T[], keyOf: (value: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const value of values) {
-    const group = groups.get(keyOf(value));
-    if (group === undefined) groups.set(keyOf(value), [value]);
-    else group.push(value);
-  }
-  return groups;
 }

@@ -8,7 +8,7 @@ trap 'rm -rf "$stage"' EXIT
 cd "$stage" || exit
 tar --no-same-owner --strip-components=1 -xzf -
 if ! sh bin/flotillad --version >/dev/null; then
-  echo "hint: the archive must include a Node for this CPU, which needs glibc and libstdc++" >&2
+  echo "hint: the archive must include a Node for this CPU, which needs glibc, libstdc++ and libatomic" >&2
   exit 1
 fi
 echo "$release" >"lib/flotilla/$release_note"

@@ -1,0 +1,18 @@
+import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { expect, it } from "vitest";
+import { RELEASED_NODE } from "../../../../scripts/releases.mjs";
+import { FLOTILLA, FLOTILLAD } from "../../src/cluster/executables.js";
+
+it.runIf(existsSync(RELEASED_NODE)).each([
+  ["flotilla", FLOTILLA],
+  ["flotillad", FLOTILLAD],
+])("%s refuses the Node of earlier releases, and names the fix", (name, program) => {
+  expect(spawnSync(RELEASED_NODE, [program, "--version"], { encoding: "utf8" })).toMatchObject({
+    status: 1,
+    stdout: "",
+    stderr: expect.stringMatching(
+      `^error: ${name} needs Node 26 or later, but .*/node is v24.*\n  hint: update that Node`,
+    ),
+  });
+});
