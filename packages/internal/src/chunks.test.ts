@@ -11,6 +11,12 @@ it("frees memory only with its last part, and never a pool", () => {
   expect(own.length).toBe(0);
 });
 
+it("frees a chunk of the size that a socket reads", () => {
+  const chunk = Buffer.alloc(64 * 1024);
+  freeChunk(chunk);
+  expect(chunk.length).toBe(0);
+});
+
 it("yields waiting chunks one by one", async () => {
   const stream = new PassThrough();
   for (const text of "abcdef") stream.write(text);

@@ -1,5 +1,9 @@
 import { on } from "node:events";
 import type { Readable, Writable } from "node:stream";
+import { isMarkedAsUntransferable } from "node:worker_threads";
+
+/** Smaller buffers are left to the garbage collector. */
+const SMALL_BYTES = 8_192;
 
 /**
  * Frees the memory behind a chunk, if the chunk is its last part. Nothing may use that memory any
@@ -9,8 +13,9 @@ import type { Readable, Writable } from "node:stream";
  * every few megabytes, which costs more than the transfer.
  */
 export function freeChunk({ buffer, byteOffset, byteLength }: Uint8Array): void {
-  // Small buffers share a pool.
-  if (buffer.byteLength <= Buffer.poolSize || byteOffset + byteLength < buffer.byteLength) return;
+  if (buffer.byteLength <= SMALL_BYTES || byteOffset + byteLength < buffer.byteLength) return;
+  // Node marks the pools that its buffers share. A pool is about as large as a socket's chunk.
+  if (isMarkedAsUntransferable(buffer)) return;
   (buffer as ArrayBuffer).transfer(0);
 }
 

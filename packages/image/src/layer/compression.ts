@@ -1,6 +1,5 @@
 import { pipeline, Readable } from "node:stream";
 import { promisify } from "node:util";
-import { MessageChannel, type MessagePort } from "node:worker_threads";
 import { constants, crc32, createGunzip, createGzip, deflateRaw } from "node:zlib";
 import { messageOf } from "@flotilla/internal";
 import { ImageError } from "../errors.js";
@@ -98,20 +97,6 @@ function damaged(format: string, detail: string): ImageError {
   return new ImageError("invalid-layer", `the ${format} data is damaged or truncated (${detail})`);
 }
 
-let closedPort: MessagePort | undefined;
-
-/**
- * Frees a buffer now, by transferring it to a closed port. The garbage collector would let tens of
- * megabytes of zlib's output pile up first.
- */
-function free(buffer: ArrayBuffer): void {
-  if (closedPort === undefined) {
-    closedPort = new MessageChannel().port1;
-    closedPort.close();
-  }
-  closedPort.postMessage(undefined, [buffer]);
-}
-
 async function* gunzip(chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
   const inflater = createGunzip({ chunkSize: 2 * CHUNK_BYTES });
   // Each write is awaited, because the source reuses its buffer.
@@ -129,7 +114,8 @@ async function* gunzip(chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
       // zlib fills one buffer after another. Only its last slice reaches the end of the buffer.
       const { buffer, byteOffset, length } = output;
       if (buffer.byteLength === 2 * CHUNK_BYTES && byteOffset + length === buffer.byteLength) {
-        free(buffer);
+        // This frees it now. The garbage collector would let tens of megabytes pile up first.
+        buffer.transfer(0);
       }
     }
   } catch (error) {
