@@ -60,7 +60,7 @@ export function describeProviderContract(
 
       await provider.delete(server);
       for (const { state } of await provider.list(owner)) expect(state).toBe("deleting");
-      await expect.poll(ids).toEqual([]);
+      await expect.poll(() => ids()).toEqual([]);
     });
 
     test("delete can be repeated, during and after the deletion", async () => {
@@ -68,7 +68,7 @@ export function describeProviderContract(
       const server = await provider.create(request());
       await provider.delete(server);
       await provider.delete(server);
-      await expect.poll(ids).toEqual([]);
+      await expect.poll(() => ids()).toEqual([]);
       await expect(provider.delete(server)).resolves.toBeUndefined();
     });
 
@@ -77,7 +77,7 @@ export function describeProviderContract(
       const servers = await Promise.all([1, 2, 3].map(() => provider.create(request())));
       expect(new Set(await ids()).size).toBe(3);
       await provider.delete(servers[1]!);
-      await expect.poll(ids).toEqual([servers[0]!.id, servers[2]!.id].sort());
+      await expect.poll(() => ids()).toEqual([servers[0]!.id, servers[2]!.id].sort());
     });
 
     test("list shows only the servers of this cluster and pool", async () => {
@@ -104,7 +104,7 @@ export function describeProviderContract(
       const successor = await connect();
       expect(await successor.list(owner)).toMatchObject([{ id, tags }]);
       await successor.delete({ id, tags });
-      await expect.poll(ids).toEqual([]);
+      await expect.poll(() => ids()).toEqual([]);
     });
 
     test("a call that is already aborted changes nothing", async () => {

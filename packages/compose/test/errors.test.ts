@@ -2,7 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ComposeError, formatProject, LIMITS, loadProject } from "../src/index.js";
 import { generate } from "./conformance/generate.js";
@@ -152,7 +152,7 @@ describe("limits", () => {
 });
 
 it("loads a damaged file or throws a ComposeError with a hint", async () => {
-  const { files, options } = generate(1);
+  const { files, options } = await generate(1);
   const cwd = writeFiles(files);
   const text = files["compose.override.yaml"]!;
   // The start and the end of each word, quoted string or innermost collection.
@@ -172,7 +172,7 @@ it("loads a damaged file or throws a ComposeError with a hint", async () => {
     "__proto__",
   );
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...spans), replacement, async (span, other) => {
+    fc.property(fc.constantFrom(...spans), replacement, async (span, other) => {
       const damaged = text.slice(0, span.index) + other + text.slice(span.index + span[0].length);
       writeFileSync(join(cwd, "compose.override.yaml"), damaged);
       try {

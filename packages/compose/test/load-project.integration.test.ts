@@ -214,7 +214,7 @@ it.each<[string, (text: string, name: string) => string | Uint8Array]>([
     (text, name) => (/yaml$/.test(name) && !/^version/.test(text) ? `version: 3.8\n${text}` : text),
   ],
 ])("%s changes nothing", async (_, change) => {
-  const { files, options } = generate(2);
+  const { files, options } = await generate(2);
   const changed = Object.entries(files).map(([name, text]) => [name, change(text, name)]);
   const print = async (contents: Parameters<typeof load>[0]) => {
     const project = await load(contents, options);

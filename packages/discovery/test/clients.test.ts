@@ -67,7 +67,7 @@ describe("the dispatcher for undici", () => {
     await a.entry.deregister();
     await expect.poll(() => tally(4, get), WAIT).toEqual({ b: 4 });
     await b.entry.deregister();
-    await expect.poll(get, WAIT).toBe("standby");
+    await expect.poll(() => get(), WAIT).toBe("standby");
     store.available = false;
     expect(await tally(2, get)).toEqual({ standby: 2 });
   });

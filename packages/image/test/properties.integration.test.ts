@@ -1,6 +1,6 @@
 import * as fs from "node:fs";
 import { canMount } from "@flotilla/test-support/abilities";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, describe, expect, it } from "vitest";
 import type { ImageStore, Layer } from "../src/index.js";
 import { TarReader } from "../src/tar/reader.js";
@@ -105,7 +105,7 @@ function perform(root: string, { kind, path, mode, uid, content }: Step, other: 
 describe.runIf(canMount)("layers", { timeout: 120_000 + numRuns * 2_000 }, () => {
   it("mount as the specification's rules predict", async () => {
     const images = fc.array(layerSteps, { minLength: 2, maxLength: 3 });
-    const property = fc.asyncProperty(images, async (image) => {
+    const property = fc.property(images, async (image) => {
       const model = new Model();
       const tars = image.map((steps, index) => tar(model.addLayer(index, steps)));
       const layers = await Promise.all(tars.map((layer) => store.createLayer(stream(layer))));
@@ -123,25 +123,20 @@ describe.runIf(canMount)("layers", { timeout: 120_000 + numRuns * 2_000 }, () =>
     const edits = steps(
       ..."write mkdir remove recreate symlink link rename chmod chown".split(" "),
     );
-    const property = fc.asyncProperty(
-      layerSteps,
-      edits,
-      fc.boolean(),
-      async (image, edits, tell) => {
-        const base = await store.createLayer(stream(tar(new Model().addLayer(0, image))));
-        const container = scratch.path();
-        await using live = await mountLayers([base], container);
-        for (const [i, edit] of edits.entries()) perform(live.path, edit, edits.at(i - 1)!.path);
-        const layer = await store.diff({
-          upperDirectory: `${container}/upper`,
-          ...(tell && (await store.unpack([base]))),
-        });
-        const expected = describeTree(live.path);
-        for (const entry of Object.values(expected)) entry.mtime -= entry.mtime % 10n ** 9n;
-        await using committed = await mountLayers([base, layer]);
-        expect(describeTree(committed.path)).toEqual(expected);
-      },
-    );
+    const property = fc.property(layerSteps, edits, fc.boolean(), async (image, edits, tell) => {
+      const base = await store.createLayer(stream(tar(new Model().addLayer(0, image))));
+      const container = scratch.path();
+      await using live = await mountLayers([base], container);
+      for (const [i, edit] of edits.entries()) perform(live.path, edit, edits.at(i - 1)!.path);
+      const layer = await store.diff({
+        upperDirectory: `${container}/upper`,
+        ...(tell && (await store.unpack([base]))),
+      });
+      const expected = describeTree(live.path);
+      for (const entry of Object.values(expected)) entry.mtime -= entry.mtime % 10n ** 9n;
+      await using committed = await mountLayers([base, layer]);
+      expect(describeTree(committed.path)).toEqual(expected);
+    });
     await fc.assert(property, { seed, numRuns });
   });
 
@@ -169,7 +164,7 @@ describe.runIf(canMount)("layers", { timeout: 120_000 + numRuns * 2_000 }, () =>
       minLength: 2,
       maxLength: 2,
     });
-    const property = fc.asyncProperty(images, async (image) => {
+    const property = fc.property(images, async (image) => {
       const layers = await Promise.all(image.map((e) => store.createLayer(stream(tar(e)))));
       await store.unpack(layers).catch((error) => expect(error.code).toBe("invalid-layer"));
       expect(state()).toEqual(before);
@@ -205,22 +200,17 @@ describe("tar", () => {
 
   it("reads what it wrote, in chunks of any size", async () => {
     const entries = fc.array(entry, { maxLength: 3 });
-    const property = fc.asyncProperty(entries, fc.nat(2_000), async (entries, size) => {
+    const property = fc.property(entries, fc.nat(2_000), async (entries, size) => {
       expect(await readAll(tar(entries), size + 1)).toEqual(entries);
     });
     await fc.assert(property, { seed, numRuns: 5 * numRuns });
   });
 
   it("reports damage only as invalid-layer", async () => {
-    const property = fc.asyncProperty(
-      entry,
-      fc.nat(1_500),
-      fc.nat(255),
-      async (entry, at, byte) => {
-        const damaged = tar([entry]).fill(byte, at, at + 1);
-        await readAll(damaged, 700).catch((error) => expect(error.code).toBe("invalid-layer"));
-      },
-    );
+    const property = fc.property(entry, fc.nat(1_500), fc.nat(255), async (entry, at, byte) => {
+      const damaged = tar([entry]).fill(byte, at, at + 1);
+      await readAll(damaged, 700).catch((error) => expect(error.code).toBe("invalid-layer"));
+    });
     await fc.assert(property, { seed, numRuns: 10 * numRuns });
   });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import {
   allocateAddress,
@@ -67,7 +67,7 @@ it("leaves the block of Docker's default bridge to a Docker that is installed la
   expect(ranges).not.toContain("172.17.0.0/16");
 });
 
-it("finds an overlap exactly if the shorter prefix is a prefix of the longer", () => {
+it("finds an overlap exactly if the shorter prefix is a prefix of the longer", async () => {
   const bits = (address: string) =>
     address
       .split(".")
@@ -78,7 +78,7 @@ it("finds an overlap exactly if the shorter prefix is a prefix of the longer", (
     const expected = bits(a).startsWith(bits(b).slice(0, Math.min(m, n)));
     expect(overlaps(`${a}/${m}`, `${b}/${n}`)).toBe(expected);
   });
-  fc.assert(property, { seed: 1, numRuns: 500 });
+  await fc.assert(property, { seed: 1, numRuns: 500 });
 });
 
 it.each([

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type ClusterState, explain, globalUnitsFor, plan } from "../src/index.js";
 import { keptBy } from "./kept.js";
@@ -81,14 +81,14 @@ const states: fc.Arbitrary<ClusterState> = fc
     return { ...state, placements };
   });
 
-function check(property: (state: ClusterState) => void): void {
-  fc.assert(fc.property(states, property), { numRuns, ...seed });
+async function check(property: (state: ClusterState) => void): Promise<void> {
+  await fc.assert(fc.property(states, property), { numRuns, ...seed });
 }
 
 // These tests are CPU-bound, so their duration depends on the machine.
 describe("plan compared with a naive reference scheduler", () => {
-  it("violates no constraint, even between two actions", () => {
-    check((state) => {
+  it("violates no constraint, even between two actions", async () => {
+    await check((state) => {
       const oracle = new Oracle(state);
       const placements = new Map(state.placements);
       let broken = oracle.violations(placements);
@@ -105,15 +105,15 @@ describe("plan compared with a naive reference scheduler", () => {
     });
   });
 
-  it("produces the same placements as the oracle", () => {
-    check((state) => {
+  it("produces the same placements as the oracle", async () => {
+    await check((state) => {
       const oracle = new Oracle(state);
       expect(applied(state, plan(state))).toEqual(oracle.assign(keptBy(state)));
     });
   });
 
-  it("moves no unit needlessly, and converges after one plan", () => {
-    check((state) => {
+  it("moves no unit needlessly, and converges after one plan", async () => {
+    await check((state) => {
       const oracle = new Oracle(state);
       const result = plan(state);
       const after = applied(state, result);
@@ -127,8 +127,8 @@ describe("plan compared with a naive reference scheduler", () => {
     });
   });
 
-  it("leaves a unit unplaced only if no machine fits, and gives the reason", () => {
-    check((state) => {
+  it("leaves a unit unplaced only if no machine fits, and gives the reason", async () => {
+    await check((state) => {
       const oracle = new Oracle(state);
       const result = plan(state);
       const after = applied(state, result);
@@ -150,7 +150,7 @@ describe("plan compared with a naive reference scheduler", () => {
     });
   });
 
-  it("does not depend on input order", () => {
+  it("does not depend on input order", async () => {
     const shuffled = states.chain((state) =>
       fc.record({
         state: fc.constant(state),
@@ -161,7 +161,7 @@ describe("plan compared with a naive reference scheduler", () => {
           .map((entries) => new Map(entries)),
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(shuffled, ({ state, ...other }) => {
         expect(plan({ ...state, ...other })).toEqual(plan(state));
       }),
@@ -169,8 +169,8 @@ describe("plan compared with a naive reference scheduler", () => {
     );
   });
 
-  it("lists the same global units per machine as the oracle", () => {
-    check((state) => {
+  it("lists the same global units per machine as the oracle", async () => {
+    await check((state) => {
       const oracle = new Oracle(state);
       const placements = applied(state, plan(state));
       for (const machine of state.machines) {
@@ -182,8 +182,8 @@ describe("plan compared with a naive reference scheduler", () => {
     });
   });
 
-  it("explains every machine as the oracle judges it", () => {
-    check((state) => {
+  it("explains every machine as the oracle judges it", async () => {
+    await check((state) => {
       const placements = applied(state, plan(state));
       const oracle = new Oracle({ ...state, placements });
       for (const unit of oracle.units.filter(({ fleet }) => !fleet.global)) {

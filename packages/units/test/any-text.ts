@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /**
  * Strings of any code points, half of them ASCII. fast-check's own "binary" strings cost more than a

@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { loadUnit, parseUnitFile } from "../src/index.js";
 import { dumpUnits } from "./debug-output/dump.js";
@@ -27,7 +27,7 @@ function compare(units: ReadonlyMap<string, string>): number {
 }
 
 describe.skipIf(!installed)("the model compared with systemd", () => {
-  it("has the same commands for 300 generated lines", () => {
+  it("has the same commands for 300 generated lines", async () => {
     const word = fc
       .array(
         fc.constantFrom(
@@ -53,7 +53,7 @@ describe.skipIf(!installed)("the model compared with systemd", () => {
     const line = fc.array(fc.oneof(word, fc.constantFrom(";", "\\;", '""', "'x y'")), {
       maxLength: 5,
     });
-    const lines = fc.sample(line, { numRuns: 300, seed: 20_140 });
+    const lines = await fc.sample(line, { numRuns: 300, seed: 20_140 });
     const units = new Map(
       lines.map((words, index) => {
         const text = `[Service]\nType=oneshot\nExecStart=/bin/echo ${words.join(" ")}\n`;

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   escapeUnitName,
@@ -32,18 +32,18 @@ function ask(tool: string, args: readonly string[]): string | undefined {
   return status === 0 ? stdout : undefined;
 }
 
-describe.skipIf(!installed)("systemd-escape", () => {
+describe.skipIf(!installed)("systemd-escape", async () => {
   const texts = [
     ...["", "/", ".", "..", ".a", "-", "a-b", "/a//b/", "./a", "a/.", "a/./b", "a/../b", "//", "é"],
     ...["\\x2d", "a\\x2fb", "\\", "\\x", "\\xzz", "a b", "/a b/", "-a", "a-", "x@y:z_1.2"],
-    ...fc.sample(
+    ...(await fc.sample(
       fc
         .array(fc.constantFrom("/", ".", "-", "a", "\\x2d", "\\", "é", " ", "@", "\\x2f"), {
           maxLength: 7,
         })
         .map((parts) => parts.join("")),
       { numRuns: 100, seed: SEED },
-    ),
+    )),
   ];
 
   it.each([
@@ -63,7 +63,7 @@ describe.skipIf(!installed)("systemd-escape", () => {
   });
 });
 
-describe.skipIf(!installed)("systemd-analyze timespan", () => {
+describe.skipIf(!installed)("systemd-analyze timespan", async () => {
   const unit = fc.constantFrom(
     ..."s sec second seconds m min minute minutes M month months h hr hour d day w week y year".split(
       " ",
@@ -83,7 +83,7 @@ describe.skipIf(!installed)("systemd-analyze timespan", () => {
 
   const texts = [
     ...["infinity", " infinity ", "infinityx", "", " ", "5", "5 5", "1y 1month 1w 1d 1h 1min 1s"],
-    ...fc.sample(span, { numRuns: 1000, seed: SEED }),
+    ...(await fc.sample(span, { numRuns: 1000, seed: SEED })),
   ];
   const read = texts.map((text) => [text, attempt(() => parseMicroseconds(text))] as const);
 

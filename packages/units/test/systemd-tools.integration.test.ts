@@ -13,7 +13,7 @@ const installed = systemdVersion() !== undefined;
 if (!installed) console.warn(`skipped: ${NEEDS_SYSTEMD}`);
 
 /** A bounded part of what `npm run conformance` does. */
-const samples = generate(90, 252);
+const samples = await generate(90, 252);
 
 describe.skipIf(!installed)(
   "parsing, output and errors match systemd-analyze and systemd-escape",

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { writeFiles } from "../images/support.js";
 import {
@@ -130,7 +130,7 @@ describe.runIf(canRunNetworkCluster).concurrent("compose up --dry-run", () => {
         b: fresh(["follower", "sidecar", "start-first"][index]),
         c: fresh("job"),
       };
-      const steps = fc.sample(step, { seed: Number(SEED) + index, numRuns: Number(RUNS) });
+      const steps = await fc.sample(step, { seed: Number(SEED) + index, numRuns: Number(RUNS) });
       const first = { edits: [], flags: [], only: null, stopped: null };
       for (const [number, { edits, flags, only, stopped, isProfileActive }] of [
         first,

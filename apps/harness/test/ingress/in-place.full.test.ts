@@ -108,7 +108,7 @@ it.runIf(canRun)("changes routes without restarting", { timeout: 900_000 }, asyn
   const plan = await deploy((name) => [route(name)]);
   expect(await processes()).toEqual(before);
   expect(plan).toMatch(/update +web +changed: x-flotilla.ingress; in place, without a restart/);
-  await expect.poll(statuses, { timeout: 60_000 }).toEqual([200, 200, 200]);
+  await expect.poll(() => statuses(), { timeout: 60_000 }).toEqual([200, 200, 200]);
   const { body: firstStart } = await get("web");
 
   // A further route interrupts no other, and a rollback removes it.
@@ -142,7 +142,7 @@ it.runIf(canRun)("changes routes without restarting", { timeout: 900_000 }, asyn
   // After a reboot, it is still the same container, with its files.
   await machine.powerOff();
   await machine.powerOn();
-  await expect.poll(statuses, { timeout: 180_000 }).toEqual([200, 200, 200]);
+  await expect.poll(() => statuses(), { timeout: 180_000 }).toEqual([200, 200, 200]);
   expect((await get("web")).body).toMatch(new RegExp(`^${firstStart}.+\n$`));
   expect(await compose("exec", "-T", "web", "cat", "/data/runs")).toBe("ran\n");
 });

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: this is Compose syntax.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { LoadOptions } from "../../src/index.js";
 import { serviceKeys } from "./service-keys.js";
 
@@ -39,11 +39,11 @@ configs:
 `;
 
 /** Generates a valid project with anchors, an override file, `extends`, `include` and profiles. */
-export function generate(seed: number): {
+export async function generate(seed: number): Promise<{
   files: Record<string, string>;
   options: Partial<LoadOptions>;
-} {
-  const numbers = fc.sample(fc.noBias(fc.nat()), { seed, numRuns: 5003 });
+}> {
+  const numbers = await fc.sample(fc.noBias(fc.nat()), { seed, numRuns: 5003 });
   let drawn = 0;
   const below = (bound: number) => numbers[drawn++ % numbers.length]! % bound;
   const pick = <T>(...values: T[]) => values[below(values.length)]!;

@@ -12,7 +12,7 @@ const SEEDS = Array.from({ length: Number(process.env["SEEDS"] ?? 32) }, (_, i) 
 
 it.for(SEEDS)("prints what Docker Compose prints for seed %i", async (seed, { skip }) => {
   if (NO_ORACLE) skip(NO_ORACLE);
-  const generated = generate(seed);
+  const generated = await generate(seed);
   const options = { ...generated.options, cwd: writeFiles(generated.files) };
   const expected = dockerConfig(options);
   expect(expected.error).toBeUndefined();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { convert } from "./support.js";
 
@@ -29,7 +29,7 @@ function composeFile(service: object): string {
 }
 
 it(`commands and variables survive the unit parser unchanged (SEED=${SEED})`, async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     words,
     words,
     words,
@@ -51,7 +51,7 @@ it(`commands and variables survive the unit parser unchanged (SEED=${SEED})`, as
 
 it(`mounted paths survive it too (SEED=${SEED})`, async () => {
   const path = text.map((name) => `/srv/a${name.replaceAll("/", "")}`);
-  const property = fc.asyncProperty(path, path, async (source, target) => {
+  const property = fc.property(path, path, async (source, target) => {
     const { model } = await convert(composeFile({ volumes: [{ type: "bind", source, target }] }));
     const { container, service } = model("web");
     expect(container.binds).toEqual([{ source, destination: target, readOnly: false }]);

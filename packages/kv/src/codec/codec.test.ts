@@ -4,7 +4,7 @@ import type { Command } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
 import * as codec from "@flotilla/kv-client/internal";
 import { encode, rpcPb as pb, Reader } from "@flotilla/kv-client/internal";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { commandCodec } from "./command.js";
 
@@ -303,8 +303,8 @@ const build = (item: Case, value: unknown): Uint8Array =>
   toBinary(item.schema, create(item.schema, value as MessageInitShape<DescMessage>));
 
 describe.each(cases)("$name", (item) => {
-  test("is read and written as the generated code does", () => {
-    fc.assert(
+  test("is read and written as the generated code does", async () => {
+    await fc.assert(
       fc.property(item.values, (value) => {
         const theirs = build(item, value);
         const ours = item.again(theirs);
@@ -318,8 +318,8 @@ describe.each(cases)("$name", (item) => {
     );
   });
 
-  test("damaged bytes are read or refused with a KvError, never more", () => {
-    fc.assert(
+  test("damaged bytes are read or refused with a KvError, never more", async () => {
+    await fc.assert(
       fc.property(item.values, fc.nat(), fc.integer({ min: 0, max: 255 }), (value, at, byte) => {
         const input = Uint8Array.from(build(item, value));
         if (input.length > 0) input[at % input.length] = byte;
@@ -335,8 +335,8 @@ describe.each(cases)("$name", (item) => {
     );
   });
 
-  test("noise is read or refused with a KvError", () => {
-    fc.assert(
+  test("noise is read or refused with a KvError", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (input) => {
         try {
           item.again(input);

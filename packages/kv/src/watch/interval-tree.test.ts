@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { KeyRange } from "../store/key-range.js";
 import { IntervalTree } from "./interval-tree.js";
@@ -8,8 +8,8 @@ const range = fc.tuple(key, fc.option(key)).map(([from, to]): KeyRange => ({ fro
 const nameOf = ({ from, to }: KeyRange) => `${from}…${to ?? "end"}`;
 
 describe("IntervalTree", () => {
-  it("finds exactly the intervals that a key is in, whatever comes and goes", () => {
-    fc.assert(
+  it("finds exactly the intervals that a key is in, whatever comes and goes", async () => {
+    await fc.assert(
       fc.property(fc.array(range, { maxLength: 120, size: "max" }), key, (ranges, at) => {
         const tree = new IntervalTree<string>();
         const model = new Map<string, KeyRange>();

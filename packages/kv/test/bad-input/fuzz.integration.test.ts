@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { KvError } from "@flotilla/kv-client";
 import * as codec from "@flotilla/kv-client/internal";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { commandCodec } from "../../src/codec/command.js";
 import { framed, MessageReader } from "../../src/server/grpc/messages.js";
@@ -66,7 +66,7 @@ const headerBlocks = fc.constantFrom(
   headerBlock({ ":method": "POST", ":scheme": "http", ":path": "/", "content-length": "3" }),
 );
 
-test("HPACK throws only its own error and stays within the block", TIMEOUT, () => {
+test("HPACK throws only its own error and stays within the block", TIMEOUT, async () => {
   const decodeAll = (blocks: readonly Buffer[], fill: number): string[] | string =>
     outcome(
       () => {
@@ -82,7 +82,7 @@ test("HPACK throws only its own error and stays within the block", TIMEOUT, () =
       (error) => error instanceof HpackError,
     );
   const blocks = fc.array(fc.oneof(headerBlocks, mutated(headerBlocks)), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(blocks, (input) => {
       expect(decodeAll(input, 0)).toEqual(decodeAll(input, 0xff));
     }),
@@ -142,7 +142,7 @@ test("HTTP/2 never fails internally, writes whole frames and leaks nothing", TIM
   const frames = fc.array(anyFrame, { maxLength: 6 }).map((list) => Buffer.concat(list));
   const codes = new Set<number>();
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.oneof(frames, mutated(frames)),
       fc.integer({ min: 1, max: 200 }),
       async (input, size) => {
@@ -165,7 +165,7 @@ test("HTTP/2 never fails internally, writes whole frames and leaks nothing", TIM
   );
 });
 
-test("gRPC messages do not depend on how the stream is split", TIMEOUT, () => {
+test("gRPC messages do not depend on how the stream is split", TIMEOUT, async () => {
   const read = (chunks: readonly Buffer[]): string[] | string =>
     outcome(
       () => {
@@ -185,7 +185,7 @@ test("gRPC messages do not depend on how the stream is split", TIMEOUT, () => {
   const zipped = (bytes: number): Buffer => framed(gzipSync(Buffer.alloc(bytes))).fill(1, 0, 1);
   const message = fc.constantFrom(framed(hex("")), framed(hex("0a016b")), zipped(64), zipped(65));
   const stream = fc.array(message, { maxLength: 3 }).map((list) => Buffer.concat(list));
-  fc.assert(
+  await fc.assert(
     fc.property(mutated(stream), fc.integer({ min: 1, max: 20 }), (input, size) => {
       expect(read(pieces(input, size))).toEqual(read([input]));
     }),
@@ -216,12 +216,12 @@ const { message: protobuf } = fc.letrec<{ message: Buffer; field: Buffer }>((tie
   };
 });
 
-test("protobuf decoders throw only KvError and stay within the message", TIMEOUT, () => {
+test("protobuf decoders throw only KvError and stay within the message", TIMEOUT, async () => {
   const decoders = Object.entries(codec)
     .filter(([name]) => /^read.*(Request|Response|Id)$/.test(name))
     .map(([, read]) => read as (reader: codec.Reader) => unknown);
   expect(decoders.length).toBeGreaterThan(12);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(protobuf, mutated(protobuf)), (input) => {
       const decodeAll = (fill: number): unknown[] =>
         decoders.map((read) =>

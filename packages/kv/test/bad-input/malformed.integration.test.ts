@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { electionPb as election, lockPb as lock, rpcPb as pb } from "@flotilla/kv-client/internal";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type StoreMember, startProxy, startStore } from "../../src/index.js";
 import { startCluster } from "../support/cluster.js";
@@ -84,7 +84,7 @@ describe("malformed messages", () => {
   test.each(paths)("%s refuses what is no message", async (path) => {
     expect(await endsIn(raw.call(path, TRUNCATED))).toMatchObject({ code: INTERNAL });
     await fc.assert(
-      fc.asyncProperty(broken, async (bytes) => {
+      fc.property(broken, async (bytes) => {
         const { code, message } = await endsIn(raw.call(path, bytes));
         expect(code).toBe(INTERNAL);
         expect(message).not.toBe("");
@@ -104,7 +104,7 @@ describe("malformed messages", () => {
       });
     const path = fc.constantFrom(...paths.filter((one) => mayRun(one)));
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         path,
         fc.oneof(changed, fc.uint8Array({ maxLength: 64 })),
         async (at, message) => {

@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from "node:http2";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ErrorCode } from "../../src/server/http2/protocol.js";
 import type { ServerStream } from "../../src/server/http2/server-stream.js";
@@ -71,7 +71,7 @@ test("headers come as they were sent, whatever the client's table holds", async 
     unit: fc.integer({ min: 33, max: 126 }).map((c) => String.fromCharCode(c)),
   });
   await fc.assert(
-    fc.asyncProperty(fc.tuple(value, value, value, value), async (values) => {
+    fc.property(fc.tuple(value, value, value, value), async (values) => {
       const headers = Object.fromEntries(names.map((name, i) => [name, values[i] ?? ""]));
       await post(session, Buffer.alloc(0), headers);
       expect(seen).toEqual(values);
@@ -189,7 +189,7 @@ test("random frames in random chunks do not affect other connections", async () 
     .tuple(fc.constantFrom(1, 3, 5, 7), fc.constantFrom(FLAG.endHeaders, BOTH))
     .map(([id, flags]) => request(id, "/", flags));
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.oneof(anything, sensible, sensible), { maxLength: 30 }),
       fc.integer({ min: 1, max: 100 }),
       async (frames, size) => {

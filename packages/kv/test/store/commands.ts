@@ -1,5 +1,5 @@
 import type { Command, Compare, RequestOp } from "@flotilla/kv-client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytes, interval } from "./driven-store.js";
 
 /** Few keys, so that they meet; with bytes that sort differently as text. */

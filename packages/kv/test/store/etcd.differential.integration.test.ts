@@ -1,5 +1,5 @@
 import type { Bytes, KeyValuePair, RequestOp, ResponseOp, TxnRequest } from "@flotilla/kv-client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { checkTxn } from "../../src/store/check.js";
 import { hasEtcd, NO_ETCD, type RealEtcd, startRealEtcd } from "../support/etcd.js";
@@ -182,7 +182,7 @@ describe.skipIf(!hasEtcd)(`our store and Debian's etcd${NO_ETCD}`, () => {
     const kv = new DrivenStore();
     const everything = interval("\0", "\0");
     const seen = { failed: 0, written: 0 };
-    for (const [at, raw] of fc.sample(txn, { numRuns: 400, seed: 20 }).entries()) {
+    for (const [at, raw] of (await fc.sample(txn, { numRuns: 400, seed: 20 })).entries()) {
       const request = settle(raw, kv.store.revision);
       if (at % 50 === 49) {
         const revision = kv.store.revision - 5;

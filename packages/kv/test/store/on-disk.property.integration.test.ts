@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 import type { Command, WatchEvent } from "@flotilla/kv-client";
 import type { OpenStoredState, StateChunks } from "@flotilla/raft/node";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { writeEtcdFile } from "../../src/etcd-file/write-etcd-file.js";
 import { MvccStore } from "../../src/store/mvcc-store.js";
@@ -124,7 +124,7 @@ describe("a store that leaves its values in snapshot files", () => {
     const rounds = fc.array(fc.array(someCommand, { maxLength: 25 }), { maxLength: 5 });
     let reads = 0;
     await fc.assert(
-      fc.asyncProperty(rounds, async (given) => {
+      fc.property(rounds, async (given) => {
         const files = new Files();
         const small = new DrivenStore(new MvccStore({ memoryBytes: 0 }));
         const large = new DrivenStore();

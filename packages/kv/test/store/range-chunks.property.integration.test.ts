@@ -1,5 +1,5 @@
 import type { RangeRequest } from "@flotilla/kv-client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MvccStore } from "../../src/store/mvcc-store.js";
 import type { RangeChunk } from "../../src/store/range/chunks.js";
@@ -55,7 +55,7 @@ async function gather(chunks: AsyncIterable<RangeChunk>) {
 describe("rangeChunks", () => {
   it("gives what range gave when it began, whatever is written and compacted meanwhile", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         commands,
         commands,
         options,

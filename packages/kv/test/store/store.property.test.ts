@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MvccStore } from "../../src/store/mvcc-store.js";
 import { commandAt, someCommand, someKey } from "./commands.js";
@@ -52,7 +52,7 @@ async function* chunksOf(all: readonly Uint8Array[]): AsyncGenerator<Uint8Array>
 describe("the store and a list of everything that happened", () => {
   it("agree on every revision that can be read", async () => {
     await fc.assert(
-      fc.asyncProperty(commands, pace, someKey, someKey, async (given, paced, from, to) => {
+      fc.property(commands, pace, someKey, someKey, async (given, paced, from, to) => {
         const { kv, model } = await play(given, paced);
         expect(kv.store.revision).toBe(model.revision);
         for (let at = Math.max(1, model.compactRevision); at <= model.revision; at++) {
@@ -81,7 +81,7 @@ describe("the store and a list of everything that happened", () => {
 
   it("agree on history from the compacted revision on", async () => {
     await fc.assert(
-      fc.asyncProperty(commands, pace, async (given, paced) => {
+      fc.property(commands, pace, async (given, paced) => {
         const { kv, model } = await play(given, paced);
         const start = Math.max(1, model.compactRevision);
         const key = bytes("\0");
@@ -105,7 +105,7 @@ describe("the store and a list of everything that happened", () => {
 
   it("agree on leases", async () => {
     await fc.assert(
-      fc.asyncProperty(commands, pace, async (given, paced) => {
+      fc.property(commands, pace, async (given, paced) => {
         const { kv, model } = await play(given, paced);
         const live = model.range("", "\0", Number.POSITIVE_INFINITY);
         for (const id of [1n, 2n]) {
@@ -123,7 +123,7 @@ describe("the store and a list of everything that happened", () => {
 describe("hash", () => {
   it("does not depend on batches, rows, reloads or how far scrubbing came", async () => {
     await fc.assert(
-      fc.asyncProperty(commands, async (given) => {
+      fc.property(commands, async (given) => {
         const scrubbed = await play(given, { scrubEvery: 1, reloadEvery: 5 });
         const plain = await play(given, { scrubEvery: 0, reloadEvery: 0 });
         plain.release();
@@ -151,7 +151,7 @@ describe("hash", () => {
 describe("snapshot", () => {
   it("restores to the same state, history and leases, and the two go on alike", async () => {
     await fc.assert(
-      fc.asyncProperty(commands, commands, pace, async (given, later, paced) => {
+      fc.property(commands, commands, pace, async (given, later, paced) => {
         const { kv, model, release } = await play(given, paced);
         release();
         const copy = new DrivenStore();
@@ -173,7 +173,7 @@ describe("snapshot", () => {
 
   it("shows the moment it was taken, whatever is written, deleted or compacted meanwhile", async () => {
     await fc.assert(
-      fc.asyncProperty(commands, commands, async (given, meanwhile) => {
+      fc.property(commands, commands, async (given, meanwhile) => {
         const { kv, model, release } = await play(given, { scrubEvery: 2, reloadEvery: 0 });
         release();
         const frozen = new DrivenStore();

@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type StoreMember, startStore } from "../../src/index.js";
 import {
@@ -104,7 +104,7 @@ describe.skipIf(!hasEtcd)(`the v2 API compared with etcd${NO_ETCD}`, () => {
     );
     let run = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 20, maxLength: 30 }), async (generated) => {
+      fc.property(fc.array(step, { minLength: 20, maxLength: 30 }), async (generated) => {
         const top = `/run${run++}`;
         const steps = generated.map(([method, key, query, form]): Step => {
           const target = `${top}/${key}?sorted=true&${query}`;

@@ -1,5 +1,5 @@
 import type { Command } from "@flotilla/kv-client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MvccStore } from "../../src/store/mvcc-store.js";
 import type { WatchFilter } from "../../src/watch/types.js";
@@ -94,7 +94,7 @@ const step = fc.oneof(
 describe("watchers, whatever they watch and however slow they are", () => {
   it("see every event of the model once and in order, but for gaps they are told of", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 80, size: "max" }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 80, size: "max" }), async (steps) => {
         const turns: (() => void)[] = [];
         const schedule = (turn: () => void) => turns.push(turn);
         const kv = new DrivenStore(new MvccStore({ schedule }));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { RaftError } from "./errors.js";
 import { MemoryStorage } from "./memory-storage.js";
@@ -74,13 +74,13 @@ describe("MemoryStorage", () => {
     expect(storage.lastIndex()).toBe(5);
   });
 
-  it("behaves like a plain list under any appends and compactions", () => {
+  it("behaves like a plain list under any appends and compactions", async () => {
     const step = fc.record({
       back: fc.integer({ min: 0, max: 5 }),
       count: fc.integer({ min: 0, max: 200 }),
       compact: fc.integer({ min: 0, max: 100 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const storage = new MemoryStorage();
         let model: Entry[] = [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   type Configuration,
@@ -41,8 +41,8 @@ function oneByOne(base: Configuration, changes: readonly ConfChangeSingle[]): Co
 }
 
 describe("configuration changes", () => {
-  it("by way of a joint configuration end where the same changes one by one end", () => {
-    fc.assert(
+  it("by way of a joint configuration end where the same changes one by one end", async () => {
+    await fc.assert(
       fc.property(first, singles, fc.boolean(), (voters, changes, autoLeave) => {
         const base = found(voters);
         const slow = oneByOne(base, changes);
@@ -58,8 +58,8 @@ describe("configuration changes", () => {
     );
   });
 
-  it("are restored from what a snapshot says of them, joint or not", () => {
-    fc.assert(
+  it("are restored from what a snapshot says of them, joint or not", async () => {
+    await fc.assert(
       fc.property(first, singles, singles, (voters, before, changes) => {
         let configuration = oneByOne(found(voters), before) ?? found(voters);
         for (const step of [enterJoint, null]) {
@@ -81,8 +81,8 @@ describe("configuration changes", () => {
     );
   });
 
-  it("keep the configuration consistent, whether accepted or refused", () => {
-    fc.assert(
+  it("keep the configuration consistent, whether accepted or refused", async () => {
+    await fc.assert(
       fc.property(first, fc.array(singles, { maxLength: 6 }), (voters, batches) => {
         let configuration = found(voters);
         batches.forEach((changes, i) => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   ConfChangeTransition,
@@ -123,8 +123,8 @@ function committedEntries({ storage, node }: TestMember): string[] {
 describe("hostile messages", () => {
   it.each(["follower", "pre-candidate", "candidate", "leader"])(
     "end in a RaftError or in nothing worse, for a %s",
-    (role) => {
-      fc.assert(
+    async (role) => {
+      await fc.assert(
         fc.property(fc.array(message, { minLength: 1, maxLength: 6 }), (messages) => {
           const victim = memberIn(role);
           for (const m of messages) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { entriesSize } from "../../src/core/log/entry.js";
 import { NO_TERM, RaftLog } from "../../src/core/log/log.js";
@@ -60,8 +60,8 @@ function slowAppend(plain: Plain, { index, terms }: Append, logTerm: number): nu
 }
 
 describe("the log, against a plain list", () => {
-  it("holds, commits and applies the same, whatever is written, acknowledged or compacted when", () => {
-    fc.assert(
+  it("holds, commits and applies the same, whatever is written, acknowledged or compacted when", async () => {
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 40 }), (operations) => {
         const storage = new MemoryStorage();
         const log = new RaftLog(storage, Number.POSITIVE_INFINITY);
@@ -130,8 +130,8 @@ describe("the log, against a plain list", () => {
     if (first > 1) expect(log.slice(first - 1, plain.length + 1, 1)).toBeNull();
   }
 
-  it("slices as many entries as fit, over the border of what is stable, and one at least", () => {
-    fc.assert(
+  it("slices as many entries as fit, over the border of what is stable, and one at least", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 0, max: 30 }), { minLength: 1, maxLength: 12 }),
         fc.nat(12),
@@ -151,9 +151,9 @@ describe("the log, against a plain list", () => {
     );
   });
 
-  it("finds where a log can end matching another, as a search through all places does", () => {
+  it("finds where a log can end matching another, as a search through all places does", async () => {
     const terms = fc.array(fc.integer({ min: 1, max: 5 }), { maxLength: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(terms, fc.nat(12), fc.integer({ min: 0, max: 6 }), (drawn, from, term) => {
         const sorted = drawn.sort((a, b) => a - b);
         const storage = new MemoryStorage();
@@ -178,12 +178,12 @@ describe("the log, against a plain list", () => {
 });
 
 describe("the window of appends in flight, against a plain list", () => {
-  it("is full and frees as the list does", () => {
+  it("is full and frees as the list does", async () => {
     const action = fc.oneof(
       fc.record({ add: fc.integer({ min: 0, max: 60 }) }),
       fc.record({ free: fc.integer({ min: 0, max: 40 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 5 }),
         fc.constantFrom(Number.POSITIVE_INFINITY, 100),
@@ -214,14 +214,14 @@ describe("the window of appends in flight, against a plain list", () => {
 });
 
 describe("progress", () => {
-  it("keeps match < next in every state, and never forgets what matched", () => {
+  it("keeps match < next in every state, and never forgets what matched", async () => {
     const action = fc.oneof(
       fc.record({ update: fc.nat(20) }),
       fc.record({ refuse: fc.nat(20), hint: fc.nat(20) }),
       fc.record({ send: fc.nat(3) }),
       fc.constantFrom("probe", "replicate", "snapshot", "heard"),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 20 }),
         fc.array(action, { maxLength: 40 }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { jointIndex, jointVote } from "../../src/core/quorum/joint.js";
 import { majorityIndex, majorityVote, VoteResult } from "../../src/core/quorum/majority.js";
@@ -40,8 +40,8 @@ function voteMap(values: readonly (boolean | undefined)[]): Map<NodeId, boolean>
 }
 
 describe("quorums, against their definition", () => {
-  it("commit what some majority has, of one half and of both", () => {
-    fc.assert(
+  it("commit what some majority has, of one half and of both", async () => {
+    await fc.assert(
       fc.property(voters, voters, acked, (incoming, outgoing, indexes) => {
         const of = (id: NodeId) => indexes[id]!;
         expect(majorityIndex(incoming, of)).toBe(slowIndex(incoming, of));
@@ -53,8 +53,8 @@ describe("quorums, against their definition", () => {
     );
   });
 
-  it("elect when some majority says yes, and lose when none can, of one half and of both", () => {
-    fc.assert(
+  it("elect when some majority says yes, and lose when none can, of one half and of both", async () => {
+    await fc.assert(
       fc.property(voters, voters, votes, (incoming, outgoing, values) => {
         const of = (id: NodeId) => values[id];
         const map = voteMap(values);
@@ -72,8 +72,8 @@ describe("quorums, against their definition", () => {
     );
   });
 
-  it("of the same half twice are that half", () => {
-    fc.assert(
+  it("of the same half twice are that half", async () => {
+    await fc.assert(
       fc.property(voters, acked, (ids, indexes) => {
         const of = (id: NodeId) => indexes[id]!;
         expect(jointIndex(ids, ids, of)).toBe(majorityIndex(ids, of));

@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { MachineCounts } from "./machine-counts.js";
 
-it("matches a Map as counts grow to many machines and return to zero", () => {
+it("matches a Map as counts grow to many machines and return to zero", async () => {
   const machines = fc.array(fc.integer({ min: 1, max: 40 }), { maxLength: 120 });
-  fc.assert(
+  await fc.assert(
     fc.property(machines, (came) => {
       const counts = new MachineCounts();
       const expected = new Map<number, number>();

@@ -1,17 +1,17 @@
 import { pathMatch } from "@flotilla/units";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { GlobIndex } from "./glob-index.js";
 
 describe("GlobIndex", () => {
-  it("matches a linear scan, also after globs are released", () => {
+  it("matches a linear scan, also after globs are released", async () => {
     const text = fc.string({ unit: fc.constantFrom("a", "b", "@", "/", "."), maxLength: 6 });
     const glob = fc.string({
       unit: fc.constantFrom("a", "b", "@", "/", ".", "*", "?"),
       maxLength: 6,
     });
     const globs = fc.uniqueArray(glob, { maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(globs, globs, text, (kept, released, name) => {
         const index = new GlobIndex();
         for (const pattern of kept) index.declare(pattern);

@@ -1,5 +1,5 @@
 import { loadUnit, parseUnitFile } from "@flotilla/units";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { UnitSettings } from "../settings/unit-settings.js";
 import { ServiceMachine } from "./machine.js";
@@ -402,8 +402,8 @@ describe("whatever happens", () => {
     else bench.send({ type: name as "start" | "stop" | "reload" | "reset-failed" | "oom-killed" });
   }
 
-  it("a stop brings every service down within its time limits, and down means nothing is left", () => {
-    fc.assert(
+  it("a stop brings every service down within its time limits, and down means nothing is left", async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...types),
         fc.constantFrom("no", "always", "on-failure"),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { anyText } from "../../test/any-text.js";
 import { parseUnitFile } from "../syntax/parse.js";
@@ -37,7 +37,7 @@ describe("formatUnitFile", () => {
     );
   });
 
-  it("preserves the meaning and is idempotent", () => {
+  it("preserves the meaning and is idempotent", async () => {
     const piece = fc.constantFrom(
       ...["[Unit]", "[Service]", "After=a.service", " ExecStart = /bin/a", "# c", ";", "=", "A"],
       ...[
@@ -58,7 +58,7 @@ describe("formatUnitFile", () => {
     );
     const unitLike = fc.array(piece, { maxLength: 30 }).map((pieces) => pieces.join(""));
     let broken = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof({ arbitrary: unitLike, weight: 9 }, anyText(60)), (text) => {
         const once = format(text);
         expect(meaning(parseUnitFile(once))).toEqual(meaning(parseUnitFile(text)));

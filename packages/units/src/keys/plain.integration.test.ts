@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is systemd's syntax, not a template
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { MORE_VALUES, VALUES } from "../../test/values.js";
 import { findInlineComment } from "../model/inline-comment.js";
@@ -76,7 +76,7 @@ const WORDS = [
   ...["'A=1 b'", "A='1'", "'A=$B'", "B=%t", '""', "''", '--a="${B}"', "'a\\b'", "(a)", "'$(a)'"],
 ];
 
-it("takes the fast path only for values without diagnostics", () => {
+it("takes the fast path only for values without diagnostics", async () => {
   const piece = fc.constantFrom(
     ..."a b1 / /a .. . : - ! | = # ; % %i %n %% %I %H %t %x \" ' \\ 0 007 12 999 s min é @ .service .mount .socket x= man: cd | && > $( ` + $ { } x=1 -c %M * /dev/ char- TERM DATAERR append:".split(
       " ",
@@ -84,7 +84,7 @@ it("takes the fast path only for values without diagnostics", () => {
     " ",
     "\t",
   );
-  const made = fc.sample(
+  const made = await fc.sample(
     fc.oneof(
       fc.array(piece, { minLength: 1, maxLength: 6 }).map((parts) => parts.join("").trim()),
       fc

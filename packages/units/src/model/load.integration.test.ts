@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { anyText } from "../../test/any-text.js";
 import { formatDiagnostic } from "../diagnostics.js";
@@ -245,7 +245,7 @@ describe("loadUnit", () => {
     expect([...thrown]).toEqual([]);
   });
 
-  it("never throws, whatever the text", () => {
+  it("never throws, whatever the text", async () => {
     const line = fc.oneof(
       fc.constantFrom("[Unit]", "[Service]", "[X-Fleet]", "[X-Flotilla]", "[Install]", "\\"),
       fc.tuple(fc.constantFrom(...KEYS), anyText(20)).map(([key, value]) => `${key}=${value}`),
@@ -253,7 +253,7 @@ describe("loadUnit", () => {
         .tuple(fc.constantFrom(...KEYS), fc.constantFrom("%I", "'", "\\", "[", "-", "@", "%", "$"))
         .map(([key, value]) => `${key}=${value}`),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(line, { maxLength: 12 }), (lines) => {
         const text = lines.join("\n");
         for (const one of load(text, "a@--x.service").diagnostics) formatDiagnostic(one, text);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { anyText } from "../../test/any-text.js";
 import { UnitsError } from "../errors.js";
@@ -56,8 +56,8 @@ describe("the mounts of a path", () => {
 });
 
 describe("escaping", () => {
-  it("is undone by unescaping", () => {
-    fc.assert(
+  it("is undone by unescaping", async () => {
+    await fc.assert(
       fc.property(anyText(30), (any) => {
         // As in C, a NUL would end the text; and a lone surrogate has no bytes.
         const text = any.replace(/\0|\p{Surrogate}/gu, "");

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { UnitsError } from "../errors.js";
 import { addAssignment, removeAssignment, setAssignment } from "./edit.js";
@@ -59,13 +59,13 @@ describe("edits", () => {
     expect(setAssignment(parseUnitFile(text), "Service", "ExecStart", "/new").text).toBe(text);
   });
 
-  it("set a value that is then read back, whatever the file", () => {
+  it("set a value that is then read back, whatever the file", async () => {
     const line = fc.constantFrom("[S]", "[T]", "K=1", "K=2\\", "J=x\\", "#c", "", "junk", "\\");
     const end = fc.constantFrom("\n", "\r\n", "\n\0");
     const texts = fc
       .tuple(fc.array(line, { maxLength: 12 }), end, fc.boolean())
       .map(([lines, eol, isEnded]) => lines.join(eol) + (isEnded ? eol : ""));
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (text) => {
         for (const edit of [setAssignment, addAssignment]) {
           const edited = edit(parseUnitFile(text), "S", "K", "new");

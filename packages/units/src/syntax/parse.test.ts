@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { anyText } from "../../test/any-text.js";
 import { LINE_BYTES_MAX, parseUnitFile, serializeUnitFile } from "./parse.js";
@@ -16,8 +16,8 @@ const unitLike = fc
   .map((parts) => parts.join(""));
 
 describe("parseUnitFile", () => {
-  it("round-trips any text, with contiguous nodes", () => {
-    fc.assert(
+  it("round-trips any text, with contiguous nodes", async () => {
+    await fc.assert(
       fc.property(fc.oneof(unitLike, anyText(200)), (text) => {
         const file = parseUnitFile(text);
         expect(serializeUnitFile(file)).toBe(text);
@@ -29,8 +29,8 @@ describe("parseUnitFile", () => {
     );
   });
 
-  it("has spans that show the key and, without continuation, the value", () => {
-    fc.assert(
+  it("has spans that show the key and, without continuation, the value", async () => {
+    await fc.assert(
       fc.property(unitLike, (text) => {
         for (const one of parseUnitFile(text).assignments) {
           const { keySpan, valueSpan } = one;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import {
   expandEnvironment,
@@ -22,10 +22,10 @@ const textOf = (pieces) => fc.string({ unit: fc.constantFrom(...pieces), maxLeng
 const serviceWith = (key, value) =>
   setAssignment(parseUnitFile("[Service]\nExecStart=/bin/true\n"), "Service", key, value);
 
-it("gives a program exactly the quoted arguments", () => {
+it("gives a program exactly the quoted arguments", async () => {
   const program = fc.constantFrom("web", "/opt/my app/100%", "/opt/$$/web");
   const words = fc.array(textOf([...PIECES, "\r", "\x01", "\x7f"]), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(program, words, (path, rest) => {
       const file = serviceWith("ExecStart", quoteCommand([path, ...rest]));
       const [command] = loadUnit("a@1.service", file).unit.service.execStart;
@@ -37,8 +37,8 @@ it("gives a program exactly the quoted arguments", () => {
   );
 });
 
-it("gives a variable exactly the quoted value", () => {
-  fc.assert(
+it("gives a variable exactly the quoted value", async () => {
+  await fc.assert(
     fc.property(textOf(PIECES), (value) => {
       const file = serviceWith("Environment", quoteVariable("B", value));
       expect(readSettings("a@1.service", file).Service.Environment).toEqual([`B=${value}`]);

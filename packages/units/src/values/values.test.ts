@@ -1,6 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: it is systemd's syntax, not a template
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { anyText } from "../../test/any-text.js";
 import { UnitsError } from "../errors.js";
@@ -83,8 +83,8 @@ describe("words", () => {
     },
   );
 
-  it("never throws or hangs on any text", () => {
-    fc.assert(
+  it("never throws or hangs on any text", async () => {
+    await fc.assert(
       fc.property(anyText(40), (text) => {
         for (let at = 0; ;) {
           const word = nextWord(text, at);
@@ -114,8 +114,8 @@ describe("Exec lines", () => {
     expect(commands.map((one) => one.argv)).toEqual([["/a", "b;", ";", ";"], ["/c"]]);
   });
 
-  it("never throws", () => {
-    fc.assert(
+  it("never throws", async () => {
+    await fc.assert(
       fc.property(anyText(60), (text) => {
         parseExecLine(text);
       }),
@@ -177,8 +177,8 @@ describe("environment", () => {
     expect(problems.map((one) => one.line)).toEqual([13, 14]);
   });
 
-  it("reads any text without throwing", () => {
-    fc.assert(
+  it("reads any text without throwing", async () => {
+    await fc.assert(
       fc.property(anyText(80), (text) => {
         parseEnvironmentFile(text);
       }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** Inputs for this package and systemd. The same seed gives the same inputs. */
 export interface Samples {
@@ -8,11 +8,15 @@ export interface Samples {
 }
 
 /** About a third of each kind. Most are valid, and many have a single error. */
-export function generate(count: number, seed: number): Samples {
+export async function generate(count: number, seed: number): Promise<Samples> {
   const share = Math.ceil(count / 3);
-  const take = (kind: fc.Arbitrary<string>, salt: number): string[] =>
-    [...new Set(fc.sample(kind, { numRuns: share * 2, seed: seed + salt }))].slice(0, share);
-  return { calendars: take(calendar, 1), spans: take(span, 2), names: take(name, 3) };
+  const take = async (kind: fc.Arbitrary<string>, salt: number): Promise<string[]> =>
+    [...new Set(await fc.sample(kind, { numRuns: share * 2, seed: seed + salt }))].slice(0, share);
+  return {
+    calendars: await take(calendar, 1),
+    spans: await take(span, 2),
+    names: await take(name, 3),
+  };
 }
 
 const join = (parts: readonly (string | number)[]): string => parts.join("");

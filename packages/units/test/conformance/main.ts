@@ -14,7 +14,7 @@ if (systemdVersion() === undefined) {
 }
 const [count = "10000", seed = "20140"] = process.argv.slice(2);
 const start = performance.now();
-const samples = generate(Number(count), Number(seed));
+const samples = await generate(Number(count), Number(seed));
 const { compared, differences } = compareAll(samples);
 const unexplained = differences.filter((one) => explain(one) === undefined);
 for (const one of unexplained) {

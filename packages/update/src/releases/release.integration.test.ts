@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { privateKey, publicKey, releaseFile, scratch } from "../../test/releases.js";
 import { checkRelease, createSigningKey, openRelease, parsePublicKey } from "../index.js";
@@ -39,7 +39,7 @@ it("keeps nothing of a payload that was changed, cut or extended", async () => {
     position.map((at) => bytes.subarray(0, at)),
     fc.constant(Buffer.concat([bytes, Buffer.of(0)])),
   );
-  const isRefused = fc.asyncProperty(damaged, async (content) => {
+  const isRefused = fc.property(damaged, async (content) => {
     const saving = (await read(content)).saveAs(join(directory, "copy"));
     await expect(saving).rejects.toMatchObject({ code: "bad-signature" });
     expect(readdirSync(directory)).toEqual([]);

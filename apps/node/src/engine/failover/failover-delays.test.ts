@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   ANSWERING_MS,
@@ -54,7 +54,7 @@ describe("failoverDelays", () => {
     expect(Object.keys(ends(0, losses, { live: 28 }))).toEqual(["a", "b"]);
   });
 
-  it("is bounded, ignores order and crashed daemons, and never holds a machine again", () => {
+  it("is bounded, ignores order and crashed daemons, and never holds a machine again", async () => {
     const loss = fc.record({
       at: fc.integer({ min: 0, max: 20_000 }),
       probe: fc.constantFrom("answers", "refused", "silent"),
@@ -80,6 +80,6 @@ describe("failoverDelays", () => {
       const crashed = losses.map((each) => ({ ...each, probe: "refused" as const }));
       expect(ends(now, [...crashed, lost("one", now)], { live: counts.live })).toEqual({});
     });
-    fc.assert(property, { seed: 32, numRuns: 500 });
+    await fc.assert(property, { seed: 32, numRuns: 500 });
   });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type Fault, RolloutWorld } from "../../../test/support/rollout-world.js";
 
@@ -193,7 +193,7 @@ const command = fc.record({
 });
 
 it("keeps its invariants over any sequence of operations", async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(fault, { minLength: 1, maxLength: 5 }),
     fc.array(command, { minLength: 1, maxLength: 6 }),
     async (faults, commands) => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { parseUnit } from "../../state/units/unit-models.js";
 import { runUnitFile } from "./run-unit.js";
@@ -8,7 +8,7 @@ const word = fc.string({ unit: special, maxLength: 6 });
 /** The supervisor turns `$$` into `$` when it starts the container. */
 const started = (text) => text.replaceAll("$$", "$");
 
-it("passes any argument, value and entrypoint through a unit file unchanged", () => {
+it("passes any argument, value and entrypoint through a unit file unchanged", async () => {
   const command = fc.array(word, { minLength: 1, maxLength: 4 });
   const property = fc.property(command, word, word, (command, value, program) => {
     const run = { image: "", command, environment: { V: value }, entrypoint: `/${program}` };
@@ -18,7 +18,7 @@ it("passes any argument, value and entrypoint through a unit file unchanged", ()
     expect(started(model.container.environment.V)).toBe(value);
     expect(model.container.entrypoint.map(started)).toEqual([run.entrypoint]);
   });
-  fc.assert(property, { seed: 17, numRuns: 100 });
+  await fc.assert(property, { seed: 17, numRuns: 100 });
 });
 
 it.each([

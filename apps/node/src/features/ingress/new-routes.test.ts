@@ -1,5 +1,5 @@
 import { readIngressRule } from "@flotilla/units";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { claimsOf } from "./claims.js";
 import { withFormerRoutes } from "./new-routes.js";
@@ -46,7 +46,7 @@ const newRoute = fc.record({
   hasUnit: fc.boolean(),
 });
 
-it("lets no client reach a service whose own route refuses it", () => {
+it("lets no client reach a service whose own route refuses it", async () => {
   const newRoutes = fc.array(newRoute, { minLength: 1, maxLength: 3 });
   const property = fc.property(protection, protection, newRoutes, (ofWeb, ofApi, added) => {
     const claims = [
@@ -63,7 +63,7 @@ it("lets no client reach a service whose own route refuses it", () => {
       }
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
 });
 
 it.each([

@@ -1,5 +1,5 @@
 import { startStore } from "@flotilla/kv";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
 import { registryKeys } from "../keys.js";
 import { encodeRecord } from "../records.js";
@@ -34,7 +34,10 @@ it("finds the same global units as the scheduler of the whole cluster", async ()
   onTestFinished(() => view[Symbol.asyncDispose]());
   const planner = new ClusterPlanner(view, new UnitModels());
   let found = 0;
-  for (const { name, options, state, machine } of fc.sample(change, { seed: 1, numRuns: 200 })) {
+  for (const { name, options, state, machine } of await fc.sample(change, {
+    seed: 1,
+    numRuns: 200,
+  })) {
     const content = `[Service]\nExecStart=/bin/true\n[X-Fleet]\n${options?.join("\n")}`;
     const unit = encodeRecord("unit", { content, hash: unitHash(content) });
     const place = machine && encodeRecord("schedule", { machine, reason: "" });

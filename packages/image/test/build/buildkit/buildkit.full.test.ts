@@ -78,7 +78,7 @@ describe.skipIf(dockerUnavailable() ?? !hasPrograms)("compared with BuildKit", (
   });
 
   test.each(SEEDS)("a generated Dockerfile and a change to it, SEED=%i", async (seed) => {
-    const { dockerfile, change } = generate(seed);
+    const { dockerfile, change } = await generate(seed);
     const copy = directoryOf({}, `cp -a ${context}/. .`);
     await expectSame({ dockerfile, context: copy });
     execFileSync("sh", ["-ec", change.script], { cwd: copy });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const { constantFrom: pick, oneof, tuple } = fc;
 
@@ -103,9 +103,9 @@ const change = fc.record({
 });
 
 /** Returns a Dockerfile of two stages, and a change to build it again with. */
-export function generate(seed: number): { dockerfile: string; change: Change } {
-  const sample = { seed, numRuns: 1, unbiased: true };
-  const [[from, first, second, last], changed] = fc.sample(tuple(dockerfile, change), sample)[0]!;
+export async function generate(seed: number): Promise<{ dockerfile: string; change: Change }> {
+  const [sample] = await fc.sample(fc.noBias(tuple(dockerfile, change)), { seed, numRuns: 1 });
+  const [[from, first, second, last], changed] = sample;
   const text = `ARG B=global\nFROM ${from} AS first\n${first}\nFROM ${second}\n${last}\n`;
   const lines = text.split("\n").map((each, index) => each.replaceAll("@", `${seed}-${index + 1}`));
   return { dockerfile: lines.join("\n"), change: changed };

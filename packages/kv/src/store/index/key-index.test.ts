@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { KeyIndex } from "./key-index.js";
 
@@ -35,8 +35,8 @@ function check(index: KeyIndex, model: Map<string, number>, from: string, to: st
 }
 
 describe("KeyIndex", () => {
-  it("is a sorted map that counts", () => {
-    fc.assert(
+  it("is a sorted map that counts", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 2000, size: "max" }), keys, keys, (steps, a, b) => {
         const index = new KeyIndex(sizeOf);
         const model = new Map<string, number>();

@@ -1,6 +1,6 @@
 import { queryObjects } from "node:v8";
 import { KvError } from "@flotilla/kv-client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { DrivenStore } from "../../../test/store/driven-store.js";
 import { Keyspace } from "../keyspace.js";
@@ -25,12 +25,12 @@ function versions(all: readonly (readonly [key: string, mod: number, version: nu
 }
 
 describe("packed keys", () => {
-  it("are what they were, however long and alike", () => {
+  it("are what they were, however long and alike", async () => {
     const key = fc.tuple(fc.nat(2000), fc.nat(300), fc.nat(20_000)).map(([common, n, tail]) => {
       const own = tail % 50 === 0 ? tail : tail % 9;
       return `${"/".repeat(common)}${n}${"é".repeat(own)}`;
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(key, { minLength: 1, maxLength: 64 }), (given) => {
         const { table } = new Keyspace();
         const packer = new KeyPacker(table);

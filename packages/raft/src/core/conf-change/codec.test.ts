@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { RaftError } from "../errors.js";
 import { type ConfChange, ConfChangeTransition, ConfChangeType, EntryType } from "../types.js";
@@ -15,8 +15,8 @@ const changes: fc.Arbitrary<ConfChange> = fc.record({
 });
 
 describe("the codec of configuration changes", () => {
-  it("gives back what it was given", () => {
-    fc.assert(
+  it("gives back what it was given", async () => {
+    await fc.assert(
       fc.property(changes, (change) => {
         expect(decodeConfChange(encodeConfChange(change))).toEqual(change);
       }),
@@ -94,8 +94,8 @@ describe("the codec of configuration changes", () => {
     expect(decodeConfChange(bytes)).toMatchObject({ transition: 1, changes: [] });
   });
 
-  it("throws an invalid-config, and nothing else, on any other bytes", () => {
-    fc.assert(
+  it("throws an invalid-config, and nothing else, on any other bytes", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         try {
           decodeConfChange(bytes);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { checkHistory, isLinearizable, type Model, type Operation } from "./checker.js";
 import { registerHistoryFault } from "./register-history.js";
@@ -54,7 +54,7 @@ describe("linearizability", () => {
     expect(registerHistoryFault(history) === null).toBe(ok);
   });
 
-  it("judges registers alike by search and by spans", () => {
+  it("judges registers alike by search and by spans", async () => {
     const operation = fc.record({
       call: fc.integer({ min: 0, max: 20 }),
       length: fc.integer({ min: 1, max: 10 }),
@@ -63,7 +63,7 @@ describe("linearizability", () => {
       seen: fc.integer({ min: 0, max: 4 }),
     });
     const seen = { ok: 0, faulty: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 9 }), (drawn) => {
         let value = 0;
         const history = drawn.map(({ call, length, isWrite, lost, seen: output }) => {

@@ -1,5 +1,5 @@
 import { withPodContainers } from "@flotilla/units";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { IMAGE, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { Readiness } from "./readiness.js";
@@ -46,7 +46,7 @@ it.each([1, 2])(
             return [name, { hash: value.hash, mainPid }];
           }),
       );
-    for (const one of fc.sample(step, { seed, numRuns: 12 })) {
+    for (const one of await fc.sample(step, { seed, numRuns: 12 })) {
       world.tags.base = IMAGE.replaceAll("1", one.image);
       await world.deploy({ action: "stop", services: one.stopped });
       const before = containers();

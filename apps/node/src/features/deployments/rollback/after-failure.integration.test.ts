@@ -1,7 +1,7 @@
 // A model of the rule that a rollback after a failed `up` removes no version that works.
 // SEED=N repeats one sequence, and SEEDS=N runs more.
 import { randomUUID } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import {
   ADMIN,
@@ -80,7 +80,7 @@ function commandsOf(world, good) {
 }
 
 it.for(seeds)("leaves each service at its last good version (seed %i)", async (seed) => {
-  const numbers = fc.sample(fc.noBias(fc.nat()), { seed, numRuns: 100 });
+  const numbers = await fc.sample(fc.noBias(fc.nat()), { seed, numRuns: 100 });
   const pick = (choices) => choices[numbers.pop() % choices.length];
 
   const world = await startWorld();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { nextCaStep, STEP_OF } from "./next-step.js";
 
@@ -16,9 +16,9 @@ const event = fc.record({
   request: fc.constantFrom(undefined, "proceed", "proceed", "force"),
 });
 
-it("keeps running machines connected, and locks nobody out unless forced", () => {
+it("keeps running machines connected, and locks nobody out unless forced", async () => {
   const reached = new Set();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { minLength: 80, maxLength: 120 }), (events) => {
       const machines = ["a", "b", "c"].map((name) => ({ name, isUp: true, canFollow: true }));
       let phase = "trust";

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { nextKeyStep } from "./next-step.js";
 
@@ -7,8 +7,8 @@ const event = fc.record({
   at: fc.nat(2),
 });
 
-it("switches only to a key that two managers have, and finishes once faults end", () => {
-  fc.assert(
+it("switches only to a key that two managers have, and finishes once faults end", async () => {
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 60 }), (events) => {
       const all = ["a", "b", "c"].map((id) => ({ id, up: true, keyId: "old", otherKeyIds: [] }));
       let record = { id: "old", rotation: { phase: "distribute", startedAt: 0 } };

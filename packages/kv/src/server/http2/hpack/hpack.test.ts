@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { HpackDecoder } from "./decoder.js";
 import { encodeHeaders } from "./encoder.js";
@@ -127,14 +127,14 @@ test.each([
   expect(() => decode(new HpackDecoder(), hex)).toThrow(HpackError);
 });
 
-test("encoded headers round-trip through a decoder with a non-empty dynamic table", () => {
+test("encoded headers round-trip through a decoder with a non-empty dynamic table", async () => {
   const text = fc.string({
     unit: fc.integer({ min: 0, max: 255 }).map((c) => String.fromCharCode(c)),
   });
   const name = fc.oneof(fc.constantFrom(":status", "content-type", "grpc-status"), text);
   const decoder = new HpackDecoder();
   decode(decoder, "400a637573746f6d2d6b65790c637573746f6d2d76616c7565");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(name, fc.oneof(fc.constant("200"), text)), (headers) => {
       const found = decode(decoder, encodeHeaders(headers).toString("hex"));
       expect(found).toEqual(Object.entries(headers).map(([key, value]) => `${key}: ${value}`));
