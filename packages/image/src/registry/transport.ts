@@ -138,11 +138,15 @@ async function createDispatcher(
   const timeouts = { headersTimeout: idleTimeoutMs, bodyTimeout: idleTimeoutMs };
   if (proxy === undefined) return createAgent({ ...timeouts, connect });
   const { Pool, ProxyAgent } = await import("undici");
+  const { unnamedIfAddress } = await import("@flotilla/internal/server-name");
+  const { protocol, hostname } = new URL(proxy);
+  const proxyTls =
+    protocol === "https:" ? { ...trusting({ ca }), ...HTTP_1, ...unnamedIfAddress(hostname) } : {};
   return new ProxyAgent({
     ...timeouts,
     uri: proxy,
     requestTls: connect,
-    proxyTls: /^https:/i.test(proxy) ? { ...trusting({ ca }), ...HTTP_1 } : {},
+    proxyTls,
     proxyTunnel: false,
     clientFactory: (origin, settings) =>
       failingOnClose(new Pool(origin, { ...settings, ...timeouts })),

@@ -25,14 +25,14 @@ const serve: RequestListener = (_, response) => {
   response.setHeader("content-type", manifest.mediaType).end(manifest.bytes);
 };
 
-async function listen(server: Server) {
+async function listen(server: Server, address = "127.0.0.1") {
   const sockets = new Set<Socket>();
   server.on("connection", (socket) => sockets.add(socket));
   onTestFinished(() => {
     server.close();
     for (const socket of sockets) socket.destroy();
   });
-  await once(server.listen(0, "127.0.0.1"), "listening");
+  await once(server.listen(0, address), "listening");
   return (server.address() as AddressInfo).port;
 }
 
@@ -66,11 +66,11 @@ describe.skipIf(tls === undefined)("TLS", () => {
   });
 
   test("speaks HTTP/1.1 to a registry that prefers HTTP/2", async () => {
-    const versions = [];
+    const versions = new Set();
     const server = createSecureServer({ ...tls, allowHTTP1: true }, serve);
-    server.on("request", (request) => versions.push(request.httpVersion));
+    server.on("request", (request) => versions.add(request.httpVersion));
     await open(`127.0.0.1:${await listen(server)}`, { ca: [tls.cert] }).getManifest("1", {});
-    expect(versions).toEqual(["1.1"]);
+    expect([...versions]).toEqual(["1.1"]);
   });
 
   /** Returns a function that writes a file below a temporary directory, and that directory. */
@@ -137,6 +137,22 @@ describe.skipIf(tls === undefined)("TLS", () => {
     expect(parseCertificates(windows, "ca.pem")).toBe(tls!.cert);
     const damaged = tls!.cert + tls!.cert.replace(/\n.{8}/, "\n");
     expect(() => parseCertificates(damaged, "ca.pem")).toThrow("certificate 2 is damaged");
+  });
+
+  test("checks the certificate of an HTTPS proxy against its IP address", async () => {
+    const port = await listen(createTlsServer(tls!, serve));
+    const pullThrough = async (address) => {
+      const proxy = createTlsServer(tls!).on("connect", (_, socket: Socket) => {
+        const upstream = connect(port, "127.0.0.1").on("error", () => socket.destroy());
+        socket.on("error", () => upstream.destroy()).write("HTTP/1.1 200 OK\r\n\r\n");
+        socket.pipe(upstream).pipe(socket);
+      });
+      const httpsProxy = `https://${address}:${await listen(proxy, address)}`;
+      const web = open("registry.invalid", { ca: [tls!.cert], proxy: { httpsProxy } });
+      return await web.getManifest("1", {});
+    };
+    expect(await pullThrough("127.0.0.1")).toEqual(manifest);
+    await expect(pullThrough("127.0.0.2")).rejects.toThrow(/127\.0\.0\.2 is not in the cert/);
   });
 
   test("tunnels through a proxy with credentials", async () => {
