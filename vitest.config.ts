@@ -17,7 +17,8 @@ const SWAPPING = {
   [SUPERVISOR]: ["test/swaps.integration.test.ts", "test/conformance/swaps.integration.test.ts"],
 };
 const EXCLUSIVE = [...SATURATING, ...SWAPPING[HARNESS]];
-const ALONE = { maxWorkers: 1, sequence: { groupOrder: 1 } };
+/** Unlike `maxWorkers: 1`, this holds under the option --maxWorkers. */
+const ALONE = { fileParallelism: false, sequence: { groupOrder: 1 } };
 const FULL = "**/*.full.test.ts";
 /** Tests with real processes wait about as long as they compute, so this many keep two cores busy. */
 const WORKERS = 4;
@@ -28,13 +29,13 @@ function project(name: string, folder: string, { exclude = [], ...options }: Tes
   const config = tests({
     name,
     dir,
-    // The root's number applies, which --maxWorkers overrides.
-    maxWorkers: 0,
+    maxWorkers: WORKERS,
     provide: { workspace: dir },
     ...options,
   });
   config.test?.exclude?.push(...exclude);
-  return config;
+  // Otherwise vitest would add the root's patterns, and run a file in several projects.
+  return { ...config, extends: false };
 }
 
 const projects: ViteUserConfig[] = [
@@ -49,4 +50,4 @@ const projects: ViteUserConfig[] = [
   project("swap space", SUPERVISOR, { ...ALONE, include: SWAPPING[SUPERVISOR] }),
 ];
 
-export default tests({ projects, maxWorkers: WORKERS });
+export default tests({ projects });
