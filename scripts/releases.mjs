@@ -30,7 +30,8 @@ export const RELEASES = [
 const exec = promisify(execFile);
 /** Source maps and Rollup's pass take most of a build's time, and change no behaviour. */
 const QUICKLY = ["--no-sourcemap", "--no-treeshake"];
-const BUILDS = join(REPOSITORY, ".flotilla/releases");
+/** Rename this folder whenever the way of building changes, because finished builds are reused. */
+const BUILDS = join(REPOSITORY, ".flotilla/released-builds");
 
 /** The archives of these releases had Node 24. Before fdec1d889, a machine cannot join on a later one. */
 export const RELEASED_NODE = newestPath("node24");

@@ -27,24 +27,26 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 26
+          # npm then reads its token from NODE_AUTH_TOKEN.
+          registry-url: https://registry.npmjs.org
       - run: npm install
-      - uses: changesets/action@v1
+      - uses: changesets/action@v2
         id: changesets
         # A later commit has a CI run of its own, which may still fail.
         if: github.sha == github.event.workflow_run.head_sha
         with:
-          version: npm run release:version
-          publish: npm run release
-          commit: Release the packages
-          title: Release the packages
+          github-token: ${{ secrets.GITHUB_TOKEN }}
+          version-script: npm run release:version
+          publish-script: npm run release
+          commit-message: Release the packages
+          pr-title: Release the packages
           # install.sh reads the latest release, which must not be that of a library.
-          createGithubReleases: false
+          create-github-releases: false
         env:
-          GITHUB_TOKEN: ${{ secrets.GITHUB_TOKEN }}
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
       # After a failure here, a repeated run publishes no package, but still makes the release.
       - name: Make a release, unless this version has one
-        if: steps.changesets.outputs.hasChangesets == 'false'
+        if: steps.changesets.outputs.has-changesets == 'false'
         env:
           GH_TOKEN: ${{ secrets.GITHUB_TOKEN }}
         run: |

@@ -27,6 +27,8 @@ jobs:
     environment: production
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with: { node-version: 26 }
       - run: npm install -g --allow-git=all --allow-remote=all "$PACKAGE_URL"
       - run: ./deploy.sh production
         env:
@@ -44,6 +46,8 @@ jobs:
     concurrency: previews
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with: { node-version: 26 }
       - run: npm install -g --allow-git=all --allow-remote=all "$PACKAGE_URL"
       - run: ./deploy.sh preview "$NUMBER"
         env:
@@ -61,6 +65,8 @@ jobs:
       # Run the script of your own branch. Never check out the pull request's ref here.
       - uses: actions/checkout@v4
         with: { ref: "${{ github.event.repository.default_branch }}" }
+      - uses: actions/setup-node@v4
+        with: { node-version: 26 }
       - run: npm install -g --allow-git=all --allow-remote=all "$PACKAGE_URL"
       - run: ./deploy.sh remove "$NUMBER"
         env:

@@ -1,7 +1,7 @@
 # Save as .gitlab-ci.yml, with deploy.sh at the top of the repository.
 # Mask DEPLOY_CONTEXT and PREVIEW_CONTEXTS, and protect DEPLOY_CONTEXT.
 default:
-  image: node:22
+  image: node:26
   before_script:
     - npm install -g --allow-git=all --allow-remote=all "$PACKAGE_URL"
 

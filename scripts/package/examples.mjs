@@ -14,7 +14,7 @@ const node = process.execPath;
 /** The other packages in the README's install line. */
 const COMPANIONS = {
   container: ["@flotilla/image"],
-  discovery: ["@flotilla/kv-client", "undici@7"],
+  discovery: ["@flotilla/kv-client", "undici@8"],
 };
 
 async function startEtcd(project) {

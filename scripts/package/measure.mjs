@@ -12,7 +12,7 @@ const ROUNDS = Number(process.env.ROUNDS ?? 15);
 // biome-ignore lint/suspicious/noUndeclaredEnvVars: turbo does not run this script
 const ONLY = new RegExp(process.env.ONLY ?? "");
 /** Optional peers, without which some entry points do not load. They do not count towards the size. */
-const PEERS = { discovery: ["undici@7", "@grpc/grpc-js@1"] };
+const PEERS = { discovery: ["undici@8", "@grpc/grpc-js@1"] };
 /** Prints the import's CPU time, and the third-party CommonJS packages that it loaded. */
 const PROBE = `
 const before = process.cpuUsage();

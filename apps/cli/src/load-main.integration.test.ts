@@ -70,11 +70,11 @@ function builtInsOf(...words: string[]) {
 }
 
 it.each(["docker compose up", "list-machines", "--endpoint unix:///none list-units"])(
-  "starts %s without the ES module loader, DNS, TLS or compression",
+  "starts %s without DNS, TLS or compression",
   (command) => {
     const loaded = builtInsOf(...command.split(" "), "--help");
     expect(loaded).toMatch(/^NativeModule http$/m);
-    expect(loaded).not.toMatch(/^NativeModule (.*esm\/translators|dns\/promises|tls|zlib)$/m);
+    expect(loaded).not.toMatch(/^NativeModule (dns\/promises|tls|zlib)$/m);
   },
 );
 

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "@flotilla/internal";
+import { outdatedNodeError } from "@flotilla/internal/node-version";
 import type { MemberOptions, StoreMember } from "@flotilla/kv";
 import { API_VERSION, KvError, startMember, startProxy } from "@flotilla/kv";
 import type { Logger } from "pino";
@@ -42,6 +43,12 @@ export async function main(
   env: Readonly<Record<string, string | undefined>>,
   command = "etcd",
 ): Promise<number> {
+  const refusal = outdatedNodeError(command);
+  if (refusal !== undefined) {
+    process.stderr.write(refusal);
+    return 1;
+  }
+
   try {
     if (argv[0] === "gateway") return await runGateway(argv.slice(1), command);
     if (argv[0] === "grpc-proxy") return await runProxy(argv.slice(1), command);

@@ -9,7 +9,8 @@ import { publicKey, releaseFile } from "../../test/releases.js";
 import { openRelease } from "../index.js";
 import { omahaChannel } from "./index.js";
 
-const ORIGIN = "http://localhost:1";
+// msw answers for it. `fetch` refuses some low ports before that.
+const ORIGIN = "http://localhost:8000";
 const server = setupServer();
 beforeAll(() => server.listen({ onUnhandledFrame: "error" }));
 afterAll(() => server.close());
