@@ -112,7 +112,13 @@ it("loses no line of a program that never stops appending", async () => {
   done >ledger`;
   const program = spawn("sh", ["-c", script], { cwd: root, stdio: "ignore" });
   const ended = once(program, "exit");
-  const kept = await install().finally(() => sh("touch stop"));
+  const first = install().finally(() => sh("touch stop"));
+  // On a core of its own, the program can win every race for a name. The installation is then repeated.
+  const kept = await first.catch(async (error) => {
+    expect(error.message).toContain("another program keeps creating");
+    await ended;
+    return await install();
+  });
   await ended;
   sh(`grep -rh - library node/checkpoints/undo ${kept.join(" ")} | sort -u >found`);
   expect(sh("test -s ledger; sort ledger | comm -23 - found")).toBe("");
