@@ -152,7 +152,8 @@ describe.skipIf(tls === undefined)("TLS", () => {
       return await web.getManifest("1", {});
     };
     expect(await pullThrough("127.0.0.1")).toEqual(manifest);
-    await expect(pullThrough("127.0.0.2")).rejects.toThrow(/127\.0\.0\.2 is not in the cert/);
+    // This is undici's error for a certificate that lacks the name.
+    await expect(pullThrough("127.0.0.2")).rejects.toThrow("Secure Proxy Connection failed");
   });
 
   test("tunnels through a proxy with credentials", async () => {
