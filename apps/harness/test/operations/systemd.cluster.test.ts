@@ -15,7 +15,10 @@ const WORKERS = ["joined", "released", "shipped"];
 
 const INSTALL = String.raw`
 repository=$1 flotillad=$2 token=$3
+mkdir /run/hidden-bin
+mount --bind /usr/local/bin /run/hidden-bin
 mount -t tmpfs tmpfs /usr/local/bin
+[ ! -e /run/hidden-bin/node ] || ln -s /run/hidden-bin/node /usr/local/bin
 printf '#!/bin/sh\nexec "%s" "%s" "$@"\n' "$(command -v node)" "$flotillad" >/usr/local/bin/flotillad
 chmod +x /usr/local/bin/flotillad
 mkdir /etc/flotilla /tmp/no-systemd
