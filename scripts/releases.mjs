@@ -50,7 +50,7 @@ export const hasRelease = hasHistory && existsSync(RELEASED_NODE);
 /**
  * Builds a release from git history, once per checkout, and returns its root. It uses this checkout's
  * third-party packages, so it needs no network. Its programs are `bin/flotillad` and `bin/flotilla`.
- * They run on {@link RELEASED_NODE}. `optimized` is for measurements: it builds the release as it was
+ * The daemon runs on {@link RELEASED_NODE}. `optimized` is for measurements: it builds the release as it was
  * published, which takes longer, and leaves it on the Node that starts it.
  */
 export async function releasedBuild(release = RELEASES[0], { optimized = false } = {}) {
@@ -70,16 +70,17 @@ export async function releasedBuild(release = RELEASES[0], { optimized = false }
   return root;
 }
 
-/** Makes a release's programs replace the Node that starts them. The process keeps its ID. */
+/**
+ * Makes a release's daemon replace the Node that starts it. The process keeps its ID. The command stays on
+ * this Node, because the names of uploads depend on the build of zlib, and conda-forge has another one.
+ */
 function useReleasedNode(root) {
   const node = JSON.stringify(RELEASED_NODE);
   const argv = `[${node}, ...process.execArgv, ...process.argv.slice(1)]`;
   const statement = `if (!process.version.startsWith("v24.")) process.execve(${node}, ${argv}, process.env);`;
-  for (const name of ["flotilla", "flotillad"]) {
-    const program = join(root, "bin", name);
-    const [shebang, ...lines] = readFileSync(program, "utf8").split("\n");
-    writeFileSync(program, [shebang, statement, ...lines].join("\n"));
-  }
+  const program = join(root, "bin/flotillad");
+  const [shebang, ...lines] = readFileSync(program, "utf8").split("\n");
+  writeFileSync(program, [shebang, statement, ...lines].join("\n"));
 }
 
 async function build(release, root, flags) {

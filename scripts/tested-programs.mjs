@@ -25,7 +25,7 @@ export const PROGRAMS = {
     command: "node",
     packageName: "nodejs",
     builds: [conda("24.16.0", "middle")],
-    note: "The tests of updates run earlier releases on it.",
+    note: "The tests of updates run the daemons of earlier releases on it.",
   },
   npm: {
     builds: [fromNpm("11.21.3"), fromNpm("12.2.3")],
