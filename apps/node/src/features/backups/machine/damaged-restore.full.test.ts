@@ -170,8 +170,12 @@ describe.runIf(canChangeUser).each(installedBuilds("restic"))(
     });
 
     it("loses only the directory of a flipped tree, and refuses to restore just that", async () => {
-      const { trees, restore, expectMissing } = await backUp(PATH, { "album/a": 50_000 });
-      flip(trees.file, trees.blobs[0]);
+      const { restic, trees, restore, expectMissing } = await backUp(PATH, { "album/a": 50_000 });
+      // restic may write a directory's tree after that of its parent.
+      for (const blob of trees.blobs) {
+        const { nodes } = await restic.query(["cat", "blob", blob.id, "--no-cache"], signal);
+        if (nodes[0].name === "a") flip(trees.file, blob);
+      }
       await expectMissing(["album/"]);
       await expect(restore("album")).rejects.toThrow("none of it can be read");
     });
