@@ -12,9 +12,10 @@ else
   suite=forky packages=docker.io,docker-cli,docker-buildx,docker-compose,etcd-server
   target=${DOCKER_ROOT:-$cache/docker-root}
 fi
-[ ! -x "$target/usr/sbin/dockerd" ] || exit 0
+# The guard's plug-in runs Node with this tree's libraries.
+if [ -x "$target/usr/sbin/dockerd" ] && ls "$target"/usr/lib/*/libatomic.so.1 >/dev/null 2>&1; then exit 0; fi
 if [ -e "$target" ]; then
-  echo "$target exists but has no usr/sbin/dockerd; remove it, or correct DOCKER_ROOT" >&2
+  echo "$target exists but lacks dockerd or libatomic1; remove it, or correct DOCKER_ROOT" >&2
   exit 1
 fi
 keyring=/usr/share/keyrings/debian-archive-keyring.gpg
@@ -31,6 +32,6 @@ chmod 755 "$work"
 timeout 900 unshare --mount mmdebstrap --quiet --variant=minbase --keyring="$keyring" \
   --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr --dpkgopt=force-unsafe-io \
   --aptopt='Acquire::Check-Valid-Until "false"' --aptopt='Acquire::Check-Date "false"' \
-  --include="$packages,iptables,iproute2,procps,ca-certificates" \
+  --include="$packages,iptables,iproute2,procps,ca-certificates,libatomic1" \
   "$suite" "$work/root" "deb $mirror $suite main" >/dev/null
 mv "$work/root" "$target"
