@@ -131,7 +131,7 @@ function addReleases(add: Add, context: ContextOf): void {
   add("publish <file>", "upload a signed release to the cluster").action(
     async (file: string, _: unknown, command: Command) => {
       const { api, output } = context(command);
-      const handle = await open(file).catch(unreadable(file));
+      await using handle = await open(file).catch(unreadable(file));
       const release = await api.updates.publish(handle.createReadStream());
       const { version, architecture } = release;
       await output.show(

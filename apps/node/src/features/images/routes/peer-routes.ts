@@ -111,7 +111,8 @@ function digestOf({ parameters }: Call): string {
 async function sendBlob(call: Call, local: LocalImages): Promise<void> {
   const digest = digestOf(call);
   const start = numberOption(call.query, "offset") ?? 0;
-  const file = await open(local.blobPath(digest)).catch((error: NodeJS.ErrnoException) => {
+  // `pipeline` leaves the file open if the peer has gone, and Node exits when it collects such a file.
+  await using file = await open(local.blobPath(digest)).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") throw error;
     throw new NodeError("not-found", `blob ${displayName(digest)} is not on this machine`);
   });

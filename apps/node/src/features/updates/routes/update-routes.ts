@@ -104,10 +104,9 @@ export function updateRoutes(
       "GET /flotilla/v1/local/releases/:id",
       async ({ parameters, response }) => {
         const file = releases.read(parameters["id"] ?? "");
-        await pipeline(
-          file,
-          response.writeHead(200, { "content-type": "application/octet-stream" }),
-        );
+        response.writeHead(200, { "content-type": "application/octet-stream" });
+        // `pipeline` leaves the file open if the peer has gone.
+        await pipeline(file, response).finally(() => file.destroy());
       },
       { workers: true },
     )
