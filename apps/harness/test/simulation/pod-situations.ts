@@ -194,6 +194,15 @@ export const POD_SITUATIONS: Record<string, Scenario> = {
     },
     thereAndBack(edit("side", { joins: null })),
   ),
+  "a rollback with data restores a slow database, and its clients in and outside a pod": situation(
+    {
+      db: server({ data: "plain", seconds: 80, startPeriod: "2m" }),
+      side: server({ joins: "web" }),
+      web: server(dbClient),
+      admin: server(dbClient),
+    },
+    [succeed("compose up --checkpoint"), succeed("compose rollback --data --yes 1"), wait(5)],
+  ),
   "a rollback with data restores a pod that ran without its dependency": situation(
     {
       db: server(),

@@ -47,6 +47,8 @@ export interface Service {
   readonly fault?: Fault;
   /** How long a server takes to start, or a job to run. */
   readonly seconds?: number;
+  /** The `start_period` of its health check. The default is six seconds. */
+  readonly startPeriod?: string;
   /** A deployment then ends while the server is still starting. */
   readonly hasNoHealthCheck?: boolean;
   readonly replicas?: number;
@@ -150,7 +152,7 @@ function definitionOf(project: string, name: string, services: Record<string, Se
             test: "test -e /ready",
             interval: "10s",
             retries: 2,
-            start_period: "6s",
+            start_period: service.startPeriod ?? "6s",
             start_interval: "1s",
           }
         : undefined,

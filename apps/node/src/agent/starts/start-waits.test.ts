@@ -68,6 +68,30 @@ it.for([true, false])("holds a container that ran before for 60 s (quorum: %s)",
   expect([0, 59, 60].map(afterBoot({ hasQuorum }))).toEqual([true, true, false]);
 });
 
+/** Returns the record of a state of `first`, whose process runs. */
+function stateOfFirst(fields: object) {
+  const running = { load: "loaded", active: "active", sub: "running", mainPid: 1, restarts: 0 };
+  const value = { ...running, hash: "first.service", launched: true, changedAt: 0, ...fields };
+  return { key: keys.state("first.service", "writer"), value };
+}
+
+it.for([true, false])(
+  "holds it for five minutes while its dependency is starting (quorum: %s)",
+  (hasQuorum) => {
+    const moreRecords = [stateOfFirst({ health: "starting" })];
+    const waitsAt = afterBoot({ hasQuorum, moreRecords });
+    expect([0, 60, 299, 300].map(waitsAt)).toEqual([true, true, true, false]);
+  },
+);
+
+it.for([{ health: "unhealthy" }, { health: "starting", restarts: 1 }])(
+  "holds it for only 60 s if its dependency's start has failed: %j",
+  (fields) => {
+    const waitsAt = afterBoot({ moreRecords: [stateOfFirst(fields)] });
+    expect([0, 59, 60].map(waitsAt)).toEqual([true, true, false]);
+  },
+);
+
 it("starts it at once if its dependency is stopped", () => {
   expect(afterBoot({ first: "loaded" })(0)).toBe(false);
 });
@@ -89,9 +113,7 @@ function withHealthyState(modRevision: number, ttls: Record<string, number>) {
     value: { ...facts, id, name: id, schedulable: true, ttlSeconds },
     modRevision: id === "m" ? 10 : 1,
   }));
-  const running = { load: "loaded", active: "active", sub: "running", mainPid: 1, restarts: 0 };
-  const value = { ...running, hash: "first.service", launched: true, changedAt: 0 };
-  const state = { key: keys.state("first.service", "writer"), value, modRevision };
+  const state = { ...stateOfFirst({}), modRevision };
 
   const view = new ClusterView({ store: undefined, keys });
   return { view, waitsAt: afterBoot({ hasRun: false, view, moreRecords: [...machines, state] }) };

@@ -32,6 +32,8 @@ export interface StartWaitsOptions extends Omit<TargetSources, "planner"> {
 const EARLIER_MS = 90_000;
 /** Maximum wait for WaitFor= conditions that only keep the order of starts, in milliseconds. */
 const ORDER_MS = 60_000;
+/** The same maximum while a dependency is still starting, as a database in recovery is. */
+const STARTING_MS = 300_000;
 /** The time that a launched unit gets to be placed and reported as starting, in milliseconds. */
 const REPORT_MS = 5_000;
 
@@ -150,8 +152,9 @@ export class StartWaits {
     this.#orderedSince.set(name, since);
     const isReported = now - since >= REPORT_MS;
     const awaited = [...own, ...ofJobs.filter((one) => !isReported || isStarting(one, view))];
-    const canBeMet = awaited.some((condition) => !isHopeless(condition, view, models));
-    if (canBeMet && now - since < ORDER_MS) return true;
+    const attainable = awaited.filter((condition) => !isHopeless(condition, view, models));
+    const limitMs = attainable.some((one) => isStarting(one, view)) ? STARTING_MS : ORDER_MS;
+    if (attainable.length > 0 && now - since < limitMs) return true;
     log.warn({ unit: name, unmet }, "starting a unit without its dependencies");
     return false;
   }
