@@ -5,7 +5,7 @@ import { startImageState } from "../../../test/support/image-state.js";
 import { PodController } from "../../features/pods/controller/pod-controller.js";
 import { parseUnit, UnitModels } from "../units/unit-models.js";
 import { unitHash } from "../writes/registry.js";
-import { isHopeless, isStarting, unmetConditions } from "./start-conditions.js";
+import { describeConditions, isHopeless, isStarting, unmetConditions } from "./start-conditions.js";
 
 const HEALTHY = { active: "active", health: "healthy" };
 const STARTING = { active: "active", health: "starting" };
@@ -148,4 +148,12 @@ describe.each(["db@.service", "db@1.service"])("a condition for %s, which is in 
     await put("desired", POD, { state: "launched" });
     expect(isAwaited()).toBe(false);
   });
+});
+
+it("describes a condition once if a unit and its job both have it", () => {
+  const healthy = { unit: "db@.service", state: "healthy" };
+  const started = { unit: "cache@.service", state: "started" };
+  expect(describeConditions([healthy, started, healthy])).toBe(
+    "db@.service to be healthy, cache@.service to start",
+  );
 });

@@ -81,10 +81,11 @@ export function isStarting({ unit }: StartCondition, view: ClusterView): boolean
     .some(({ value }) => !value.launched || (!isFailing(value) && value.restarts === 0));
 }
 
-/** Describes conditions, as in "db@.service to be healthy". */
+/** Describes each distinct condition, as in "db@.service to be healthy". */
 export function describeConditions(conditions: readonly StartCondition[]): string {
   const verbs = { started: "start", healthy: "be healthy", completed: "complete" };
-  return conditions.map(({ unit, state }) => `${unit} to ${verbs[state]}`).join(", ");
+  const phrases = conditions.map(({ unit, state }) => `${unit} to ${verbs[state]}`);
+  return [...new Set(phrases)].join(", ");
 }
 
 function isMet(
