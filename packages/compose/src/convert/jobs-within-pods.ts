@@ -29,9 +29,7 @@ export function checkJobsWithinPods(
       if (condition !== "service_completed_successfully" || ownerOf(job) !== undefined) continue;
       if (!isInCycle(name, job, wanted)) continue;
 
-      const joined = [...deployedBefore(job, wanted)]
-        .filter((other) => (ownerOf(other) ?? other) !== other)
-        .filter((other) => deployedBefore(other, wanted).has(job));
+      const joined = joinedOnCycle(job, wanted);
       const path = ["services", name, "depends_on", job];
       const hint = `remove network_mode from ${joined.join(", ")}, and address each service by its name`;
       if (isInCycle(name, job, deployed)) {
@@ -71,6 +69,23 @@ function deployedOrder({ project, deployed }: ProjectContext): Order {
 /** Tells whether a service waits for a job that cannot be deployed before it. */
 function isInCycle(service: string, job: string, order: Order): boolean {
   return order.dependenciesOf(service).includes(job) && deployedBefore(job, order).has(service);
+}
+
+/**
+ * Returns the services that must leave their pods to break a job's cycle. A sidecar that only shares
+ * a pod with them stays, because it may rely on that network, as on a VPN.
+ */
+function joinedOnCycle(job: string, wanted: Order): string[] {
+  const cycle = [...deployedBefore(job, wanted)].filter((service) =>
+    deployedBefore(service, wanted).has(job),
+  );
+  const areLinked = (one: string, other: string): boolean =>
+    wanted.dependenciesOf(one).includes(other) || wanted.dependenciesOf(other).includes(one);
+
+  return cycle.filter((service) => {
+    const owner = wanted.podOf(service) ?? service;
+    return owner !== service && cycle.some((other) => other !== owner && areLinked(service, other));
+  });
 }
 
 /** Returns a service and those that are deployed before it or together with it. */

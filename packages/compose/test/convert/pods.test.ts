@@ -71,6 +71,21 @@ describe("a job beside a pod", () => {
   });
 
   it.each([
+    [{}, "app"],
+    [{ side: ["db", "cache"] }, "app"],
+    [{ side: ["app"] }, "app, side"],
+  ])("names only the services that must leave the pod: %j", async (ofSidecar, leaving) => {
+    const needs = { app: { migrate: COMPLETED }, migrate: ["db"], ...ofSidecar };
+    const keys = { side: { network_mode: "service:db" } };
+    const error = await convert(withJob(needs, keys)).catch((thrown) => thrown);
+    expect(JSON.stringify(error)).toContain(`remove network_mode from ${leaving}, and`);
+
+    for (const name of leaving.split(", ")) keys[name] = { network_mode: undefined };
+    const { of } = await convert(withJob(needs, keys));
+    expect(of("app").pod).toBeUndefined();
+  });
+
+  it.each([
     { app: { migrate: COMPLETED }, migrate: ["web"] },
     { web: { migrate: COMPLETED }, migrate: ["app", "db"] },
     { app: ["web"], web: ["db"] },
