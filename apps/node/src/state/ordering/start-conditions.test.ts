@@ -52,6 +52,19 @@ it("disregards states from before a power loss, but not a job's recorded success
   expect(isMet("completed", [FINISHED], 11)).toBe(true);
 });
 
+/** Each replica of db@.service is a desired state and the state on its machine. */
+function isDatabaseStarting(...replicas: [string, object | undefined][]): boolean {
+  const records = { units: new Map(), desired: new Map(), states: new Map() };
+  for (const [i, [state, value]] of replicas.entries()) {
+    const name = `db@${i}.service`;
+    records.units.set(name, { value: { hash: "h" } });
+    records.desired.set(name, { value: { state } });
+    if (value) records.states.set(name, new Map([["m", { value }]]));
+  }
+  const view = { ...records, isUnreadable: () => false };
+  return isStarting({ unit: "db@.service", state: "healthy" }, view);
+}
+
 it.each([
   [NOWHERE, false],
   [{ launched: false, ...FAILED }, true],
@@ -59,8 +72,14 @@ it.each([
   [{ launched: true, restarts: 1, ...STARTING }, false],
   [{ launched: true, restarts: 0, active: "active", health: "unhealthy" }, false],
 ])("a unit with the state %j is starting: %s", (value, expected) => {
-  const states = new Map(value ? [["db.service", new Map([["m", { value }]])]] : []);
-  expect(isStarting({ unit: "db.service", state: "healthy" }, { states })).toBe(expected);
+  expect(isDatabaseStarting(["launched", value])).toBe(expected);
+});
+
+it("does not take a stopped replica for one that is starting", () => {
+  const unhealthy = { launched: true, restarts: 0, active: "active", health: "unhealthy" };
+  const notStarted = { launched: false, active: "inactive" };
+  expect(isDatabaseStarting(["launched", unhealthy], ["loaded", notStarted])).toBe(false);
+  expect(isDatabaseStarting(["launched", unhealthy], ["launched", notStarted])).toBe(true);
 });
 
 it("refuses an unknown condition", () => {

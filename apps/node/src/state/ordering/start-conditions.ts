@@ -65,7 +65,7 @@ export function isHopeless(
   view: ClusterView,
   models: UnitModels,
 ): boolean {
-  const launched = namesOf(unit, view).filter((name) => launchOf(view, name) !== undefined);
+  const launched = launchedOf(unit, view);
   const isOver = (name: string): boolean => {
     const run = runOf(view, name);
     return isClosed(run) || (run.type === "failed" && run.repeats === "if-moved");
@@ -76,7 +76,7 @@ export function isHopeless(
 
 /** Tells whether a live machine has the unit of an unmet condition, and has seen no failure of its start. */
 export function isStarting({ unit }: StartCondition, view: ClusterView): boolean {
-  return namesOf(unit, view)
+  return launchedOf(unit, view)
     .flatMap((name) => [...(view.states.get(name)?.values() ?? [])])
     .some(({ value }) => !value.launched || (!isFailing(value) && value.restarts === 0));
 }
@@ -94,8 +94,7 @@ function isMet(
   models: UnitModels,
   sinceRevision: (machine: string) => number,
 ): boolean {
-  const names = namesOf(unit, view);
-  const launched = names.filter((name) => launchOf(view, name) !== undefined);
+  const launched = launchedOf(unit, view);
   const statesOf = (name: string): StateRecord[] =>
     [...(view.states.get(name) ?? [])]
       .filter(([machine, { modRevision }]) => modRevision >= sinceRevision(machine))
@@ -128,6 +127,11 @@ export function namesOf(unit: string, view: ClusterView): readonly string[] {
   return [...view.units.keys()].filter(
     (name) => name.startsWith(`${prefix}@`) && name.endsWith(`.${type}`),
   );
+}
+
+/** Returns the unit or its instances, without those that are stopped. */
+function launchedOf(unit: string, view: ClusterView): string[] {
+  return namesOf(unit, view).filter((name) => launchOf(view, name) !== undefined);
 }
 
 function isHealthy({ active, health = "healthy" }: StateRecord): boolean {
