@@ -4,6 +4,7 @@ import { dirname, join, relative } from "node:path";
 import { root } from "../run.mjs";
 import { AREAS } from "./areas.mjs";
 import { importsOf } from "./imports.mjs";
+import { allTestFiles } from "./selection.mjs";
 import { gitPaths, isProse, isTestCode, untrackedFiles } from "./source.mjs";
 import { isReference } from "./tiers.mjs";
 
@@ -75,10 +76,12 @@ function usersOf(helpers, tests) {
   const fromRoot = (file) => relative(root, file);
   const helpersOf = (test) =>
     importsOf(join(root, test), (file) => isTestCode(fromRoot(file))).map(fromRoot);
-  const imports = new Map(tests.map((test) => [test, helpersOf(test)]));
+  // A helper that only the tests in virtual machines import is no fixture.
+  const candidates = allTestFiles();
+  const imports = new Map(candidates.map((test) => [test, helpersOf(test)]));
 
   return helpers.flatMap((helper) => {
-    const importers = tests.filter((test) => imports.get(test).includes(helper));
+    const importers = candidates.filter((test) => imports.get(test).includes(helper));
     if (importers.length > 0 || !IN_TEST_FOLDER.test(helper)) return importers;
     return testsAround(helper, tests);
   });

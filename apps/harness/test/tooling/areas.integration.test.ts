@@ -126,6 +126,7 @@ describe("a change", () => {
     ["CHANGELOG.md", []],
     ["packages/raft/README.md", []],
     ["apps/harness/test/deleted.full.test.ts", []],
+    ["apps/harness/test/vm/guest-engine.ts", []],
     ["apps/harness/test/join.full.test.ts", ["join.full.test.ts"]],
     [
       "apps/harness/test/comparison/compare.ts",
