@@ -20,7 +20,7 @@ export function buildTarball(outputDirectory) {
  * Writes `flotilla-VERSION-linux-ARCH.tar.gz`, which includes the Node binary `node` and unpacks into
  * a prefix such as /usr/local. Returns its path. Without `platform`, the binary is run to learn it.
  */
-export async function buildArchive(outputDirectory, node = process.execPath, platform = undefined) {
+export async function buildArchive(outputDirectory, node, { platform, withLicense = true } = {}) {
   const binary = await realpath(node);
   const { version, bin } = manifestOf(ROOT);
   const name = `flotilla-${version}-${platform ?? (await platformOf(binary))}`;
@@ -28,7 +28,7 @@ export async function buildArchive(outputDirectory, node = process.execPath, pla
     const library = join(directory, "lib/flotilla");
     stagePackage(library);
     await copyFile(binary, join(library, "node"));
-    await copyFile(licenseOf(binary), join(library, "LICENSE.node"));
+    if (withLicense) await copyFile(licenseOf(binary), join(library, "LICENSE.node"));
     // Unpacking this archive over an installation must clear what the set-up has noted there.
     await writeFile(join(library, "installed-release"), "");
     await mkdir(join(directory, "bin"));
@@ -40,12 +40,17 @@ export async function buildArchive(outputDirectory, node = process.execPath, pla
   });
 }
 
+/** Like `buildArchive`, with the running Node. That may lack its licence, so do not distribute the result. */
+export function buildTestArchive(outputDirectory) {
+  return buildArchive(outputDirectory, process.execPath, { withLicense: false });
+}
+
 /** Like `buildArchive`, with the Node 26 that `chooseNode` downloads. */
 export async function buildArchiveWithLatestNode(outputDirectory, architecture) {
   const scratch = await mkdtemp(join(tmpdir(), "flotilla-node-"));
   try {
     const { binary, platform } = await chooseNode(scratch, architecture, console.warn);
-    return await buildArchive(outputDirectory, binary, platform);
+    return await buildArchive(outputDirectory, binary, { platform });
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }

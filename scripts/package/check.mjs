@@ -12,7 +12,7 @@ import { delimiter, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs, promisify } from "node:util";
 import { freePorts, waitFor } from "../../packages/test-support/dist/index.js";
-import { buildArchive } from "./archives.mjs";
+import { buildTestArchive } from "./archives.mjs";
 import { pathWithNpm } from "./documented-commands.mjs";
 import { checkExamples } from "./examples.mjs";
 import { installPackage, withoutNpmSettings } from "./install.mjs";
@@ -39,7 +39,7 @@ const WAYS = {
     return [(await installPackage(directory)).bin, env.PATH];
   },
   async archive(directory) {
-    const archive = await buildArchive(directory, process.execPath);
+    const archive = await buildTestArchive(directory);
     await run("tar", ["-xzf", archive, "-C", directory, "--strip-components=1"]);
     return [join(directory, "bin"), await toolsWithoutNode(directory)];
   },

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { PATIENCE } from "@flotilla/test-support";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { buildArchive } from "../../../../scripts/package/archives.mjs";
+import { buildTestArchive } from "../../../../scripts/package/archives.mjs";
 import { busyboxContext } from "../images/support.js";
 import { FlotillaEngine } from "./engines.js";
 import { LifeCycle } from "./life-cycle.js";
@@ -30,7 +30,7 @@ let root: string;
 let archive: string;
 beforeAll(async () => {
   root = mkdtempSync(join(tmpdir(), "flotilla-small-"));
-  archive = await buildArchive(root, process.execPath);
+  archive = await buildTestArchive(root);
 });
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PATIENCE, TestNetwork } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { buildArchive } from "../../../../scripts/package/archives.mjs";
+import { buildTestArchive } from "../../../../scripts/package/archives.mjs";
 import { writeChecksums, writeInstaller } from "../../../../scripts/package/release-files.mjs";
 import type { SystemdHost } from "../../src/cluster/systemd-host.js";
 import { canRentServers, DEBIAN, rentServer } from "../ssh-setup/rented-server.js";
@@ -44,7 +44,7 @@ describe.runIf(canRun)("install.sh", { timeout: 600_000 * PATIENCE }, () => {
     root = mkdtempSync(join(tmpdir(), "flotilla-install-"));
     release = join(root, "release");
     mkdirSync(release);
-    await buildArchive(release);
+    await buildTestArchive(release);
     writeChecksums(release);
     writeInstaller(release, {});
     copyFileSync("/bin/busybox", join(release, "busybox"));

@@ -3,14 +3,14 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from
 import { join } from "node:path";
 import { writeRelease } from "@flotilla/update";
 import { expect } from "vitest";
-import { buildArchive } from "../../../../scripts/package/archives.mjs";
+import { buildTestArchive } from "../../../../scripts/package/archives.mjs";
 import { REPOSITORY } from "../../src/cluster/executables.js";
 import { run } from "../run.js";
 
 /** Builds the disk image and the release of a version, as a user does. */
 export async function build(out: string, signingKey: string, version: string, ...flags: string[]) {
   // Without an archive, the script would rebuild the checkout while another guest's test uses it.
-  const archive = await buildArchive(out, process.execPath);
+  const archive = await buildTestArchive(out);
   const { code, stdout, stderr } = await run(
     process.execPath,
     [

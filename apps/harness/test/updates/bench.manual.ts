@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { buildArchive } from "../../../../scripts/package/archives.mjs";
+import { buildTestArchive } from "../../../../scripts/package/archives.mjs";
 import { GLOBAL_UNIT } from "../membership/machines.js";
 import { committed, LIMITS, settled, UpdateSite } from "./support.js";
 
@@ -12,7 +12,7 @@ const MACHINES = 3;
 it("seconds per machine", { timeout: 900_000 }, async () => {
   const site = new UpdateSite();
   onTestFinished(() => site[Symbol.asyncDispose](), 120_000);
-  const archive = await buildArchive(site.root, process.execPath);
+  const archive = await buildTestArchive(site.root);
   const prefix = join(site.root, "prefix");
   mkdirSync(prefix);
   const unpackBegan = performance.now();

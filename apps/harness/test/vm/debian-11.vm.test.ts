@@ -1,7 +1,7 @@
 // `npm run debian-11 -w @flotilla/harness`. Its kernel, runc, nftables and restic are older than Ubuntu 22.04's.
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { buildArchive } from "../../../../scripts/package/archives.mjs";
+import { buildTestArchive } from "../../../../scripts/package/archives.mjs";
 import { waitFor } from "../../src/index.js";
 import { busyboxContext, writeFiles } from "../images/support.js";
 import { DEBIAN_11 } from "./debian-disk.js";
@@ -43,7 +43,7 @@ describe("Debian 11 with ufw as a worker", { timeout: HOUR }, () => {
 
   beforeAll(async () => {
     const { root } = cluster.site;
-    await cluster.start(DEBIAN_11, await buildArchive(root, process.execPath));
+    await cluster.start(DEBIAN_11, await buildTestArchive(root));
     files = writeFiles(root, { "compose.yaml": COMPOSE, ...UNITS });
     await Promise.all([
       cluster.manager.ok("image", "build", "-t", "localhost/busybox:1", busyboxContext(root)),

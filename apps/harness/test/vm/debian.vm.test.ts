@@ -2,7 +2,7 @@
 import { copyFileSync, createReadStream } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { buildArchive } from "../../../../scripts/package/archives.mjs";
+import { buildTestArchive } from "../../../../scripts/package/archives.mjs";
 import { FLOTILLA, waitFor } from "../../src/index.js";
 import { writeFiles } from "../images/support.js";
 import type { Machine } from "../membership/machines.js";
@@ -105,7 +105,7 @@ describe("Debian 13 as a worker", { timeout: HOUR }, () => {
   beforeAll(async () => {
     site = new UpdateSite();
     lan = await Lan.create(site.root);
-    archive = await buildArchive(site.root, process.execPath);
+    archive = await buildTestArchive(site.root);
     const sshKey = createSshKey(site.root);
     const install = (directory) => installDebian(DEBIAN_13, directory, archive, `${sshKey}.pub`);
     vm = new VirtualMachine({ parent: site.root, lan, sshKey, hostname: "debian", install });

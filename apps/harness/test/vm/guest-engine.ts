@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { buildArchive } from "../../../../scripts/package/archives.mjs";
+import { buildTestArchive } from "../../../../scripts/package/archives.mjs";
 import { FLOTILLA, type RealProcess, waitFor } from "../../src/index.js";
 import type { Engine } from "../applications/engines.js";
 import { serveImages } from "../applications/images.js";
@@ -22,7 +22,7 @@ export class GuestEngine implements Engine {
   async boot(guest: Guest = DEBIAN_13): Promise<void> {
     const { root } = this;
     this.lan = await Lan.create(root);
-    const archive = await buildArchive(root, process.execPath);
+    const archive = await buildTestArchive(root);
     const sshKey = createSshKey(root);
     const install = (directory) => installDebian(guest, directory, archive, `${sshKey}.pub`);
     this.vm = new VirtualMachine({
