@@ -1,7 +1,7 @@
 // The two forms in which Flotilla is shipped. Both expect the workspaces to be built.
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { copyFile, mkdir, mkdtemp, realpath, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, readFile, realpath, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
@@ -28,7 +28,8 @@ export async function buildArchive(outputDirectory, node, { platform, withLicens
     const library = join(directory, "lib/flotilla");
     stagePackage(library);
     await copyFile(binary, join(library, "node"));
-    if (withLicense) await copyFile(licenseOf(binary), join(library, "LICENSE.node"));
+    const license = withLicense ? await readFile(licenseOf(binary)) : "";
+    await writeFile(join(library, "LICENSE.node"), license);
     // Unpacking this archive over an installation must clear what the set-up has noted there.
     await writeFile(join(library, "installed-release"), "");
     await mkdir(join(directory, "bin"));
@@ -40,7 +41,7 @@ export async function buildArchive(outputDirectory, node, { platform, withLicens
   });
 }
 
-/** Like `buildArchive`, with the running Node. That may lack its licence, so do not distribute the result. */
+/** Like `buildArchive`, with the running Node. Its licence file is empty, so do not distribute it. */
 export function buildTestArchive(outputDirectory) {
   return buildArchive(outputDirectory, process.execPath, { withLicense: false });
 }
