@@ -111,7 +111,8 @@ describe.runIf(canRunNetworkCluster)("a machine", { timeout: 600_000 }, () => {
   it("starts what ran before, although its dependencies are stopped or wait for it", async () => {
     const first = `rm -f /ready; [ ! -e /data/joined ] || until nc -w1 second 80 </dev/null; do sleep 1; done
       touch /ready /data/joined; exec sleep 1000`;
-    const healthcheck = { test: "test -e /ready", interval: "2s", retries: 1000 };
+    // A dependency that is still starting would be awaited for five minutes.
+    const healthcheck = { test: "test -e /ready", interval: "2s", retries: 15 };
     const app = shellProject(cluster, "order", {
       services: {
         first: script(first, { healthcheck, volumes: ["data:/data"] }),
