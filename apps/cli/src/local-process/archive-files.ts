@@ -1,11 +1,12 @@
 import { createWriteStream } from "node:fs";
 import { type FileHandle, lstat, open } from "node:fs/promises";
-import type { Readable } from "node:stream";
+import { addAbortSignal, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
 import { replaceFile } from "@flotilla/internal/node";
 import { CliError } from "../errors.js";
 import type { TransferProgress } from "../output/transfer-progress.js";
+import { interruptibly } from "./on-interrupt.js";
 
 /** Opens an archive. `hint` is the advice if the path is a directory. */
 export async function openArchive(
@@ -29,14 +30,20 @@ export async function writeArchive(
   mode = 0o666,
 ): Promise<void> {
   const archive = progress.count("saving", response);
-  // Renaming over a device, FIFO or symbolic link would replace it.
-  const isSpecial = file === "-" || (await lstat(file).catch(() => undefined))?.isFile() === false;
-  try {
-    if (file === "-") await pipeline(archive, process.stdout, { end: false });
-    else if (isSpecial) await pipeline(archive, createWriteStream(file, { mode }));
-    else await replaceFile(file, archive, { mode, temporary: `${file}.${process.pid}.partial` });
-  } catch (error) {
+  const fail = (error: unknown): never => {
     response.destroy();
     throw new CliError(`cannot save the archive: ${messageOf(error)}`, { cause: error });
-  }
+  };
+  if (file === "-") return await pipeline(archive, process.stdout, { end: false }).catch(fail);
+
+  // Renaming over a device, FIFO or symbolic link would replace it.
+  const isSpecial = (await lstat(file).catch(() => undefined))?.isFile() === false;
+  if (isSpecial) return await pipeline(archive, createWriteStream(file, { mode })).catch(fail);
+
+  // An interruption aborts the response, and `replaceFile` then removes the partial file.
+  await interruptibly((signal) => {
+    addAbortSignal(signal, response);
+    const temporary = `${file}.${process.pid}.partial`;
+    return replaceFile(file, archive, { mode, temporary }).catch(fail);
+  });
 }
