@@ -24,10 +24,17 @@ function restarting(until: string, exitCode: () => number | undefined, between =
     nowMs: 0,
     reader: { unit: () => unit },
     effects: { exitCode: async () => exitCode() },
-    view: { units: new Map(), states: new Map(), desired: new Map(), schedule: new Map() },
+    origin: { deployment: "shop/1" },
+    view: {
+      units: new Map(),
+      states: new Map(),
+      desired: new Map(),
+      schedule: new Map(),
+      records: { deployment: new Map() },
+    },
   };
   const look = () => awaitContainers({ type: "await", until, units: [name] }, run);
-  return { state, look };
+  return { state, unit, run, look };
 }
 
 /** Awaits a container that keeps restarting. Its machine gives these exit codes, and then none. */
@@ -75,4 +82,23 @@ it.each([
   look();
   await setImmediate();
   expect(look().type).toBe(type);
+});
+
+it.each([
+  [{ action: "up" }, undefined, ", or raise --wait-timeout"],
+  [{ action: "up" }, true, ", or raise --deadline"],
+  [{ action: "up", updates: [] }, undefined, ""],
+  [{ action: "start" }, undefined, ""],
+  [{ action: "restart" }, undefined, ""],
+  [{ action: "rollback" }, true, ""],
+])("names only an option that the command has, if %j times out", (value, folder, advice) => {
+  const { unit, run, look } = restarting("ready", () => undefined);
+  unit.folder = folder;
+  run.view.records.deployment.set("shop/1", { value });
+  run.nowMs = 300_001;
+
+  expect(look().failure).toMatchObject({
+    code: "timeout",
+    hint: `the cluster keeps trying; see flotilla compose -p shop ps${advice}`,
+  });
 });

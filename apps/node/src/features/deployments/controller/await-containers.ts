@@ -52,13 +52,20 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
   if (waiting === undefined) return succeeded(step, run);
 
   const awaits = awaitedBy(waiting.name, view, models);
-  const option = waiting.folder ? "--deadline" : "--wait-timeout";
   const outcome = inTime(run, waiting.shown, {
-    hint: `the cluster keeps trying; see flotilla compose -p ${project} ps, or raise ${option}`,
+    hint: timeoutHint(waiting, run),
     ...(awaits ? { details: [awaits] } : { unit: waiting.name }),
   });
   if (outcome.type !== "wait") return outcome;
   return { type: "wait", ...(ms !== undefined && { ms }), ...(ifSuperseded && { ifSuperseded }) };
+}
+
+/** Only `up` and a folder's `deploy` have an option for the time limit. */
+function timeoutHint({ folder }: ProjectUnit, { view, origin, project }: StepRun): string {
+  const hint = `the cluster keeps trying; see flotilla compose -p ${project} ps`;
+  const deployment = view.records.deployment.get(origin.deployment)?.value;
+  if (deployment?.action !== "up" || deployment.updates !== undefined) return hint;
+  return `${hint}, or raise ${folder ? "--deadline" : "--wait-timeout"}`;
 }
 
 /** Returns the outcome of a step whose containers have all reached its state. */
