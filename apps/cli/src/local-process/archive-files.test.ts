@@ -12,11 +12,7 @@ it.each(["SIGINT", "SIGTERM"])("leaves only the earlier archive after %s", async
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const file = join(directory, "data.tar");
   writeFileSync(file, "earlier");
-  let filesAtExit: string[] | undefined;
-  const kill = vi.spyOn(process, "kill").mockImplementation(() => {
-    filesAtExit = readdirSync(directory);
-    return true;
-  });
+  const kill = vi.spyOn(process, "kill").mockReturnValue(true);
   onTestFinished(() => kill.mockRestore());
   const listeners = process.listeners(signal);
 
@@ -26,9 +22,11 @@ it.each(["SIGINT", "SIGTERM"])("leaves only the earlier archive after %s", async
   const outcome = writeArchive(response, progress, file).catch((error) => error);
   await expect.poll(() => readdirSync(directory)).toHaveLength(2);
   const [handler] = process.listeners(signal).filter((one) => !listeners.includes(one));
-  await handler?.(signal);
+  const handled = handler?.(signal);
+  // A second signal would end the process now.
+  expect(readdirSync(directory)).toEqual(["data.tar"]);
+  await handled;
 
-  expect(filesAtExit).toEqual(["data.tar"]);
   expect(kill).toHaveBeenCalledWith(process.pid, signal);
   expect(await outcome).toBeInstanceOf(Exit);
   expect(readFileSync(file, "utf8")).toBe("earlier");

@@ -1,4 +1,4 @@
-import { createWriteStream } from "node:fs";
+import { createWriteStream, rmSync } from "node:fs";
 import { type FileHandle, lstat, open } from "node:fs/promises";
 import { addAbortSignal, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
@@ -40,10 +40,11 @@ export async function writeArchive(
   const isSpecial = (await lstat(file).catch(() => undefined))?.isFile() === false;
   if (isSpecial) return await pipeline(archive, createWriteStream(file, { mode })).catch(fail);
 
-  // An interruption aborts the response, and `replaceFile` then removes the partial file.
+  const temporary = `${file}.${process.pid}.partial`;
   await interruptibly((signal) => {
     addAbortSignal(signal, response);
-    const temporary = `${file}.${process.pid}.partial`;
+    // `replaceFile` removes it too, but the process may end before a slow disk lets it.
+    signal.addEventListener("abort", () => rmSync(temporary, { force: true }));
     return replaceFile(file, archive, { mode, temporary }).catch(fail);
   });
 }
