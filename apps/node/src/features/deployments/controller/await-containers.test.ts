@@ -85,13 +85,13 @@ it.each([
 });
 
 it.each([
-  [{ action: "up" }, undefined, ", or raise --wait-timeout"],
-  [{ action: "up" }, true, ", or raise --deadline"],
+  [{ action: "up" }, undefined, ", or raise --wait-timeout of up"],
+  [{ action: "up" }, true, ", or raise --deadline of deploy"],
   [{ action: "up", updates: [] }, undefined, ""],
   [{ action: "start" }, undefined, ""],
   [{ action: "restart" }, undefined, ""],
   [{ action: "rollback" }, true, ""],
-])("names only an option that the command has, if %j times out", (value, folder, advice) => {
+])("advises a longer time limit only for an up: %j", (value, folder, advice) => {
   const { unit, run, look } = restarting("ready", () => undefined);
   unit.folder = folder;
   run.view.records.deployment.set("shop/1", { value });

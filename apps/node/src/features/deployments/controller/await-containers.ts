@@ -60,12 +60,12 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
   return { type: "wait", ...(ms !== undefined && { ms }), ...(ifSuperseded && { ifSuperseded }) };
 }
 
-/** Only `up` and a folder's `deploy` have an option for the time limit. */
+/** Only two commands can set the time limit. Others, such as `compose run`, also submit an `up`. */
 function timeoutHint({ folder }: ProjectUnit, { view, origin, project }: StepRun): string {
   const hint = `the cluster keeps trying; see flotilla compose -p ${project} ps`;
   const deployment = view.records.deployment.get(origin.deployment)?.value;
   if (deployment?.action !== "up" || deployment.updates !== undefined) return hint;
-  return `${hint}, or raise ${folder ? "--deadline" : "--wait-timeout"}`;
+  return `${hint}, or raise ${folder ? "--deadline of deploy" : "--wait-timeout of up"}`;
 }
 
 /** Returns the outcome of a step whose containers have all reached its state. */
