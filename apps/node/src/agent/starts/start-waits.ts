@@ -151,9 +151,10 @@ export class StartWaits {
     const since = this.#orderedSince.get(name) ?? now;
     this.#orderedSince.set(name, since);
     const isReported = now - since >= REPORT_MS;
-    const awaited = [...own, ...ofJobs.filter((one) => !isReported || isStarting(one, view))];
+    const isUnderWay = (condition: StartCondition): boolean => isStarting(condition, view, models);
+    const awaited = [...own, ...ofJobs.filter((condition) => !isReported || isUnderWay(condition))];
     const attainable = awaited.filter((condition) => !isHopeless(condition, view, models));
-    const limitMs = attainable.some((one) => isStarting(one, view)) ? STARTING_MS : ORDER_MS;
+    const limitMs = attainable.some(isUnderWay) ? STARTING_MS : ORDER_MS;
     if (attainable.length > 0 && now - since < limitMs) return true;
     log.warn({ unit: name, unmet }, "starting a unit without its dependencies");
     return false;

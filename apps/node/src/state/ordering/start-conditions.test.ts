@@ -62,7 +62,7 @@ function isDatabaseStarting(...replicas: [string, object | undefined][]): boolea
     if (value) records.states.set(name, new Map([["m", { value }]]));
   }
   const view = { ...records, isUnreadable: () => false };
-  return isStarting({ unit: "db@.service", state: "healthy" }, view);
+  return isStarting({ unit: "db@.service", state: "healthy" }, view, new UnitModels());
 }
 
 it.each([
@@ -100,6 +100,7 @@ describe.each(["db@.service", "db@1.service"])("a condition for %s, which is in 
     return {
       put,
       lead: () => pods.run(leadership),
+      isStarting: () => isStarting({ unit, state: "healthy" }, view, models),
       async putPod(name: string, containers: string[], lines = "") {
         const files = containers.map((container) => ({
           file: `${container}@.container`,
@@ -139,6 +140,16 @@ describe.each(["db@.service", "db@1.service"])("a condition for %s, which is in 
     await lead();
     await put("desired", DB, { state: "loaded" });
     expect(isAwaited()).toBe(false);
+  });
+
+  it("counts as starting before the leader has launched the container", async () => {
+    const world = await startWorld();
+    await world.putPod("app", ["db"]);
+    await world.put("desired", POD, { state: "loaded" });
+    await world.lead();
+    expect(world.isStarting()).toBe(false);
+    await world.put("desired", POD, { state: "launched" });
+    expect(world.isStarting()).toBe(true);
   });
 
   it("is awaited while the container still belongs to its previous pod", async () => {

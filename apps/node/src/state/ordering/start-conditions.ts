@@ -74,11 +74,19 @@ export function isHopeless(
   return isDown && !isPendingContainer(unit, view, models);
 }
 
-/** Tells whether a live machine has the unit of an unmet condition, and has seen no failure of its start. */
-export function isStarting({ unit }: StartCondition, view: ClusterView): boolean {
-  return launchedOf(unit, view)
+/**
+ * Tells whether a live machine has the unit of an unmet condition, and has seen no failure of its start.
+ * A container that its pod is about to launch counts too.
+ */
+export function isStarting(
+  { unit }: StartCondition,
+  view: ClusterView,
+  models: UnitModels,
+): boolean {
+  const isOnMachine = launchedOf(unit, view)
     .flatMap((name) => [...(view.states.get(name)?.values() ?? [])])
     .some(({ value }) => !value.launched || (!isFailing(value) && value.restarts === 0));
+  return isOnMachine || isPendingContainer(unit, view, models);
 }
 
 /** Describes each distinct condition, as in "db@.service to be healthy". */
