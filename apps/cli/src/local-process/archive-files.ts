@@ -1,5 +1,5 @@
 import { createWriteStream, rmSync } from "node:fs";
-import { type FileHandle, lstat, open } from "node:fs/promises";
+import { type FileHandle, open, stat } from "node:fs/promises";
 import { addAbortSignal, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
@@ -7,6 +7,7 @@ import { replaceFile } from "@flotilla/internal/node";
 import { CliError } from "../errors.js";
 import type { TransferProgress } from "../output/transfer-progress.js";
 import { interruptibly } from "./on-interrupt.js";
+import { replaceablePath } from "./replaceable-path.js";
 
 /** Opens an archive. `hint` is the advice if the path is a directory. */
 export async function openArchive(
@@ -22,7 +23,10 @@ export async function openArchive(
   throw new CliError(`${path} is a directory`, { hint });
 }
 
-/** Writes a response to a file, which appears only once it is complete, or to standard output for `-`. */
+/**
+ * Writes a response to a file, which appears only once it is complete, or to standard output for `-`.
+ * A symbolic link stays, and its target keeps its mode.
+ */
 export async function writeArchive(
   response: Readable,
   progress: TransferProgress,
@@ -36,15 +40,26 @@ export async function writeArchive(
   };
   if (file === "-") return await pipeline(archive, process.stdout, { end: false }).catch(fail);
 
-  // Renaming over a device, FIFO or symbolic link would replace it.
-  const isSpecial = (await lstat(file).catch(() => undefined))?.isFile() === false;
-  if (isSpecial) return await pipeline(archive, createWriteStream(file, { mode })).catch(fail);
+  const path = await replaceablePath(file).catch(fail);
+  if (path === undefined) {
+    return await pipeline(archive, createWriteStream(file, { mode })).catch(fail);
+  }
 
-  const temporary = `${file}.${process.pid}.partial`;
+  const access = path === file ? {} : await accessOf(path);
+  const temporary = `${path}.${process.pid}.partial`;
   await interruptibly((signal) => {
     addAbortSignal(signal, response);
     // `replaceFile` removes it too, but the process may end before a slow disk lets it.
     signal.addEventListener("abort", () => rmSync(temporary, { force: true }));
-    return replaceFile(file, archive, { mode, temporary }).catch(fail);
+    return replaceFile(path, archive, { mode, ...access, temporary }).catch(fail);
   });
+}
+
+/** Returns the options that give a replacement the mode of the present file and, as root, its owner. */
+async function accessOf(path: string): Promise<Parameters<typeof replaceFile>[2]> {
+  const present = await stat(path).catch(() => undefined);
+  if (present === undefined) return {};
+  const permissions = present.mode & 0o777;
+  const owner = process.geteuid?.() === 0 ? present : undefined;
+  return { mode: permissions, exactMode: permissions, owner };
 }

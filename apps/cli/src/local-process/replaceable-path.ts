@@ -1,0 +1,39 @@
+import type { Stats } from "node:fs";
+import { lstat, readlink, realpath, stat } from "node:fs/promises";
+import { dirname, isAbsolute } from "node:path";
+
+/** Linux follows no more links than this. */
+const LINKS_MAX = 40;
+/** The sticky bit, and write permission for all. */
+const SHARED_DIRECTORY = 0o1002;
+/** The directories of open file descriptors, to which /dev/stdout leads. */
+const DESCRIPTORS = /^\/proc\/|^\/dev\/fd$/;
+
+/**
+ * Returns the path that a rename must replace in order to write to `file`, which may be a symbolic link.
+ * Returns undefined if `file` can only be written in place, as a device, a FIFO or a descriptor can.
+ * Rejects if a directory on the way is missing.
+ */
+export async function replaceablePath(file: string): Promise<string | undefined> {
+  let path = file;
+  for (let links = 0; links <= LINKS_MAX; links++) {
+    const directory = dirname(path);
+    if (DESCRIPTORS.test(await realpath(directory).catch(() => directory))) return undefined;
+
+    const entry = await lstat(path).catch(() => undefined);
+    if (entry === undefined) await stat(directory);
+    if (entry === undefined || entry.isFile()) return path;
+    if (!entry.isSymbolicLink() || isPlanted(entry, await stat(directory))) return undefined;
+
+    // `join` would remove a `..` in the target before the links in front of it are followed.
+    const target = await readlink(path);
+    path = isAbsolute(target) ? target : `${directory}/${target}`;
+  }
+  return undefined;
+}
+
+/** Tells whether a link is another user's in a directory such as /tmp. Only the kernel may follow that. */
+function isPlanted(link: Stats, directory: Stats): boolean {
+  const isShared = (directory.mode & SHARED_DIRECTORY) === SHARED_DIRECTORY;
+  return isShared && link.uid !== directory.uid && link.uid !== process.geteuid?.();
+}
