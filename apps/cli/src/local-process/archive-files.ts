@@ -1,5 +1,5 @@
 import { createWriteStream, rmSync } from "node:fs";
-import { type FileHandle, open, stat } from "node:fs/promises";
+import { type FileHandle, open } from "node:fs/promises";
 import { addAbortSignal, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
@@ -7,7 +7,8 @@ import { replaceFile } from "@flotilla/internal/node";
 import { CliError } from "../errors.js";
 import type { TransferProgress } from "../output/transfer-progress.js";
 import { interruptibly } from "./on-interrupt.js";
-import { replaceablePath } from "./replaceable-path.js";
+import { keptAccess, replaceablePath } from "./replaceable-path.js";
+import { isStandardOutput, printChunks } from "./standard-streams.js";
 
 /** Opens an archive. `hint` is the advice if the path is a directory. */
 export async function openArchive(
@@ -24,7 +25,7 @@ export async function openArchive(
 }
 
 /**
- * Writes a response to a file, which appears only once it is complete, or to standard output for `-`.
+ * Writes a response to a file, which appears only once it is complete, or to standard output.
  * A symbolic link stays, and its target keeps its mode.
  */
 export async function writeArchive(
@@ -38,28 +39,19 @@ export async function writeArchive(
     response.destroy();
     throw new CliError(`cannot save the archive: ${messageOf(error)}`, { cause: error });
   };
-  if (file === "-") return await pipeline(archive, process.stdout, { end: false }).catch(fail);
+  if (isStandardOutput(file)) return await printChunks(archive).catch(fail);
 
   const path = await replaceablePath(file).catch(fail);
   if (path === undefined) {
     return await pipeline(archive, createWriteStream(file, { mode })).catch(fail);
   }
 
-  const access = path === file ? {} : await accessOf(path);
+  const access = path === file ? undefined : await keptAccess(path).catch(fail);
   const temporary = `${path}.${process.pid}.partial`;
   await interruptibly((signal) => {
     addAbortSignal(signal, response);
     // `replaceFile` removes it too, but the process may end before a slow disk lets it.
     signal.addEventListener("abort", () => rmSync(temporary, { force: true }));
-    return replaceFile(path, archive, { mode, ...access, temporary }).catch(fail);
+    return replaceFile(path, archive, { ...(access ?? { mode }), temporary }).catch(fail);
   });
-}
-
-/** Returns the options that give a replacement the mode of the present file and, as root, its owner. */
-async function accessOf(path: string): Promise<Parameters<typeof replaceFile>[2]> {
-  const present = await stat(path).catch(() => undefined);
-  if (present === undefined) return {};
-  const permissions = present.mode & 0o777;
-  const owner = process.geteuid?.() === 0 ? present : undefined;
-  return { mode: permissions, exactMode: permissions, owner };
 }

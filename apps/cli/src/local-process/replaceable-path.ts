@@ -1,6 +1,12 @@
 import type { Stats } from "node:fs";
-import { lstat, readlink, realpath, stat } from "node:fs/promises";
+import { access, constants, lstat, readlink, realpath, stat } from "node:fs/promises";
 import { dirname, isAbsolute } from "node:path";
+
+/** The options of `replaceFile` that decide who may use the new file. */
+interface Access {
+  readonly exactMode: number;
+  readonly owner?: { readonly uid: number; readonly gid: number };
+}
 
 /** Linux follows no more links than this. */
 const LINKS_MAX = 40;
@@ -30,6 +36,23 @@ export async function replaceablePath(file: string): Promise<string | undefined>
     path = isAbsolute(target) ? target : `${directory}/${target}`;
   }
   return undefined;
+}
+
+/**
+ * Returns the mode and owner of a file for its replacement, as far as this user can set them.
+ * Returns undefined if the file is missing, and rejects if the user may not write to it.
+ */
+export async function keptAccess(path: string): Promise<Access | undefined> {
+  const present = await stat(path).catch(() => undefined);
+  if (present === undefined) return undefined;
+  await access(path, constants.W_OK);
+
+  const { uid, gid } = present;
+  const mode = present.mode & 0o777;
+  if (process.geteuid?.() === 0) return { exactMode: mode, owner: { uid, gid } };
+  if (process.getgroups?.().includes(gid)) return { exactMode: mode, owner: { uid: -1, gid } };
+  // The new file has another group, which must not gain access.
+  return { exactMode: mode & ~0o070 };
 }
 
 /** Tells whether a link is another user's in a directory such as /tmp. Only the kernel may follow that. */

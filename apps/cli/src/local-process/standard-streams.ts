@@ -1,4 +1,4 @@
-import { createReadStream, fstatSync, read, writeFileSync } from "node:fs";
+import { createReadStream, fstatSync, read, statSync, writeFileSync } from "node:fs";
 import { Socket } from "node:net";
 import type { Readable } from "node:stream";
 import { freeChunk, writeChunk } from "@flotilla/internal/node";
@@ -15,6 +15,19 @@ export function standardInput(): Readable {
   return createReadStream("", { fd: 0, fs, highWaterMark: FILE_READ_BYTES });
 }
 
+/** Tells whether a file's name means standard output, as `-` and /dev/stdout do. */
+export function isStandardOutput(file: string): boolean {
+  if (file === "-") return true;
+  try {
+    const named = statSync(file, { bigint: true });
+    const output = fstatSync(1, { bigint: true });
+    // On Windows, all pipes and consoles have the number 0.
+    return named.ino !== 0n && named.ino === output.ino && named.dev === output.dev;
+  } catch {
+    return false;
+  }
+}
+
 /**
  * Writes bulk data to standard output or error, waits for a slow reader, and frees the data. Node's
  * own streams would discard what goes to a block device, and ignore a write that a full disk cuts short.
@@ -25,4 +38,9 @@ export async function writeStandard(name: "stdout" | "stderr", data: Uint8Array)
   if (stream instanceof Socket) await writeChunk(stream, data);
   else writeFileSync(fd, data);
   freeChunk(data);
+}
+
+/** Writes all chunks to standard output, as {@link writeStandard} does. */
+export async function printChunks(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  for await (const chunk of chunks) await writeStandard("stdout", chunk);
 }

@@ -1,9 +1,9 @@
 import type { Readable } from "node:stream";
-import { pipeline } from "node:stream/promises";
 import type { BackupFile, BackupInfo, PostBackupRestore } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { onInterrupt } from "../../local-process/on-interrupt.js";
+import { printChunks } from "../../local-process/standard-streams.js";
 import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { longTime } from "../../output/times.js";
@@ -152,8 +152,9 @@ export async function cat(
 }
 
 async function print(content: Readable, what: string): Promise<void> {
-  await pipeline(content, process.stdout, { end: false }).catch((error: NodeJS.ErrnoException) => {
+  await printChunks(content).catch((error: NodeJS.ErrnoException) => {
     if (error.code === "EPIPE") throw error;
+    if (error.syscall === "write") throw new CliError(`standard output: ${error.message}`);
     throw new CliError(`${what} is incomplete`, { hint: "run flotilla backup verify" });
   });
 }

@@ -4,6 +4,7 @@ import type { BackupQuery, RestoreQuery } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { openArchive, writeArchive } from "../../local-process/archive-files.js";
+import { isStandardOutput } from "../../local-process/standard-streams.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
 import { unlinkedText } from "./unlinked.js";
 
@@ -21,7 +22,8 @@ export async function backUp(
   file: string,
   { quiet = false, live = false, machine }: BackupQuery & Quiet,
 ): Promise<void> {
-  if (file === "-" && process.stdout.isTTY) {
+  const isPrinted = isStandardOutput(file);
+  if (isPrinted && process.stdout.isTTY) {
     const hint = "give a file, or redirect standard output";
     throw new CliError("cannot write an archive to a terminal", { hint, exitCode: 2 });
   }
@@ -30,7 +32,7 @@ export async function backUp(
     const response = await api.volumes.backup(name, { live, ...(machine && { machine }) });
     await writeArchive(response, progress, file, 0o600);
   }
-  if (file !== "-") await output.show({ name, file }, () => `Saved volume ${name} to ${file}\n`);
+  if (!isPrinted) await output.show({ name, file }, () => `Saved volume ${name} to ${file}\n`);
 }
 
 /** `flotilla volume restore`. */
