@@ -77,6 +77,12 @@ describe.runIf(canChangeUser)("a user without root, who saves through a link,", 
     expect(read("link").equals(archive)).toBe(true);
   });
 
+  it("keeps the access of a group that the directory passes on", async () => {
+    await sh("chgrp 2346 .; chmod g+s .");
+    await saveOver("1234:2346", "640");
+    expect(fs.statSync(join(root, "data.tar"))).toMatchObject({ gid: 2346, mode: 0o100640 });
+  });
+
   it("leaves a read-only target as it is", async () => {
     await expect(saveOver("1234:1234", "444")).rejects.toThrow("EACCES");
     expect(read("link").toString()).toBe("earlier\n");

@@ -26,7 +26,7 @@ export async function openArchive(
 
 /**
  * Writes a response to a file, which appears only once it is complete, or to standard output.
- * A symbolic link stays, and its target keeps its mode.
+ * A symbolic link stays, and its target keeps its mode and owner where possible.
  */
 export async function writeArchive(
   response: Readable,

@@ -12,6 +12,8 @@ interface Access {
 const LINKS_MAX = 40;
 /** The sticky bit, and write permission for all. */
 const SHARED_DIRECTORY = 0o1002;
+/** A directory with this bit gives its group to new files. */
+const SET_GROUP_ID = 0o2000;
 /** The directories of open file descriptors, to which /dev/stdout leads. */
 const DESCRIPTORS = /^\/proc\/|^\/dev\/fd$/;
 
@@ -51,8 +53,11 @@ export async function keptAccess(path: string): Promise<Access | undefined> {
   const mode = present.mode & 0o777;
   if (process.geteuid?.() === 0) return { exactMode: mode, owner: { uid, gid } };
   if (process.getgroups?.().includes(gid)) return { exactMode: mode, owner: { uid: -1, gid } };
-  // The new file has another group, which must not gain access.
-  return { exactMode: mode & ~0o070 };
+
+  // If the new file gets another group, that must not gain access.
+  const directory = await stat(dirname(path));
+  const inheritsGroup = (directory.mode & SET_GROUP_ID) !== 0 && directory.gid === gid;
+  return { exactMode: inheritsGroup ? mode : mode & ~0o070 };
 }
 
 /** Tells whether a link is another user's in a directory such as /tmp. Only the kernel may follow that. */
