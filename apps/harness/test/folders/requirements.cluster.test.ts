@@ -1,4 +1,4 @@
-import { rmSync, writeFileSync } from "node:fs";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { expect, it, onTestFinished } from "vitest";
@@ -100,9 +100,13 @@ it.each([
   await waitFor("its stop", async () => (await stateOf("front.service")).active === "inactive");
   const before = laterStarts().length;
   const { hash } = await stateOf(broken);
-  write({ [broken]: `${units[broken]}[Service]\nExecStart=/bin/false\n` });
+  const ran = join(one.directory, `${name}.ran`);
+  write({ [broken]: `${units[broken]}[Service]\nExecStart=/bin/sh -c 'touch ${ran}; exit 1'\n` });
   const deployed = deploy("--healthy=10");
-  await waitFor("the new file", async () => (await stateOf(broken))?.hash !== hash);
+  // A file that does not wait for the job can fail and be rolled back between two polls.
+  await waitFor("the new file", async () => {
+    return existsSync(ran) || (await stateOf(broken))?.hash !== hash;
+  });
   rmSync(held);
 
   expect((await deployed).stderr).toContain("it was rolled back");
