@@ -1,3 +1,4 @@
+import { shellWord } from "@flotilla/internal";
 import type { SourceInfo } from "./api/sources.js";
 
 /**
@@ -27,8 +28,4 @@ export function composeCommand(project: string, source: SourceInfo): string {
   }
 
   return `cd ${shellWord(source.directory)} && ${words.map(shellWord).join(" ")}`;
-}
-
-function shellWord(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -12,6 +12,7 @@ export { isWithin } from "./is-within.js";
 export { MASKED_KERNEL_PATHS, READONLY_KERNEL_PATHS } from "./kernel-paths.js";
 export { printable } from "./printable.js";
 export { readAhead } from "./read-ahead.js";
+export { shellWord } from "./shell-word.js";
 export { abortable, anySignal, sleep } from "./signals.js";
 export { findUnfinishedUpdate } from "./unfinished-update.js";
 

@@ -1,5 +1,6 @@
 import type { CheckpointData, LeaveOutOffer, OmittedData } from "@flotilla/client";
 import type { CheckpointChanges } from "@flotilla/deploy/internal";
+import { shellWord } from "@flotilla/internal";
 import { describePause, downtimeWarning } from "@flotilla/internal/compose";
 import { numberOption } from "../options/number-option.js";
 import { printable } from "../output/printable.js";
@@ -70,10 +71,6 @@ export async function removeCheckpoint(
     { project, revision },
     () => `Deleted the checkpoint of revision ${revision} of project ${project}.\n`,
   );
-}
-
-function shellWord(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 function pauseOf(data: CheckpointData): string {

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, realpathSync } from "node:fs";
 import { rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { shellWord } from "@flotilla/internal";
 import { openDataDirectory } from "../../config/data-directory.js";
 import { loadConfig } from "../../config/load-config.js";
 import { NodeError } from "../../errors.js";
@@ -9,7 +10,6 @@ import { releaseHost } from "../../features/network/index.js";
 import { UPLOADS_DIRECTORY } from "../../features/projects/index.js";
 import { findInstallation, INSTALLED_SCRIPT } from "../../installation.js";
 import { readIfPresent } from "../../pki/files.js";
-import { shellWord } from "../../shell-word.js";
 import type { Environment, HostCommand, Invocation } from "../arguments.js";
 import { removeRuntimeState } from "../runtime-state.js";
 import { LocalContext } from "../setup/local-context.js";

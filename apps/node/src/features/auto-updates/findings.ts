@@ -4,7 +4,7 @@ import {
   type KnownFinding,
   type LastWorked,
 } from "@flotilla/client";
-import { shellWord } from "../../shell-word.js";
+import { shellWord } from "@flotilla/internal";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { updateStopOf } from "../deployments/index.js";
 import { revisionBefore, type Verdict } from "./decisions.js";

@@ -1,5 +1,5 @@
 // Damage that a verification has found, and what backups do until one passes again.
-import { shellWord } from "../../shell-word.js";
+import { shellWord } from "@flotilla/internal";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { checkStructure, hasAnyPack } from "./restic/check.js";
 import type { Damage } from "./restic/damage-messages.js";

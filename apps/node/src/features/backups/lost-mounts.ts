@@ -3,8 +3,7 @@
  * had its files, and a path is expected on all that its earlier snapshots name, until the user says that its data
  * has moved. This follows from the repository alone, so it also applies to the work of earlier releases.
  */
-import { isWithin } from "@flotilla/internal";
-import { shellWord } from "../../shell-word.js";
+import { isWithin, shellWord } from "@flotilla/internal";
 import type { Snapshot } from "./restic/snapshots.js";
 import { wordsOf } from "./restic/verdicts.js";
 

@@ -1,8 +1,7 @@
 import { posix } from "node:path";
 import type { KnownFinding } from "@flotilla/client";
-import { isWithin } from "@flotilla/internal";
+import { isWithin, shellWord } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
-import { shellWord } from "../../shell-word.js";
 import { allModels, keptCopies } from "../volumes/index.js";
 import { DataMap, isHostPath, type Mount, type Overlap } from "./map.js";
 import { below, isConfigurationTarget, relationOf, whyNotData } from "./places.js";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import type { KnownFinding } from "@flotilla/client";
+import { shellWord } from "@flotilla/internal";
 import { labelOf } from "@flotilla/internal/node";
 import { parseUnitName } from "@flotilla/units";
-import { shellWord } from "../../shell-word.js";
 import { nameOfMachine } from "../../state/membership/roster.js";
 import { modelOf } from "../../state/placement/ties.js";
 import type { FeatureContext } from "../feature.js";

@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { shellWord } from "@flotilla/internal";
 import { allocatorExports } from "@flotilla/internal/allocator";
 import { DirectorySlots, installLauncher, type Slots } from "@flotilla/update";
 import { findInstallation, ownScript } from "../../installation.js";
 import { writeDurably } from "../../pki/files.js";
-import { shellWord } from "../../shell-word.js";
 import { RECORD_FORMAT } from "../../state/records.js";
 import { VERSION } from "../../version.js";
 

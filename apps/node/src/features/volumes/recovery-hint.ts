@@ -1,6 +1,5 @@
-import { hasCapability } from "@flotilla/internal";
+import { hasCapability, shellWord } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
-import { shellWord } from "../../shell-word.js";
 import type { DataAdvice, Rescue } from "../../state/data/data-advice.js";
 import { nameOfMachine } from "../../state/membership/roster.js";
 import { isSticky, modelOf, volumesOf } from "../../state/placement/ties.js";

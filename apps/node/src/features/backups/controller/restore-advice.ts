@@ -1,5 +1,5 @@
+import { shellWord } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
-import { shellWord } from "../../../shell-word.js";
 import type { DataAdvice, Rescue } from "../../../state/data/data-advice.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { attempt } from "../../volumes/index.js";

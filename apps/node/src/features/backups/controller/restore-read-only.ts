@@ -1,6 +1,5 @@
 import type { PostBackupRestore } from "@flotilla/client";
-import { isWithin } from "@flotilla/internal";
-import { shellWord } from "../../../shell-word.js";
+import { isWithin, shellWord } from "@flotilla/internal";
 import { below, listUses, type Use } from "../../data/index.js";
 import { conflict } from "../../volumes/index.js";
 import type { Known } from "../items.js";

@@ -1,10 +1,9 @@
 import { posix } from "node:path";
 import type { PostBackupRestore } from "@flotilla/client";
-import { isWithin } from "@flotilla/internal";
+import { isWithin, shellWord } from "@flotilla/internal";
 import { volumeSuffix } from "@flotilla/internal/compose";
 import { isVolumeName } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
-import { shellWord } from "../../../shell-word.js";
 import { below, DataMap, splitName, subpathIn } from "../../data/index.js";
 import { conflict, findVolume } from "../../volumes/index.js";
 import type { BackupContext } from "../context.js";

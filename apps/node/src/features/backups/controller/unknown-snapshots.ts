@@ -1,4 +1,4 @@
-import { shellWord } from "../../../shell-word.js";
+import { shellWord } from "@flotilla/internal";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { KEEP_TAG, type Snapshot } from "../restic/snapshots.js";
 import { type Judged, judge } from "../restic/verdicts.js";

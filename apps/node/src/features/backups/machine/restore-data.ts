@@ -1,6 +1,6 @@
 import type { MissingFiles } from "@flotilla/client";
+import { shellWord } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
-import { shellWord } from "../../../shell-word.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { type CheckpointRecord, resolvePath, type Source, type Target } from "../../data/index.js";
 import type { BackupContext, Job } from "../context.js";

@@ -1,8 +1,8 @@
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { shellWord } from "@flotilla/internal";
 import { syncPath } from "@flotilla/internal/node";
 import { NodeError } from "../../../errors.js";
-import { shellWord } from "../../../shell-word.js";
 import { ifMissing } from "../../volumes/index.js";
 import { workDirectory } from "../credentials.js";
 import type { Layer } from "../layers.js";

@@ -1,7 +1,6 @@
 import { existsSync } from "node:fs";
 import { composeCommand, type SourceInfo } from "@flotilla/client";
-import { isWithin } from "@flotilla/internal";
-import { shellWord } from "../../../shell-word.js";
+import { isWithin, shellWord } from "@flotilla/internal";
 import type { Records } from "../../../state/records.js";
 import type { Item } from "../items.js";
 import type { RecordEditor } from "./saved-store.js";

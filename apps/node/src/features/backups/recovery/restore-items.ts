@@ -1,6 +1,5 @@
 import { join } from "node:path";
-import { isWithin } from "@flotilla/internal";
-import { shellWord } from "../../../shell-word.js";
+import { isWithin, shellWord } from "@flotilla/internal";
 import { splitName } from "../../data/index.js";
 import { VolumeDisk } from "../../volumes/index.js";
 import { restoreCommand } from "../controller/restore-advice.js";

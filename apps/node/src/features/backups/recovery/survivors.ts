@@ -1,7 +1,6 @@
 import { lstat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { isWithin } from "@flotilla/internal";
-import { shellWord } from "../../../shell-word.js";
+import { isWithin, shellWord } from "@flotilla/internal";
 import { below, resolvePath } from "../../data/index.js";
 import { FILE_ENTRY } from "../../volumes/index.js";
 import type { Item } from "../items.js";

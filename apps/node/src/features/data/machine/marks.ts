@@ -1,7 +1,7 @@
 import { lstat } from "node:fs/promises";
 import { join } from "node:path";
+import { shellWord } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
-import { shellWord } from "../../../shell-word.js";
 
 // The names that a replacement in place leaves on a disk. Earlier releases use the same ones.
 
