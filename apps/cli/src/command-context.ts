@@ -1,4 +1,5 @@
 import type { Client, Connection } from "@flotilla/client";
+import type { Consent } from "@flotilla/client/internal";
 import type { SshOptions } from "@flotilla/client/ssh";
 import type { Command } from "commander";
 import type { CredentialFiles } from "./options/global-options.js";
@@ -20,6 +21,8 @@ export interface Context {
   /** Writes to standard output in the requested format. */
   readonly output: Output;
   readonly paint: Paint;
+  /** The consequences that the user accepts, with `--accept` or at a terminal. */
+  readonly consent: Consent;
   /** One line to standard error. */
   readonly warn: (line: string) => void;
 }

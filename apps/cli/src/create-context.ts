@@ -8,6 +8,7 @@ import {
 import { throughTunnel } from "@flotilla/client/ssh";
 import type { Command } from "commander";
 import type { Context } from "./command-context.js";
+import { commandConsent } from "./input/consent.js";
 import {
   credentialFiles,
   type Environment,
@@ -89,6 +90,7 @@ export function createContext(
     ssh,
     output: createOutput(command),
     paint: painter(process.stdout, environment),
+    consent: commandConsent(global.accept ?? [], warn),
     warn,
   };
 }

@@ -1,4 +1,5 @@
 import type { Client } from "@flotilla/client";
+import { Consent } from "@flotilla/client/internal";
 import type { UnitContext } from "../src/cluster-units/outcome.js";
 import type { Format } from "../src/output/format-option.js";
 import { Output } from "../src/output/output.js";
@@ -16,6 +17,7 @@ export function contextOf(
     write: async (text) => void printed.push(text.trimEnd()),
   });
   const context = {
+    consent: new Consent(),
     api: { downMachines: async () => [], machines: async () => [], ...api },
     output,
     outcomes: output.outcomes(),

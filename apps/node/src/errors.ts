@@ -1,4 +1,4 @@
-import type { ErrorReason } from "@flotilla/client";
+import type { Consequence, ErrorReason } from "@flotilla/client";
 
 export type NodeErrorCode =
   | "bad-option"
@@ -19,6 +19,7 @@ export type NodeErrorCode =
   | "project-conflict"
   | "deployment-in-progress"
   | "plan-changed"
+  | "not-accepted"
   | "store-in-use"
   | "not-launched"
   | "forbidden-origin"
@@ -40,6 +41,7 @@ export class NodeError extends Error {
   readonly reason?: ErrorReason;
   readonly hint?: string;
   readonly diagnostics?: readonly string[];
+  readonly consequences?: readonly Consequence[];
 
   constructor(
     code: NodeErrorCode,
@@ -48,6 +50,7 @@ export class NodeError extends Error {
       reason?: ErrorReason | undefined;
       hint?: string;
       diagnostics?: readonly string[];
+      consequences?: readonly Consequence[];
     } = {},
   ) {
     super(message, options);
@@ -57,6 +60,7 @@ export class NodeError extends Error {
     if (options.reason !== undefined) this.reason = options.reason;
     if (options.hint !== undefined) this.hint = options.hint;
     if (options.diagnostics !== undefined) this.diagnostics = options.diagnostics;
+    if (options.consequences !== undefined) this.consequences = options.consequences;
   }
 
   static is(error: unknown): error is NodeError {

@@ -1,3 +1,4 @@
+import type { Consequence } from "./api/consequences.js";
 import type { ErrorBody, ErrorReason } from "./api/errors.js";
 import { reasonInMessage } from "./older-reasons.js";
 
@@ -9,6 +10,7 @@ export interface ClientErrorOptions extends ErrorOptions {
   readonly status?: number;
   readonly hint?: string | undefined;
   readonly details?: readonly string[];
+  readonly consequences?: readonly Consequence[];
 }
 
 /**
@@ -45,6 +47,8 @@ export class ClientError extends Error {
   readonly hint: string | undefined;
   /** A unit file's diagnostics, or each endpoint's error, one per entry. */
   readonly details: readonly string[];
+  /** With the code `not-accepted`: the consequences that the request must name in `accept`. */
+  readonly consequences: readonly Consequence[];
 
   constructor(code: string, message: string, options: ClientErrorOptions = {}) {
     super(message, options);
@@ -55,6 +59,7 @@ export class ClientError extends Error {
     this.status = options.status;
     this.hint = options.hint;
     this.details = options.details ?? [];
+    this.consequences = options.consequences ?? [];
   }
 
   /** Checks whether a value is a ClientError, including one from another copy of this package. */
@@ -72,9 +77,15 @@ export class ClientError extends Error {
         hint: "check that the endpoint is not the store's client port; the default API port is 49153",
       });
     }
-    const { code, message, hint, diagnostics = [] } = body.error;
+    const { code, message, hint, diagnostics = [], consequences = [] } = body.error;
     const reason = body.error.reason ?? reasonInMessage(message);
-    return new ClientError(code, message, { reason, status, hint, details: diagnostics });
+    return new ClientError(code, message, {
+      reason,
+      status,
+      hint,
+      details: diagnostics,
+      consequences,
+    });
   }
 }
 

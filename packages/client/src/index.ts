@@ -6,6 +6,7 @@ export type * from "./api/backups.js";
 export * from "./api/ca-rotation.js";
 export * from "./api/checkpoints.js";
 export type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
+export type * from "./api/consequences.js";
 export * from "./api/containers.js";
 export type * from "./api/copies.js";
 export type * from "./api/dashboard.js";
@@ -76,6 +77,7 @@ export type {
 } from "./api/units.js";
 export type * from "./api/updates.js";
 export * from "./api/volumes.js";
+export type * from "./api/warnings.js";
 export * from "./backups.js";
 export { type CallOptions, Client, createClient } from "./client.js";
 export { composeCommand } from "./compose-command.js";

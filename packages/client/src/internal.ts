@@ -1,3 +1,11 @@
 // What Flotilla's own packages share. It is no public API: any release may change it.
+export { Consent } from "./consent.js";
+export {
+  acceptOptions,
+  consequence,
+  describeRefusal,
+  unaccepted,
+} from "./consequences.js";
 export { withRetries } from "./outages.js";
 export { isOvertaken, QueueTicket } from "./queue-ticket.js";
+export { harmless, requested } from "./warnings.js";

@@ -1,4 +1,5 @@
 import type { Client } from "@flotilla/client";
+import type { Consent } from "@flotilla/client/internal";
 import type { DeployEvent, DeployWarning } from "./events.js";
 
 /** Environment variables. */
@@ -14,6 +15,8 @@ export interface DeployContext {
   readonly signal?: AbortSignal | undefined;
   /** The caller's own signal. An `up` that it aborts has not failed. */
   readonly callerSignal?: AbortSignal | undefined;
+  /** The consequences that the caller accepts. */
+  readonly consent: Consent;
   readonly warn: Warn;
   /** Receives all other events. It must not reject for `queued`, which nothing waits for. */
   readonly report: (event: Exclude<DeployEvent, { type: "warning" }>) => void | Promise<void>;

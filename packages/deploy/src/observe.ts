@@ -1,10 +1,11 @@
 import { setMaxListeners } from "node:events";
 import type { Client } from "@flotilla/client";
+import { Consent } from "@flotilla/client/internal";
 import { abortable, anySignal } from "@flotilla/internal";
 import { awaitCleanup } from "./await-cleanup.js";
 import type { DeployContext } from "./context.js";
 import type { DeployEvent } from "./events.js";
-import type { ObserveOptions } from "./options.js";
+import type { DeployOptions, ObserveOptions } from "./options.js";
 
 /**
  * Runs `work` with a context that passes its events to the caller. An error of the caller's handler aborts
@@ -12,7 +13,7 @@ import type { ObserveOptions } from "./options.js";
  */
 export async function observe<T>(
   api: Client,
-  options: ObserveOptions,
+  options: ObserveOptions & Pick<DeployOptions, "accept">,
   work: (context: DeployContext) => Promise<T>,
 ): Promise<T> {
   const handlerFailed = new AbortController();
@@ -31,7 +32,8 @@ export async function observe<T>(
 
   signal.throwIfAborted();
   try {
-    const context = { api, signal, callerSignal: options.signal, report, warn };
+    const consent = new Consent({ accept: options.accept });
+    const context = { api, signal, callerSignal: options.signal, consent, report, warn };
     return await awaitCleanup(work(context), signal);
   } finally {
     signal.throwIfAborted();

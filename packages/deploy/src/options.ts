@@ -44,6 +44,11 @@ export interface DeployOptions extends ObserveOptions {
   readonly forceRecreate?: boolean | undefined;
   /** Removes the deployed services that the files no longer define (`--remove-orphans`). */
   readonly removeOrphans?: boolean | undefined;
+  /**
+   * The names or codes of the plan's consequences that the caller accepts (`--accept`). Any other makes
+   * `deployProject` reject with the `ClientError` `not-accepted`, before it changes anything.
+   */
+  readonly accept?: readonly string[] | undefined;
   /** If false, containers need only start, and need not become healthy (`--no-wait`). */
   readonly wait?: boolean | undefined;
 }

@@ -1,6 +1,7 @@
 import type { SshOptions } from "@flotilla/client/ssh";
 import { type Command, Option } from "commander";
 import { CliError } from "../errors.js";
+import { collect } from "./repeatable-options.js";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -12,6 +13,7 @@ export interface CredentialFiles {
 
 /** The options that all commands accept, before or after the command's name. */
 export interface GlobalOptions extends CredentialFiles {
+  readonly accept?: readonly string[];
   readonly context?: string;
   readonly endpoint?: string;
   readonly requestTimeout: string;
@@ -60,6 +62,12 @@ export function addGlobalOptions(program: Command, environment: Environment): vo
   add(
     "--strict-host-key-checking [boolean]",
     "refuse SSH hosts whose key has changed; false ignores host keys (default: from the SSH configuration)",
+  );
+  // It has no variable, because each request must name its own consequences.
+  program.option(
+    "--accept <consequence>",
+    "accept a consequence that the command would refuse, by its name or its code (repeatable)",
+    collect,
   );
   add("--debug [boolean]", "print stack traces with errors");
   for (const flags of OF_ETCD) program.addOption(ignored(flags));

@@ -1,5 +1,3 @@
-import type { Environment } from "./global-options.js";
-
 /** Collects the values of a repeated option. */
 export function collect(value: string, previous: readonly string[] = []): string[] {
   return [...previous, value];
@@ -8,7 +6,7 @@ export function collect(value: string, previous: readonly string[] = []): string
 /** Parses `NAME=VALUE` options. A bare `NAME` takes its value from `fallback`, if it is there. */
 export function assignments(
   words: readonly string[] = [],
-  fallback: Environment = {},
+  fallback: Readonly<Record<string, string | undefined>> = {},
 ): Record<string, string> {
   const pairs = words.flatMap((word) => {
     const at = word.indexOf("=");

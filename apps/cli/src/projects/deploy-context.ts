@@ -19,7 +19,7 @@ export interface PrintOptions {
 
 /** Returns the context for the steps of a deployment. It prints their warnings, waits and transfers. */
 export function deployContext(context: Context, options: PrintOptions = {}): DeployContext {
-  const { api } = context;
+  const { api, consent } = context;
   const { signal, quiet = false, onEvent } = options;
   const transfers = new Map<Transfer, TransferProgress>();
 
@@ -46,7 +46,7 @@ export function deployContext(context: Context, options: PrintOptions = {}): Dep
         return onEvent?.(event);
     }
   };
-  return { api, signal, callerSignal: signal, warn: warningPrinter(context), report };
+  return { api, signal, callerSignal: signal, consent, warn: warningPrinter(context), report };
 }
 
 /** Prints the heading of a transfer, and returns the display of its progress. */

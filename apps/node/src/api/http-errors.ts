@@ -22,6 +22,7 @@ const STATUS: Partial<Record<NodeErrorCode, number>> = {
   "project-conflict": 409,
   "deployment-in-progress": 409,
   "plan-changed": 409,
+  "not-accepted": 409,
   "store-in-use": 409,
   "not-launched": 409,
   "forbidden-origin": 403,
@@ -68,7 +69,7 @@ function writeJson(response: ServerResponse, status: number, body: unknown): voi
 /** Maps an error to an HTTP status and body. */
 export function describeError(error: unknown): [status: number, body: ErrorBody] {
   if (NodeError.is(error)) {
-    const { code, reason, message, hint, diagnostics } = error;
+    const { code, reason, message, hint, diagnostics, consequences } = error;
     return [
       STATUS[code] ?? 500,
       {
@@ -78,6 +79,7 @@ export function describeError(error: unknown): [status: number, body: ErrorBody]
           message,
           ...(hint === undefined ? {} : { hint }),
           ...(diagnostics === undefined ? {} : { diagnostics }),
+          ...(consequences === undefined ? {} : { consequences }),
         },
       },
     ];

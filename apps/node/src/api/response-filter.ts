@@ -1,4 +1,5 @@
 import type { ServerResponse } from "node:http";
+import type { Consequence } from "@flotilla/client";
 
 /** Narrows what one response reveals. */
 export interface ResponseFilter {
@@ -13,6 +14,7 @@ interface ErrorTexts {
   readonly message: string;
   readonly hint?: string | undefined;
   readonly diagnostics?: readonly string[] | undefined;
+  readonly consequences?: readonly Consequence[] | undefined;
 }
 
 const filters = new WeakMap<ServerResponse, ResponseFilter>();
@@ -32,11 +34,17 @@ export function filteredValue(response: ServerResponse, value: unknown): unknown
 export function filteredError<E extends ErrorTexts>(response: ServerResponse, error: E): E {
   const text = filters.get(response)?.errorText;
   if (text === undefined) return error;
-  const { message, hint, diagnostics } = error;
+  const { message, hint, diagnostics, consequences } = error;
   return {
     ...error,
     message: text(message),
     ...(hint && { hint: text(hint) }),
     ...(diagnostics && { diagnostics: diagnostics.map(text) }),
+    ...(consequences && { consequences: consequences.map((each) => withTexts(each, text)) }),
   };
+}
+
+function withTexts(consequence: Consequence, text: ResponseFilter["errorText"]): Consequence {
+  const { message, hint } = consequence;
+  return { ...consequence, message: text(message), ...(hint && { hint: text(hint) }) };
 }

@@ -1,3 +1,5 @@
+import type { Consequence } from "./consequences.js";
+
 /**
  * The cause of an error whose code has several. Later releases may add others.
  *
@@ -21,5 +23,7 @@ export interface ErrorBody {
     readonly hint?: string;
     /** The problems in a rejected unit file, as `file:line:column: severity: message [code]`. */
     readonly diagnostics?: readonly string[];
+    /** With the code `not-accepted`: those that the request must name in `accept`. */
+    readonly consequences?: readonly Consequence[];
   };
 }

@@ -1,4 +1,5 @@
 import type { CheckpointInfo } from "./checkpoints.js";
+import type { Acceptance } from "./consequences.js";
 import type { CopyInfo } from "./copies.js";
 import type { ServiceRefusal } from "./deployments/progress.js";
 import type { ProjectSource, SourceInfo, SourceQuery } from "./sources.js";
@@ -185,7 +186,7 @@ export interface RevisionChanges {
 }
 
 /** Selects the revision to restore. */
-export interface PostProjectRollback {
+export interface PostProjectRollback extends Acceptance {
   /** Default: the newest revision that differs from the deployed state. */
   readonly revision?: number;
 }

@@ -19,11 +19,14 @@ export function queueTicket(
 }
 
 /** Submits a request of any kind as soon as the project has no other deployment. */
-export async function submitQueued(
+export function submitQueued(
   context: DeployContext,
   project: string,
   body: PutDeployment,
 ): Promise<SubmittedDeployment> {
-  await using ticket = queueTicket(context, project);
-  return await ticket.submitInTurn(body);
+  // A refusal ends the deployment, so a repetition needs a new ticket.
+  return context.consent.send(async (acceptance) => {
+    await using ticket = queueTicket(context, project);
+    return await ticket.submitInTurn({ ...body, ...acceptance });
+  });
 }

@@ -1,3 +1,4 @@
+import type { Consequence } from "@flotilla/client";
 import type { DeployContext, UpContext } from "../context.js";
 import { digestOf } from "../images/plan-images.js";
 import { type Deployment, deploymentsOf } from "../project/pods.js";
@@ -9,12 +10,16 @@ import type { ProjectPlan } from "./project-plan.js";
 import type { ReadProject } from "./read-project.js";
 import type { UpSettings } from "./settings.js";
 
-/** Throws if the cluster cannot run a plan, and reports its notices and warnings. It changes nothing. */
+/**
+ * Throws if the cluster cannot run a plan, and reports its notices and warnings. Returns the plan's
+ * consequences, with those that only the client can see. It changes nothing.
+ */
 export async function checkPlan(
   context: DeployContext & Partial<Pick<UpContext, "environment">>,
   { read, plan }: PlannedUp,
   settings: UpSettings,
-): Promise<void> {
+): Promise<Consequence[]> {
+  const consequences = [...(plan.consequences ?? [])];
   const { project, services, data, stored, machines, images, snapshot } = read;
   const { notices } = data.conversion;
   if (notices.length > 0) await context.report({ type: "notices", notices });
@@ -41,6 +46,7 @@ export async function checkPlan(
     const message = `not in the Compose file: ${list}; --remove-orphans removes them`;
     context.warn({ code: "orphans", message });
   }
+  return consequences;
 }
 
 /** Returns the services and pods with the plan's instances. An autoscaler overrides the count in the file. */

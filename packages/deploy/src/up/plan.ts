@@ -97,6 +97,7 @@ export function projectPlan(
     binds,
     services: rows.filter(({ service }) => !orphans.includes(service)),
     containers,
+    ...(changes.consequences && { consequences: changes.consequences }),
     ...(protection && { protection }),
     ...(checkpoint && { checkpoint }),
     ...(dropsCheckpoints && { dropsCheckpoints }),

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type {
+  Consequence,
   CopyPlan,
   DeploymentPlan,
   PlannedContainer,
@@ -25,6 +26,8 @@ export interface ProjectPlan extends CheckpointChanges {
   readonly containers: readonly PlannedContainer[];
   /** The deployed services that the files no longer define. */
   readonly orphans: readonly { readonly service: string; readonly remove: boolean }[];
+  /** Absent if there are none. The deployment is refused unless the caller accepts each. */
+  readonly consequences?: readonly Consequence[];
   readonly copy?: CopyPlan;
   readonly protection?: readonly ProtectionChange[];
 }

@@ -86,6 +86,8 @@ async function attempt(
   const planned = await abortable(makePlan(context, up), context.signal);
   if (planned === "busy") return "busy";
 
+  if (!settings.dryRun) await context.consent.require(planned.plan.consequences);
+
   const isUpToDate = planned.isSettled && !needsPreparation(planned.plan);
   if (settings.dryRun || isUpToDate) return { planned, plan: planned.plan };
 
@@ -109,8 +111,10 @@ async function makePlan(
   if (read.deployments.some(isActiveDeployment) && !settings.dryRun) return "busy";
   observer?.onRead?.(read);
 
-  const planned = await planUp(context, read, settings);
-  await checkPlan(context, planned, settings);
+  const unchecked = await planUp(context, read, settings);
+  const consequences = await checkPlan(context, unchecked, settings);
+  const plan = { ...unchecked.plan, ...(consequences.length > 0 && { consequences }) };
+  const planned = { ...unchecked, plan };
   await observer?.onChecked?.(planned);
   warnOfOmittedFiles(context, read.source);
   await context.report({ type: "planned", plan: planned.plan });
@@ -135,6 +139,14 @@ async function finish(
     await read.data.warnOfSplitPaths(read.services, snapshot);
   }
 
-  const plan = { ...revised, images: checked.images, uploads: checked.uploads };
+  // The submitted plan lacks the consequences that only the client can see.
+  const all = [...(checked.consequences ?? []), ...(revised.consequences ?? [])];
+  const consequences = [...new Map(all.map((each) => [each.name, each])).values()];
+  const plan = {
+    ...revised,
+    images: checked.images,
+    uploads: checked.uploads,
+    ...(consequences.length > 0 && { consequences }),
+  };
   return { planned, plan, deployment };
 }

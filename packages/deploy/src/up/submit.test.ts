@@ -1,4 +1,5 @@
 import { ClientError } from "@flotilla/client";
+import { Consent } from "@flotilla/client/internal";
 import { abortable } from "@flotilla/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { awaitCleanup } from "../await-cleanup.js";
@@ -24,7 +25,7 @@ async function abortDuring(hung: string) {
     secrets: { list: async () => [], set: request("set") },
     volumes: { link: request("link"), relocate: request("relocate") },
   };
-  const context = { api, signal: controller.signal };
+  const context = { api, signal: controller.signal, consent: new Consent() };
   const binds = [{ isNew: true, volume: "data", linksOn: "m1", linkedPath: "/a", relocation: {} }];
   const read = {
     services: [{ files: [{ kind: "secret", name: "key", value: "" }] }],
@@ -55,7 +56,12 @@ it.each([
   const plan = { project: "shop", services: [], images: [], uploads: [{}], binds: [] };
   const submit = () => Promise.reject(new ClientError("project-conflict", "refused"));
   const ticket = { id: "1", markUsed() {}, submit };
-  const result = submitUp({ api: { deployments } }, { read, plan, request: {} }, ticket, {});
+  const result = submitUp(
+    { api: { deployments }, consent: new Consent() },
+    { read, plan, request: {} },
+    ticket,
+    {},
+  );
   await expect(result).rejects.toMatchObject(expected);
 });
 

@@ -28,7 +28,7 @@ export async function submitUp(
   const after = read.deployments.at(-1)?.id ?? "";
   const files = services.flatMap((service) => service.files);
   if (!needsPreparation(plan) && stored.keepsAll(files)) {
-    return ticket.submit({ request, after });
+    return ticket.submit({ request, after, ...context.consent.acceptance });
   }
 
   // Reserve the project, so that no other deployment retags or deletes what is sent.
@@ -70,7 +70,10 @@ async function sendAndSubmit(
 
   // The submitted plan chooses the machine of each new volume. The deployment waits until they are filled.
   const hasNewVolumes = plan.binds.some((bind) => bind.isNew);
-  const submitted = await ticket.submit({ request, hold: hasNewVolumes });
+  // An image that was built or pulled meanwhile can add consequences.
+  const submitted = await context.consent.send((acceptance) =>
+    ticket.submit({ request, hold: hasNewVolumes, ...acceptance }),
+  );
   if (hasNewVolumes) {
     await data.createVolumes(plan.binds, submitted.plan.homes);
     context.signal?.throwIfAborted();

@@ -1,4 +1,5 @@
 import { ClientError } from "@flotilla/client";
+import { Consent } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { planText } from "../../projects/up/plan-text.js";
 import { rollback } from "./rollback.js";
@@ -36,7 +37,7 @@ async function printed(plan, options, revisionFiles = async () => []): Promise<s
     units: async () => [],
     states: async () => [],
   };
-  const context = { api, output, warn: (line) => print(`${line}\n`) };
+  const context = { api, output, consent: new Consent(), warn: (line) => print(`${line}\n`) };
   const command = { optsWithGlobals: () => ({ projectName: "shop" }) };
   await rollback({ context, command, environment: {} }, [], options);
   return parts.join("");

@@ -14,7 +14,7 @@ import { printable } from "../../output/printable.js";
 import { shortTime } from "../../output/times.js";
 import { nameOf, offersText, omittedRow } from "../../projects/checkpoints.js";
 import { follow } from "../../projects/deployment/follow.js";
-import { printWarnings } from "../../projects/deployment/plan.js";
+import { printConsequences, printWarnings } from "../../projects/deployment/plan.js";
 import { submitInTurn } from "../../projects/deployment/submit.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 import { changesText, containersText } from "../../projects/up/plan-text.js";
@@ -66,6 +66,7 @@ async function printDryRun(
 ): Promise<void> {
   const plan = await context.api.deployments.plan(project, request);
   printWarnings(context, plan);
+  printConsequences(context, plan.consequences);
   const access = await accessRows(context, project, plan);
   const format = request.data ? dataPlanText : dryRunText;
   await context.output.show(plan, () => format(project, plan, access));

@@ -80,7 +80,7 @@ export function requireInPlace({ binds }: ReadProject): void {
 export async function planCreation(context: Context, project: Deployable): Promise<PlannedUp> {
   const steps = deployContext(silent(context));
   const planned = await planUp(steps, await convert(context, project), CREATE_ONLY);
-  await checkPlan(steps, planned, CREATE_ONLY);
+  await context.consent.require(await checkPlan(steps, planned, CREATE_ONLY));
   return planned;
 }
 

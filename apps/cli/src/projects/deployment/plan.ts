@@ -1,6 +1,8 @@
-import type { DeploymentPlan, DeploymentRequest } from "@flotilla/client";
+import type { Consequence, DeploymentPlan, DeploymentRequest } from "@flotilla/client";
+import { acceptOptions } from "@flotilla/client/internal";
 import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
+import { printable } from "../../output/printable.js";
 import { printWarning } from "../../output/warnings.js";
 
 /**
@@ -19,4 +21,17 @@ export async function fetchPlan(
 /** Prints the warnings of a plan to stderr. */
 export function printWarnings(context: Context, plan: DeploymentPlan): void {
   for (const warning of plan.warnings) printWarning(context, warning);
+}
+
+/** Prints the consequences of a dry run, each with the option that the real command needs. */
+export function printConsequences(
+  context: Context,
+  consequences: readonly Consequence[] = [],
+): void {
+  for (const each of consequences) {
+    const isAccepted = context.consent.missing([each]).length === 0;
+    const state = isAccepted ? "accepted" : `needs ${acceptOptions([each])}`;
+    context.warn(printable(`${state}: ${each.message}`));
+    if (!isAccepted && each.hint) context.warn(printable(`  hint: ${each.hint}`));
+  }
 }

@@ -110,7 +110,9 @@ async function attempt(
   ticket.markUsed();
   try {
     await prepared.provide(reservation.signal);
-    const submitted = await ticket.submit({ request });
+    const submitted = await context.consent.send((acceptance) =>
+      ticket.submit({ request, ...acceptance }),
+    );
     reservation.handOver();
     return { prepared, submitted };
   } catch (error) {

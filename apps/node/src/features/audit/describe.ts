@@ -11,7 +11,7 @@ const TARGET_FIELDS =
  * recorded with all its fields. routes.test.ts fails for a field that is neither here nor exempt there.
  */
 const DETAIL_FIELDS = [
-  "grant revoke limits role project user path port signal revision backup as target",
+  "accept grant revoke limits role project user path port signal revision backup as target",
   "request.services request.remove request.retire request.volumes request.keys request.revision",
   "request.copy request.checkpoint request.checkpointPolicy request.leaveOut request.data",
   "availability count desired desiredState min max cpu memory units machine",

@@ -117,10 +117,15 @@ function submissionRoutes(router: Router, deployer: Deployer, options: RouteOpti
       sendJson(call.response, 200, info(deployments.get(project, id)));
     })
     .on("POST /flotilla/v1/projects/:name/rollback", async (call) => {
-      const body = checked(RollbackSchema, await readJson(call.request));
+      const { accept = [], ...body } = checked(RollbackSchema, await readJson(call.request));
       refuseOlder([view.engine?.value ?? ""], options);
       const request = { action: "rollback", ...body } as const;
-      const submitted = await deployer.submit(nameOf(call), randomUUID(), { request }, call.caller);
+      const submitted = await deployer.submit(
+        nameOf(call),
+        randomUUID(),
+        { request, accept },
+        call.caller,
+      );
       await untilWritten(submitted, call.signal, options);
       sendJson(call.response, 200, asRollback(submitted));
     });

@@ -1,5 +1,6 @@
 // The effects that a request would have.
 import type { CheckpointPlan, DataRollbackPlan } from "../checkpoints.js";
+import type { Consequence } from "../consequences.js";
 import type { CopyPlan } from "../copies.js";
 import type { ImageUpdate } from "./images.js";
 
@@ -131,6 +132,8 @@ export interface DeploymentPlan {
   /** There is nothing to change and nothing to wait for. */
   readonly settled: boolean;
   readonly warnings: readonly string[];
+  /** Absent if there are none. A submission must accept each. */
+  readonly consequences?: readonly Consequence[];
   /** Absent if there are none. Each is also one of the warnings. */
   readonly routes?: readonly RouteChange[];
   /** Absent if there are none. The removal of a standby or a backup is also one of the warnings. */

@@ -1,5 +1,6 @@
 // The routes for deployments, and the bodies that only one of them has.
 
+import type { Acceptance } from "../consequences.js";
 import type { CopyRequest } from "../copies.js";
 import type { ImageCheck, PostImageCheck } from "./images.js";
 import type { DeploymentPlan } from "./plan.js";
@@ -87,7 +88,7 @@ export interface PostPreparation {
 }
 
 /** Submits a deployment. */
-export interface PutDeployment {
+export interface PutDeployment extends Acceptance {
   /** Refuse unless this is the ID of the project's newest deployment. Empty if there must be none. */
   readonly after?: string;
   readonly request: DeploymentRequest;

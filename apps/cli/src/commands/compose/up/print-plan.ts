@@ -1,6 +1,7 @@
 import { type PlannedUp, plannedDeployments } from "@flotilla/deploy/internal";
 import type { Context } from "../../../command-context.js";
 import { pauseWarning } from "../../../projects/checkpoints.js";
+import { printConsequences } from "../../../projects/deployment/plan.js";
 import { hiddenVariableRows } from "../../../projects/up/hidden-variables.js";
 import { containersText, planText } from "../../../projects/up/plan-text.js";
 import { platformRows } from "../../../projects/up/platform-rows.js";
@@ -24,5 +25,6 @@ export async function printPlan(
   const pause = pauseWarning(plan);
   if (pause) context.warn(pause);
   if (!isDryRun) return;
+  printConsequences(context, plan.consequences);
   await output.show(plan, () => `${containersText(plan)}Dry run: nothing was changed.\n`);
 }

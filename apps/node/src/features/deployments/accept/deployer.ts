@@ -1,5 +1,6 @@
 import { type DeploymentPlan, isActiveDeployment, type PostPreparation } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
+import { refuseUnaccepted } from "../../../api/acceptance.js";
 import type { Caller } from "../../../api/auth/caller.js";
 import { describeError } from "../../../api/http-errors.js";
 import { NodeError } from "../../../errors.js";
@@ -139,9 +140,13 @@ export class Deployer {
     const staged = stagedDigests(known?.record ?? {});
     const planAsExpected = async (): Promise<Planned> => {
       const planned = await this.#plan(project, request, caller, staged);
-      if (expected === undefined || expected === planned.program.plan.digest) return planned;
-      const message = `project ${project} has changed since the plan was made`;
-      throw new NodeError("plan-changed", message, { hint: "review the new plan" });
+      const { digest, consequences } = planned.program.plan;
+      if (expected !== undefined && expected !== digest) {
+        const message = `project ${project} has changed since the plan was made`;
+        throw new NodeError("plan-changed", message, { hint: "review the new plan" });
+      }
+      refuseUnaccepted(consequences, body);
+      return planned;
     };
 
     // A rollback cancels the running deployment. Check it first, so that a refusal cancels nothing.

@@ -6,12 +6,14 @@ import type {
   PostImageCheck,
   PostPin,
   PostPreparation,
+  PostProjectRollback,
   PutDeployment,
   PutTurn,
 } from "@flotilla/client";
 import { PROJECT_RESOURCE_KINDS } from "@flotilla/client";
 import { isValidUnitName, parseCalendar, parseSignal } from "@flotilla/units";
 import * as v from "valibot";
+import { AcceptSchema } from "../../../api/acceptance.js";
 import { IMAGE_BODIES, isDigest } from "../../images/index.js";
 import { PathMountSchema, ProjectSourceSchema } from "../../projects/index.js";
 
@@ -119,7 +121,8 @@ const Service = v.strictObject({
 });
 
 /** The body of the released rollback route. */
-export const RollbackSchema: v.GenericSchema<unknown, { revision?: number }> = v.strictObject({
+export const RollbackSchema: v.GenericSchema<unknown, PostProjectRollback> = v.strictObject({
+  accept: AcceptSchema,
   revision: optional(count(1)),
 });
 
@@ -262,4 +265,5 @@ export const SubmissionSchema: v.GenericSchema<unknown, PutDeployment> = v.stric
   after: optional(v.string()),
   expected: optional(v.string()),
   hold: flag,
+  accept: AcceptSchema,
 });
