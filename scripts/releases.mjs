@@ -25,6 +25,7 @@ export const RELEASES = [
   "bf76287f",
   "4d61a1c0",
   "fdec1d889",
+  "35d780831",
 ];
 
 const exec = promisify(execFile);
@@ -33,7 +34,9 @@ const QUICKLY = ["--no-sourcemap", "--no-treeshake"];
 /** Rename this folder whenever the way of building changes, because finished builds are reused. */
 const BUILDS = join(REPOSITORY, ".flotilla/released-builds");
 
-/** The archives of these releases had Node 24. Before fdec1d889, a machine cannot join on a later one. */
+/** The releases whose archives had Node 24. Before fdec1d889, a machine cannot join on a later one. */
+const ON_NODE_24 = RELEASES.slice(0, RELEASES.indexOf("35d780831"));
+/** The Node on which the daemons of those releases run. */
 export const RELEASED_NODE = newestPath("node24");
 
 /** False in a shallow clone or an archive. */
@@ -50,7 +53,7 @@ export const hasRelease = hasHistory && existsSync(RELEASED_NODE);
 /**
  * Builds a release from git history, once per checkout, and returns its root. It uses this checkout's
  * third-party packages, so it needs no network. Its programs are `bin/flotillad` and `bin/flotilla`.
- * The daemon runs on {@link RELEASED_NODE}. `optimized` is for measurements: it builds the release as it was
+ * A daemon before 0.7.0 runs on {@link RELEASED_NODE}. `optimized` is for measurements: it builds the release as it was
  * published, which takes longer, and leaves it on the Node that starts it.
  */
 export async function releasedBuild(release = RELEASES[0], { optimized = false } = {}) {
@@ -60,7 +63,7 @@ export async function releasedBuild(release = RELEASES[0], { optimized = false }
   const building = mkdtempSync(`${root}-`);
   try {
     await build(release, building, optimized ? [] : QUICKLY);
-    if (!optimized) useReleasedNode(building);
+    if (!optimized && ON_NODE_24.includes(release)) useReleasedNode(building);
     renameSync(building, root);
   } catch (error) {
     rmSync(building, { recursive: true, force: true });

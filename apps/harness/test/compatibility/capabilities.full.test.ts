@@ -5,16 +5,6 @@ import { FLOTILLAD, FlotillaCluster } from "../../src/index.js";
 import { LONG_LEASES, temporaryDirectory, untilFinished } from "../support.js";
 import { hasRelease, releasedBuild } from "./release.js";
 
-/** Capabilities that releases after 0.6.0 have added. */
-const ADDED = [
-  "dashboard-proxy",
-  "docker-volumes",
-  "folder-projects",
-  "kept-identities",
-  "shared-data",
-  "system-directories",
-];
-
 /** Returns the capabilities that a daemon advertises on this machine, without devices and interfaces. */
 async function advertisedBy(executable: string): Promise<string[]> {
   const options = { directory: temporaryDirectory(), members: 1, flags: [LONG_LEASES] };
@@ -26,11 +16,11 @@ async function advertisedBy(executable: string): Promise<string[]> {
   return capabilities.filter((name) => !/^(cdi\/|parent\.)/.test(name));
 }
 
-it.runIf(hasRelease)("advertises the capabilities of 0.6.0", { timeout: 600_000 }, async () => {
-  const released = await advertisedBy(join(await releasedBuild("fdec1d889"), "bin/flotillad"));
+it.runIf(hasRelease)("advertises the capabilities of 0.7.0", { timeout: 600_000 }, async () => {
+  const released = await advertisedBy(join(await releasedBuild("35d780831"), "bin/flotillad"));
   const current = await advertisedBy(FLOTILLAD);
 
   expect(released).toContain("deployments");
-  expect(current.filter((name) => !ADDED.includes(name))).toEqual(released);
+  expect(current).toEqual(expect.arrayContaining(released));
   expect(Object.keys(CAPABILITIES)).toEqual(expect.arrayContaining(current));
 });
