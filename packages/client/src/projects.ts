@@ -11,6 +11,7 @@ import type {
   RevisionFile,
 } from "./api/projects.js";
 import type { ProjectSource, SourceQuery } from "./api/sources.js";
+import type { Warning } from "./api/warnings.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
 
@@ -65,7 +66,7 @@ export class ProjectClient {
     name: string,
     body: PostDeployment,
     options: CallOptions = {},
-  ): Promise<string[]> {
+  ): Promise<Warning[]> {
     const input = { ...options, parameters: { name }, body };
     const route = "POST /flotilla/v1/projects/:name/resources/check";
     return (await call(this.connection, route, input)).warnings;

@@ -1,5 +1,6 @@
 import { isAbsolute, resolve } from "node:path";
 import type { Client, DeploymentInfo } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { type LoadOptions, loadProject } from "@flotilla/compose";
 import type { DeployContext } from "./context.js";
 import { reportFailure } from "./deployment/report-failure.js";
@@ -79,7 +80,11 @@ async function parse(
     const settings = { ...settingsOf(options), ...mode };
     const selection = await selectServices(load, services);
     for (const { message, location } of selection.project.warnings) {
-      context.warn({ code: "compose-file", message, ...(location && { location }) });
+      context.warn({
+        code: "compose-file",
+        message: harmless(message),
+        ...(location && { location }),
+      });
     }
     return { selection, settings, beganMs };
   } catch (error) {

@@ -1,4 +1,4 @@
-import type { DeploymentInfo, ImageProgress } from "@flotilla/client";
+import type { DeploymentInfo, ImageProgress, Warning } from "@flotilla/client";
 import type { SourceLocation } from "@flotilla/compose";
 import type { Notice } from "@flotilla/compose/convert";
 import type { ProjectPlan } from "./up/project-plan.js";
@@ -28,7 +28,7 @@ export type DeployWarningCode =
 export interface DeployWarning {
   readonly code: DeployWarningCode;
   /** A text for people, which may change. It can contain control characters from files and images. */
-  readonly message: string;
+  readonly message: Warning;
   /** The position of the cause, if it is in a file. */
   readonly location?: SourceLocation;
 }

@@ -1,4 +1,5 @@
-import { type DesiredState, readText } from "@flotilla/client";
+import { type DesiredState, readText, type Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import type { Supervisor } from "@flotilla/supervisor";
 import { isFromCompose } from "../state/units/unit-models.js";
@@ -33,20 +34,20 @@ export async function stopIfActivated(
   name: string,
   desired: DesiredState,
   sources: { readonly view: ClusterView; readonly reader: UnitReader; readonly peers: Peers },
-): Promise<string[]> {
+): Promise<Warning[]> {
   const { view, reader, peers } = sources;
   if (desired !== "loaded" || view.desired.get(name)?.value.state !== "loaded") return [];
   if (isFromCompose(view.units.get(name)?.value.content ?? "")) return [];
 
   const route = `POST /flotilla/v1/local/units/${encodeURIComponent(name)}/stop` as const;
-  const stopOn = async (machine: string): Promise<string[]> => {
+  const stopOn = async (machine: string): Promise<Warning[]> => {
     try {
       await readText(await peers.open(machine, { route }));
       return [];
     } catch (error) {
       if (view.states.get(name)?.get(machine)?.value.active !== "active") return [];
       const hint = "flotilla start, then flotilla stop, works on a machine of any release";
-      return [`warning: cannot stop ${name}: ${messageOf(error)}\n  hint: ${hint}`];
+      return [harmless(`warning: cannot stop ${name}: ${messageOf(error)}\n  hint: ${hint}`)];
     }
   };
   return (await Promise.all(reader.machinesOf(name).map(stopOn))).flat();

@@ -1,4 +1,4 @@
-import type { RolloutInfo, RolloutRevision } from "@flotilla/client";
+import type { RolloutInfo, RolloutRevision, Warning } from "@flotilla/client";
 import * as v from "valibot";
 import { NodeError } from "../errors.js";
 import { JobError } from "../job-error.js";
@@ -50,7 +50,7 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
     const { name } = unitName(parameters);
     sendJson(response, 200, rolloutInfo(name, find(name, options), options));
   };
-  const infoWith = (name: string, warnings: readonly string[]): RolloutInfo => {
+  const infoWith = (name: string, warnings: readonly Warning[]): RolloutInfo => {
     const rollout = rolloutInfo(name, find(name, options), options);
     return warnings.length === 0 ? rollout : { ...rollout, warnings };
   };
@@ -89,7 +89,7 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
 }
 
 /** Starts a rollback, and returns the warnings about the files that it restores. */
-async function revert(call: Call, options: RolloutRoutesOptions): Promise<string[]> {
+async function revert(call: Call, options: RolloutRoutesOptions): Promise<Warning[]> {
   const { view, registry, resolvers = [] } = options;
   const { name } = unitName(call.parameters);
   const keepsProtection = flagOption(call.query, "keepProtection", true);
@@ -107,9 +107,9 @@ async function revert(call: Call, options: RolloutRoutesOptions): Promise<string
  * Returns the warnings about the files that a rollback restores. Throws for an untrusted image or a
  * revoked resource, which must not stop the running version.
  */
-async function checkRollback(name: string, options: RolloutRoutesOptions): Promise<string[]> {
-  const warnings = new Set<string>();
-  const warn = (line: string): void => void warnings.add(line);
+async function checkRollback(name: string, options: RolloutRoutesOptions): Promise<Warning[]> {
+  const warnings = new Set<Warning>();
+  const warn = (line: Warning): void => void warnings.add(line);
   const { view, resolvers = [] } = options;
   const { before, contents } = newRollback(name, find(name, options), view);
   for (const hash of new Set(Object.values(before))) {
@@ -143,14 +143,14 @@ function find(name: string, { view }: RolloutRoutesOptions): RolloutRecord {
 }
 
 /** Starts a rollout, and returns the warnings about its references. */
-async function begin(call: Call, options: RolloutRoutesOptions): Promise<string[]> {
+async function begin(call: Call, options: RolloutRoutesOptions): Promise<Warning[]> {
   const { view, registry, resolvers = [] } = options;
   const name = unitName(call.parameters);
   const { content: source, ...strategy } = checked(PutSchema, await readJson(call.request));
   checkUnit(name, source);
   checkPodChange(name.name, source, view);
-  const warnings = new Set<string>();
-  const warn = (line: string): void => void warnings.add(line);
+  const warnings = new Set<Warning>();
+  const warn = (line: Warning): void => void warnings.add(line);
   const { project } = call.caller;
   const content = await resolveUnit(resolvers, name.name, source, warn, { project });
   const rollout = newRollout(name, content, strategy, view);

@@ -1,4 +1,5 @@
-import type { Explanation, PutUnitResult, UnitDetail } from "@flotilla/client";
+import type { Explanation, PutUnitResult, UnitDetail, Warning } from "@flotilla/client";
+import { harmless, requested } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import { whyUnsupported } from "@flotilla/supervisor";
 import {
@@ -114,14 +115,14 @@ async function putUnit(
   if (desired !== "inactive") await waitForBacklog(options, call.signal);
   const content = body.content ?? templateContent(name, view);
   let created = false;
-  const warnings: string[] = [];
+  const warnings: Warning[] = [];
   if (content === undefined) {
     for (const one of extensions) await one.beforeDesired?.(name.name, desired);
     warnings.push(...(await stopIfActivated(name.name, desired, options)));
     await registry.setDesired(name.name, desired);
   } else {
     warnings.push(...checkUnit(name, content, { canMove: !hasOneMachine(view) }));
-    const warn = (line: string): void => void warnings.push(line);
+    const warn = (line: Warning): void => void warnings.push(line);
     const { project } = call.caller;
     const pinned = await resolveUnit(resolvers, name.name, content, warn, { project });
     const fencing = fenceFor(resolvers, [{ name: name.name, content: pinned }], { project });
@@ -145,7 +146,7 @@ function templateContent(name: UnitName, view: ClusterView): string | undefined 
  * cluster could not run the unit, and `not-allowed` if its name is reserved. Without `canMove`, it
  * does not warn of data that a failover would leave behind.
  */
-export function checkUnit(name: UnitName, content: string, { canMove = true } = {}): string[] {
+export function checkUnit(name: UnitName, content: string, { canMove = true } = {}): Warning[] {
   refuseDashboardUnit("write", name.name);
   const { model, warnings } = checkFile(name, content);
   const pod = model.container?.pod?.unit;
@@ -177,7 +178,9 @@ export function checkUnit(name: UnitName, content: string, { canMove = true } = 
   const risks = [{ model, content, file: fileOf(name, content) }, ...containers].flatMap((one) => {
     const risk = dataLossWarning(one.model, one.content);
     return risk
-      ? `${one.file}: warning: ${risk} [stateful-unit-can-move]\n  hint: ${stickyHint(one.content)}`
+      ? requested(
+          `${one.file}: warning: ${risk} [stateful-unit-can-move]\n  hint: ${stickyHint(one.content)}`,
+        )
       : [];
   });
   return [...warnings, ...risks];
@@ -194,7 +197,7 @@ function fileOf({ name }: UnitName, content: string): string {
 export function checkFile(
   name: UnitName,
   content: string,
-): { readonly model: UnitModel; readonly warnings: string[] } {
+): { readonly model: UnitModel; readonly warnings: Warning[] } {
   const parsed = parseUnitFile(content, { file: name.name });
   const misplaced = checkContainerIntent(name, parsed);
   if (misplaced.length > 0) {
@@ -212,7 +215,7 @@ export function checkFile(
   }
   const unsupported = whyUnsupported(name, content);
   if (unsupported !== undefined) throw new NodeError("bad-unit", unsupported);
-  return { model, warnings: lines };
+  return { model, warnings: lines.map(harmless) };
 }
 
 export function refuseRunningTemplate(name: UnitName, desired: string): void {

@@ -1,4 +1,5 @@
 import type { NewToken } from "./tokens.js";
+import type { Warning } from "./warnings.js";
 
 /** Where other devices reach the dashboard. */
 export interface DashboardInfo {
@@ -29,7 +30,7 @@ export interface PutDashboard {
 /** The result of exposing the dashboard. */
 export interface PutDashboardResult {
   readonly host: string;
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
   /** With `via`: the URL to which that proxy must forward. */
   readonly upstream?: string;
   /** For an `upstream` with TLS: the file on its machine with the CA of its certificate. */

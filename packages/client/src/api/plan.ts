@@ -1,5 +1,6 @@
 import type { Availability, PostRebalance } from "./machines.js";
 import type { DesiredState } from "./units.js";
+import type { Warning } from "./warnings.js";
 
 /** The changes to simulate. */
 export interface PlanRequest {
@@ -31,7 +32,7 @@ export interface PlannedUnit {
   /** Whether the unit is running and would be restarted, with its new file if it gets one. */
   readonly restarts: boolean;
   /** Warnings about the unit file. */
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
 }
 
 /** A unit that would be scheduled, moved or unscheduled. */

@@ -3,6 +3,7 @@ import type { Acceptance } from "./consequences.js";
 import type { CopyInfo } from "./copies.js";
 import type { ServiceRefusal } from "./deployments/progress.js";
 import type { ProjectSource, SourceInfo, SourceQuery } from "./sources.js";
+import type { Warning } from "./warnings.js";
 
 /** The kinds of resources that a project can own. */
 export const PROJECT_RESOURCE_KINDS = [
@@ -261,7 +262,7 @@ export interface ProjectRoutes {
   "POST /flotilla/v1/projects/:name/resources/check": {
     role: "deploy";
     takes: PostDeployment;
-    gives: { warnings: string[] };
+    gives: { warnings: Warning[] };
   };
   /** Gives a project the free resources that it defines, without a deployment; 409 as for the check. */
   "POST /flotilla/v1/projects/:name/resources": {

@@ -1,3 +1,5 @@
+import type { Warning } from "./warnings.js";
+
 /**
  * A rolling update of a unit, or of all instances of a template. A global unit is updated machine
  * by machine.
@@ -50,7 +52,7 @@ export interface RolloutInfo {
   /** The extra instance, while it exists. It is not among `units`. */
   readonly surge?: string;
   /** Only in the response that starts a rollout. For example, the registry could not be asked. */
-  readonly warnings?: readonly string[];
+  readonly warnings?: readonly Warning[];
   readonly units: readonly {
     readonly name: string;
     /** The machine, for a global unit, which has one entry per machine. */

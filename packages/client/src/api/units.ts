@@ -1,6 +1,7 @@
 import type { Departure } from "./machines.js";
 import type { UnitRun } from "./runs.js";
 import type { StandbyInfo } from "./volumes.js";
+import type { Warning } from "./warnings.js";
 
 /**
  * A unit's desired state: stored only (`inactive`), scheduled to a machine (`loaded`), or running
@@ -135,7 +136,7 @@ export interface UnitStateInfo {
   /** The progress of the preparation phase, such as an image pull, or the wait for a first health check. */
   readonly progress?: string;
   /** The settings of its container that the machine could not apply as they are. */
-  readonly warnings?: readonly string[];
+  readonly warnings?: readonly Warning[];
   /** Absent for other units than containers, and on older nodes. */
   readonly container?: ContainerHistory;
 }
@@ -167,7 +168,7 @@ export interface PutUnit {
 export interface PutUnitResult {
   readonly unit: UnitInfo;
   readonly created: boolean;
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
 }
 
 /**

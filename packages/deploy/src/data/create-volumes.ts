@@ -1,4 +1,5 @@
 import type { PostRelocation } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { OPEN_TO_ALL } from "@flotilla/compose/convert";
 import { callOptions, type DeployContext } from "../context.js";
 import type { ClusterPaths } from "./cluster-conversion.js";
@@ -50,7 +51,7 @@ async function relocate(
     relocation.prefer === "volume"
       ? `${shown} now has the data of volume ${volume}; what it had before is in ${kept}`
       : `the pinned copy of ${shown} is kept; flotilla volume rm ${kept} deletes it`;
-  context.warn({ code: "data", message: text });
+  context.warn({ code: "data", message: harmless(text) });
 }
 
 /** Tells whether a volume needs no content: Docker too makes a missing path an empty directory of root. */

@@ -1,3 +1,4 @@
+import { harmless } from "@flotilla/client/internal";
 import type { DeployContext } from "../context.js";
 import type { StoredFiles } from "../project/stored-files.js";
 import { checkCheckoutWrites } from "./checkouts.js";
@@ -119,6 +120,6 @@ export class PathData<Result extends Treated> {
   protected warnOnce(text: string, key: string = text): void {
     if (this.#warned.has(key)) return;
     this.#warned.add(key);
-    this.context.warn({ code: "data", message: text });
+    this.context.warn({ code: "data", message: harmless(text) });
   }
 }

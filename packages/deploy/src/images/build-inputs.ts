@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
 import type { PostBuild } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Environment, Warn } from "../context.js";
 
 const PROXY_KINDS = ["http", "https", "ftp", "no", "all"];
@@ -15,7 +16,7 @@ async function readProxies(
     // A parser's message would quote the file, which holds passwords.
     const { code = "not a JSON object" } = error as NodeJS.ErrnoException;
     const message = `cannot read the proxies in ${path}: ${code}`;
-    if (code !== "ENOENT") warn({ code: "docker-config", message });
+    if (code !== "ENOENT") warn({ code: "docker-config", message: harmless(message) });
     return {};
   }
 }

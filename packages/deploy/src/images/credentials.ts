@@ -1,4 +1,5 @@
 import type { CredentialsByRegistry } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { tryParseReference } from "@flotilla/image/reference";
 import { messageOf } from "@flotilla/internal";
 import type { Environment, Warn } from "../context.js";
@@ -21,7 +22,7 @@ export async function findCredentials(
     } catch (error) {
       // The image may be public or in the cluster already.
       const message = `cannot read your login for ${registry}: ${messageOf(error)}`;
-      warn({ code: "docker-config", message });
+      warn({ code: "docker-config", message: harmless(message) });
     }
   }
   return Object.fromEntries(logins);

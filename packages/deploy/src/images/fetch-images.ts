@@ -1,4 +1,5 @@
 import { ClientError } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { BuildPlan, ConvertedService } from "@flotilla/compose/convert";
 import { contextImages } from "@flotilla/image/build/context";
 import { concurrently } from "@flotilla/internal";
@@ -93,7 +94,7 @@ function pullImage(
       if (fallback === undefined || !ClientError.is(error) || error.code === "unreachable")
         throw error;
       const next = fallback === "build" ? "building it instead" : "keeping the cluster's image";
-      warn({ code: "pull-failed", message: `${error.message}; ${next}` });
+      warn({ code: "pull-failed", message: harmless(`${error.message}; ${next}`) });
       return fallback;
     }
   });

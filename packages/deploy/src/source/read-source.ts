@@ -1,6 +1,8 @@
 // Collects the files that `up` sends as the source of its revision.
+
 import { readFile, stat } from "node:fs/promises";
 import { type ProjectSource, SOURCE_LIMITS, type SourceFile } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Project } from "@flotilla/compose";
 import type { DeployContext } from "../context.js";
 import { portablePath } from "./paths.js";
@@ -81,5 +83,5 @@ export function warnOfOmittedFiles({ warn }: DeployContext, { files }: ProjectSo
   if (omitted.length === 0) return;
   const reason = `a revision keeps at most ${SOURCE_LIMITS.bytes / 1024} KiB of the project's files`;
   const message = `compose checkout will lack ${omitted.join(", ")}: ${reason}`;
-  warn({ code: "source-incomplete", message });
+  warn({ code: "source-incomplete", message: harmless(message) });
 }

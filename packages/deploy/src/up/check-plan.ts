@@ -1,4 +1,5 @@
 import type { Consequence } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { DeployContext, UpContext } from "../context.js";
 import { digestOf } from "../images/plan-images.js";
 import { type Deployment, deploymentsOf } from "../project/pods.js";
@@ -44,7 +45,7 @@ export async function checkPlan(
   if (plan.orphans.length > 0 && !settings.removeOrphans) {
     const list = plan.orphans.map(({ service }) => service).join(", ");
     const message = `not in the Compose file: ${list}; --remove-orphans removes them`;
-    context.warn({ code: "orphans", message });
+    context.warn({ code: "orphans", message: harmless(message) });
   }
   return consequences;
 }

@@ -1,4 +1,5 @@
 import { recordedNetworks } from "@flotilla/client/docker";
+import { harmless } from "@flotilla/client/internal";
 import type { DeployContext } from "../context.js";
 import type { ReadProject } from "./read-project.js";
 
@@ -25,6 +26,6 @@ export async function warnOfUnknownNetworks(
       ? "it keeps the restrictions of the project that defines it"
       : "if it was internal or had IPv6, first deploy a project that defines it";
     const message = `the external network ${name} does not exist, and becomes an overlay network; if it had a subnet or was a macvlan, first run flotilla docker network create with those options; ${restrictions}`;
-    warn({ code: "unknown-network", message });
+    warn({ code: "unknown-network", message: harmless(message) });
   }
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { harmless } from "@flotilla/client/internal";
 import { sleep } from "@flotilla/internal";
 import { type Compare, type KeyValue, KvError } from "@flotilla/kv";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
@@ -301,7 +302,7 @@ export class StatePublisher implements AsyncDisposable {
       ...(outage && { outage }),
       ...(progress && { progress }),
       ...(hookFailure && { hookFailure }),
-      ...(warnings.length > 0 && { warnings }),
+      ...(warnings.length > 0 && { warnings: warnings.map(harmless) }),
     });
     const known = this.#published.get(name);
     const completion = completionOf(status, loaded);

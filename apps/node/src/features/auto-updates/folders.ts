@@ -1,4 +1,5 @@
 /** A folder selects its containers as under Podman. The schedule is always the cluster's. */
+import { harmless } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
 import { parseUnit } from "../../state/units/unit-models.js";
 import type { ResolveRequest } from "../../state/units/unit-resolver.js";
@@ -37,14 +38,20 @@ export function warnOfIdleSelection(
   const image = model.container?.image ?? "";
   const noEffect = `${name}: warning: AutoUpdate=registry has no effect`;
   if (folder === undefined) {
-    warn?.(`${noEffect} outside a folder\n  hint: flotilla deploy rolls out a tag that has moved`);
+    warn?.(
+      harmless(
+        `${noEffect} outside a folder\n  hint: flotilla deploy rolls out a tag that has moved`,
+      ),
+    );
   } else if (!isRegistryTag(image)) {
-    warn?.(`${noEffect}: ${image} is not a tag in a registry`);
+    warn?.(harmless(`${noEffect}: ${image} is not a tag in a registry`));
   } else if (clusterSetting(view) === undefined) {
     // The line names no unit, so that a deployment shows it once.
     warn?.(
-      "warning: AutoUpdate=registry has no effect yet: automatic updates are off\n" +
-        "  hint: flotilla image auto-update daily turns them on for the cluster",
+      harmless(
+        "warning: AutoUpdate=registry has no effect yet: automatic updates are off\n" +
+          "  hint: flotilla image auto-update daily turns them on for the cluster",
+      ),
     );
   }
 }

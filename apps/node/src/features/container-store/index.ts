@@ -1,3 +1,4 @@
+import { harmless } from "@flotilla/client/internal";
 import { hasCapability } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { NodeError } from "../../errors.js";
@@ -115,7 +116,9 @@ function storeResolver({ adapted, view }: FeatureContext): UnitResolver {
     );
     for (const [, { value }] of lacking) {
       warn?.(
-        `${name}: manager ${value.name} lacks Store=; if it runs an older Flotilla, it refuses the requests of containers on workers`,
+        harmless(
+          `${name}: manager ${value.name} lacks Store=; if it runs an older Flotilla, it refuses the requests of containers on workers`,
+        ),
       );
     }
     return { [`store:${flotilla.store}`]: "required", "network:container": "required" };

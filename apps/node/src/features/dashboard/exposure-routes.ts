@@ -1,4 +1,5 @@
-import type { PutDashboard, PutDashboardResult } from "@flotilla/client";
+import type { PutDashboard, PutDashboardResult, Warning } from "@flotilla/client";
+import { harmless, requested } from "@flotilla/client/internal";
 import { hasCapability } from "@flotilla/internal";
 import { DASHBOARD_PORT } from "@flotilla/network";
 import { parseUnitName } from "@flotilla/units";
@@ -132,9 +133,9 @@ async function exposeThroughProxy(
   return { host, ...upstream, warnings: [...warnings, ...revocationWarnings(replaced)] };
 }
 
-function revocationWarnings(replacedHost: string | undefined): string[] {
+function revocationWarnings(replacedHost: string | undefined): Warning[] {
   if (replacedHost === undefined) return [];
-  return [`Removed ${replacedHost}, and revoked all login links and logins.`];
+  return [requested(`Removed ${replacedHost}, and revoked all login links and logins.`)];
 }
 
 function portRefusal(obstacle: PortObstacle, host: string): NodeError {
@@ -153,7 +154,7 @@ function portRefusal(obstacle: PortObstacle, host: string): NodeError {
 }
 
 /** Throws if no machine can run Caddy. Returns a warning for each one that cannot serve the dashboard. */
-function checkProxies(view: ClusterView): string[] {
+function checkProxies(view: ClusterView): Warning[] {
   const proxies = upMachinesWith(view, "ingress");
   if (proxies.length === 0) {
     throw new NodeError("bad-request", "cannot expose the dashboard: no machine can run Caddy", {
@@ -162,7 +163,7 @@ function checkProxies(view: ClusterView): string[] {
   }
   return proxies
     .filter((machine) => !hasCapability(machine, "dashboard-access"))
-    .map(
-      ({ name }) => `${name} runs an older release, and does not serve the dashboard's host name`,
+    .map(({ name }) =>
+      harmless(`${name} runs an older release, and does not serve the dashboard's host name`),
     );
 }

@@ -7,7 +7,7 @@ import type {
   ServiceVersion,
 } from "@flotilla/client";
 import * as v from "valibot";
-import { fields, openCode } from "../../state/kinds/kind.js";
+import { fields, openCode, WarningSchema } from "../../state/kinds/kind.js";
 import type { Claim } from "../ingress/index.js";
 
 const FailureSchema: v.GenericSchema<DeploymentFailure> = fields({
@@ -147,7 +147,7 @@ const DeploymentSchema = fields({
   failure: v.exactOptional(FailureSchema),
   /** What the services had when it failed. */
   versions: v.exactOptional(v.array(VersionSchema)),
-  warnings: v.array(v.string()),
+  warnings: v.array(WarningSchema),
   /** The replacements of its containers that have outlasted the wait of clients. */
   outages: v.exactOptional(v.array(OutageSchema)),
   /** Milliseconds since the epoch. Absent in the records of earlier releases. */

@@ -1,4 +1,5 @@
 import type { CredentialsByRegistry, Pins } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { formatReference, referenceProblem, tryParseReference } from "@flotilla/image/reference";
 import type { ContainerSection } from "@flotilla/units";
 import type { Logger } from "pino";
@@ -158,12 +159,12 @@ export class ImageResolver {
         const copy = `the cluster's ${displayName(reference)} (${displayName(digest)})`;
         const warning = `using ${copy}, which may be out of date: ${failure.message}`;
         this.#options.log?.warn({ unit }, warning);
-        request.warn?.(`warning: ${warning}`);
+        request.warn?.(harmless(`warning: ${warning}`));
       }
       const unfit = unfitMachines(this.#options.view, platforms);
       if (unfit !== undefined) {
         const only = `${displayName(reference)} is only for ${architecturesOf(platforms).join(", ")}`;
-        request.warn?.(`warning: ${only}, so it cannot run on ${unfit}`);
+        request.warn?.(harmless(`warning: ${only}, so it cannot run on ${unfit}`));
       }
       const needs = { ...signature, ...(parsed.scheme === "aci" && { [ACI_PIN]: "required" }) };
       return { [keys[0]]: digest, [keys[1]]: architecturesOf(platforms).join(","), ...needs };

@@ -1,4 +1,5 @@
 import { composeServiceOf, INGRESS_UNIT, type Pins } from "@flotilla/client";
+import { harmless, requested } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import type { IngressRule, UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
@@ -92,7 +93,7 @@ function warnOfOpenedPaths(
   // A template's routes may differ among its instances.
   const units = [name, ...(name.includes("@.") ? instancesOf(name, view) : [])];
   const files = units.map((unit) => ({ name: unit, content }));
-  for (const line of openedPaths(routes, files)) warn(`warning: ${line}`);
+  for (const line of openedPaths(routes, files)) warn(requested(`warning: ${line}`));
 }
 
 /** Returns the secrets of `basic-auth` that Compose has uploaded. */
@@ -139,7 +140,8 @@ function optionPins(
       const message = `${name}: cannot protect ${routeName(open.rule)}: ${older} serves it with an older release`;
       throw new NodeError("bad-unit", message, { hint: UPGRADE_HINT });
     }
-    if (older) warn?.(`${older} runs an older release, and does not serve the routes of ${name}`);
+    if (older)
+      warn?.(harmless(`${older} runs an older release, and does not serve the routes of ${name}`));
   }
   // Compose removes its uploads unless they are pinned. Other secrets change without a restart.
   const uploads = uploadsOf(rules).map((secret) => referenceOf("secret", secret));

@@ -1,3 +1,4 @@
+import { harmless } from "@flotilla/client/internal";
 import { lacksMemoryController } from "../../cgroup-controllers.js";
 import type { UnitResolver } from "../../state/units/unit-resolver.js";
 
@@ -7,7 +8,9 @@ export function limitResolver(machineId: string, machineName: string): UnitResol
     const isLimited = Number.isFinite(model.service?.memoryMaxBytes);
     if (isLimited && (await lacksMemoryController(machineId))) {
       warn?.(
-        `warning: memory limits have no effect on ${machineName}; flotilla doctor has the fix`,
+        harmless(
+          `warning: memory limits have no effect on ${machineName}; flotilla doctor has the fix`,
+        ),
       );
     }
     return {};

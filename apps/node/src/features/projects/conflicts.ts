@@ -1,4 +1,5 @@
-import type { ProjectResources } from "@flotilla/client";
+import type { ProjectResources, Warning } from "@flotilla/client";
+import { requested } from "@flotilla/client/internal";
 import { NodeError } from "../../errors.js";
 import { type AdoptionSource, usageByResource } from "./adoption.js";
 import { inNamespace, listedResources, ownedName, resourceId } from "./resources.js";
@@ -13,7 +14,7 @@ export function checkDefinitions(
   source: AdoptionSource,
   project: string,
   defines: ProjectResources | undefined,
-): string[] {
+): Warning[] {
   const { ownership } = source;
   const foreign = listedResources(defines).flatMap(({ kind, name }) => {
     const owner = ownership.ownerOf(kind, name);
@@ -27,7 +28,9 @@ export function checkDefinitions(
     // It may have the data of a project that was removed.
     if (owner === undefined) {
       const fix = 'set "external: true" unless its data is this project\'s';
-      return isUsed ? [] : `the volume ${name} exists already and belongs to no project; ${fix}`;
+      return isUsed
+        ? []
+        : requested(`the volume ${name} exists already and belongs to no project; ${fix}`);
     }
     const fact = `the ${kind} ${ownedName(kind, name)} belongs to project ${owner}`;
     const isShareable = kind === "volume" || kind === "network";
@@ -39,6 +42,8 @@ export function checkDefinitions(
           : "rename the service, or choose another project name with -p",
       });
     }
-    return isShareable ? `${fact}; set "external: true" if both are meant to use it` : [];
+    return isShareable
+      ? requested(`${fact}; set "external: true" if both are meant to use it`)
+      : [];
   });
 }

@@ -1,3 +1,4 @@
+import { harmless } from "@flotilla/client/internal";
 import { upMachinesWithout } from "../../state/capabilities/queries.js";
 import type { StoredData } from "../../state/placement/placement-constraint.js";
 import { modelOf, volumesOf } from "../../state/placement/ties.js";
@@ -103,7 +104,9 @@ async function openStandby(given: FeatureContext, { images, volumes }: Needs): P
         const risk = quorumWarning(context);
         if (risk)
           warn?.(
-            `volume ${volume}: warning: ${risk} [standby-few-managers]\n  hint: ${QUORUM_HINT}`,
+            harmless(
+              `volume ${volume}: warning: ${risk} [standby-few-managers]\n  hint: ${QUORUM_HINT}`,
+            ),
           );
       }
       return {};

@@ -1,3 +1,5 @@
+import type { Warning } from "@flotilla/client";
+import { requested } from "@flotilla/client/internal";
 import { parseUnitFile, type UnitModel } from "@flotilla/units";
 import { staysPut } from "../placement/ties.js";
 import { isFromCompose } from "../units/unit-models.js";
@@ -66,10 +68,12 @@ export function dataLossWarning(
 }
 
 /** States what the failover of a unit's standby volumes can lose. Compose's plan has its own line. */
-export function standbyWarnings({ name, flotilla }: UnitModel, content: string): string[] {
+export function standbyWarnings({ name, flotilla }: UnitModel, content: string): Warning[] {
   return (flotilla.volumePolicies ?? []).flatMap(({ volume, standby }) =>
     standby === undefined || isFromCompose(content)
       ? []
-      : `${name.name}: note: a failover of volume ${volume} can lose up to ${standby.maxLossMs / 1_000} s of writes`,
+      : requested(
+          `${name.name}: note: a failover of volume ${volume} can lose up to ${standby.maxLossMs / 1_000} s of writes`,
+        ),
   );
 }

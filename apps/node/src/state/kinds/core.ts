@@ -8,7 +8,7 @@ import {
   stateFollowers,
   unitFollowers,
 } from "../view/topics.js";
-import { fields, openCode } from "./kind.js";
+import { fields, openCode, WarningSchema } from "./kind.js";
 
 const DesiredSchema = v.picklist(["inactive", "loaded", "launched"]);
 export type Desired = v.InferOutput<typeof DesiredSchema>;
@@ -313,7 +313,7 @@ const schemas = {
     /** Progress of the preparation phase, such as an image pull, or the wait for a first health check. */
     progress: v.exactOptional(v.string()),
     /** The runtime's warnings about the running container. Each may end in `; hint: …`. */
-    warnings: v.exactOptional(v.array(v.string())),
+    warnings: v.exactOptional(v.array(WarningSchema)),
   }),
 };
 

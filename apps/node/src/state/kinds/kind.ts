@@ -1,3 +1,4 @@
+import type { Warning } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import * as v from "valibot";
 import type { UnitModels } from "../units/unit-models.js";
@@ -66,3 +67,8 @@ export const fields: typeof v.object = v.looseObject as unknown as typeof v.obje
 export function openCode<Code extends string>(): v.GenericSchema<Code> {
   return v.custom<Code>((value) => typeof value === "string");
 }
+
+/** A stored warning, which its writer has classed. */
+export const WarningSchema: v.GenericSchema<Warning> = v.custom<Warning>(
+  (value) => typeof value === "string",
+);

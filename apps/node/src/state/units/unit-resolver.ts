@@ -1,4 +1,4 @@
-import { type Pins, type RevokedUse, splitPins, withPins } from "@flotilla/client";
+import { type Pins, type RevokedUse, splitPins, type Warning, withPins } from "@flotilla/client";
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import { needsQuadletKeys } from "../capabilities/quadlet-keys.js";
@@ -40,7 +40,7 @@ export interface ResolveRequest extends Submitter {
   /** Pins that the file already has, as when an instance is made from a stored template. Keep them. */
   readonly pins: Pins;
   /** Reports a problem that does not refuse the unit, if the caller can show it. */
-  readonly warn?: ((line: string) => void) | undefined;
+  readonly warn?: ((line: Warning) => void) | undefined;
 }
 
 /** Resolves a unit's references to exact versions. Throws NodeError to refuse the unit. */

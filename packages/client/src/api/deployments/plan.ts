@@ -1,7 +1,9 @@
 // The effects that a request would have.
+
 import type { CheckpointPlan, DataRollbackPlan } from "../checkpoints.js";
 import type { Consequence } from "../consequences.js";
 import type { CopyPlan } from "../copies.js";
+import type { Warning } from "../warnings.js";
 import type { ImageUpdate } from "./images.js";
 
 /** The change of one service. */
@@ -131,7 +133,7 @@ export interface DeploymentPlan {
   readonly editedFiles?: readonly string[];
   /** There is nothing to change and nothing to wait for. */
   readonly settled: boolean;
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
   /** Absent if there are none. A submission must accept each. */
   readonly consequences?: readonly Consequence[];
   /** Absent if there are none. Each is also one of the warnings. */

@@ -1,5 +1,6 @@
 // The state of a deployment, and of its services and containers.
 
+import type { Warning } from "../warnings.js";
 import type { ImageUpdate } from "./images.js";
 import type { ServicePlan } from "./plan.js";
 import type { DeploymentRequest } from "./requests.js";
@@ -37,7 +38,7 @@ export interface ContainerProgress {
   /** Why it has no machine, the progress of its image's pull, or the wait for its first health check. */
   readonly detail?: string;
   /** The settings that its machine could not apply as they are. */
-  readonly warnings?: readonly string[];
+  readonly warnings?: readonly Warning[];
   /** The deployment's rolling restart has restarted it. */
   readonly restarted?: boolean;
 }
@@ -144,7 +145,7 @@ export interface DeploymentInfo {
   readonly failure?: DeploymentFailure;
   /** The project's services at the end of an `up` or `rollback` that was to change some, and has failed. */
   readonly versions?: readonly ServiceVersion[];
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
   /** The services that have refused clients so far. At its end, each is a warning too. Older machines report none. */
   readonly refusals?: readonly ServiceRefusal[];
   /** The revision that a rollback restores. */

@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import type { PutDashboardResult } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { hasCapability } from "@flotilla/internal";
 import { DASHBOARD_PORT, gatewayAddress } from "@flotilla/network";
 import { attachmentOf } from "@flotilla/units";
@@ -64,7 +65,9 @@ function gatewayUpstream(
   if (machine === undefined || subnet === undefined) {
     throw refusal(via, "it has no network address yet", "start it, and try again");
   }
-  const moved = `That upstream works only while ${via} runs on ${machine.name}, so keep it there.`;
+  const moved = harmless(
+    `That upstream works only while ${via} runs on ${machine.name}, so keep it there.`,
+  );
   return {
     upstream: `http://${gatewayAddress(subnet)}:${DASHBOARD_PORT}`,
     warnings: view.machines.size > 1 ? [moved] : [],
@@ -76,7 +79,9 @@ function apiUpstream({ config, view, machineId }: UpstreamOptions): Upstream {
   const upstream = view.machines.get(machineId)?.value.api ?? "";
   const { protocol, hostname } = new URL(upstream);
   const caFile = config["api-ca-file"];
-  const local = `Only programs on the machine itself can reach ${upstream}, and no container of Docker; see flotillad's --listen-api.`;
+  const local = harmless(
+    `Only programs on the machine itself can reach ${upstream}, and no container of Docker; see flotillad's --listen-api.`,
+  );
   return {
     upstream,
     ...(protocol === "https:" && caFile && { caFile: resolve(caFile) }),

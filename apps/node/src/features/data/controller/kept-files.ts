@@ -1,5 +1,7 @@
 // Carries the places of the files that a rollback has moved aside from the machines to the user.
 
+import type { Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { EARLIER } from "../machine/marks.js";
@@ -35,18 +37,22 @@ export function awaitsFiles(view: ClusterView, deployment: string): boolean {
 }
 
 /** Says where the deployment `PROJECT/ID` keeps the replaced files that its checkpoint lacks. */
-export function keptFileWarnings(view: ClusterView, deployment: string): string[] {
-  const warnings: string[] = [];
+export function keptFileWarnings(view: ClusterView, deployment: string): Warning[] {
+  const warnings: Warning[] = [];
   for (const [id, record] of recordsOf(view, deployment)) {
     for (const { name, machine, paths, more } of record.kept ?? []) {
       const places = paths.join(", ") + (more ? ` and ${more} more beside them` : "");
       warnings.push(
-        `warning: some files of ${name} are not in the checkpoint, or may still be written by another program; they are kept on ${nameOfMachine(view, machine)} as ${places}`,
+        harmless(
+          `warning: some files of ${name} are not in the checkpoint, or may still be written by another program; they are kept on ${nameOfMachine(view, machine)} as ${places}`,
+        ),
       );
     }
     for (const { name, source, inPlace } of uninstalled(record)) {
       warnings.push(
-        `warning: ${nameOfMachine(view, source.machine)} has yet to restore ${name}; the files that the checkpoint lacks will be kept beside or inside ${inPlace?.path ?? "it"}, as *${EARLIER}${id}`,
+        harmless(
+          `warning: ${nameOfMachine(view, source.machine)} has yet to restore ${name}; the files that the checkpoint lacks will be kept beside or inside ${inPlace?.path ?? "it"}, as *${EARLIER}${id}`,
+        ),
       );
     }
   }

@@ -1,3 +1,4 @@
+import type { Warning } from "@flotilla/client";
 import { withRecreateMark } from "@flotilla/internal/compose";
 import { parseUnitName, type UnitModel } from "@flotilla/units";
 import { checkUnit } from "../../../api/unit-routes.js";
@@ -26,7 +27,7 @@ export interface AdmissionOptions
 export async function admit(
   candidate: Candidate,
   options: AdmissionOptions,
-): Promise<{ readonly program: Program; readonly warnings: string[] }> {
+): Promise<{ readonly program: Program; readonly warnings: Warning[] }> {
   const { state, program, caller } = candidate;
   const { confinement, resolvers } = options;
   const { project } = state;
@@ -50,7 +51,7 @@ export async function admit(
 async function pinFiles(
   { id, request, state, program, caller, copy }: Candidate,
   resolvers: readonly UnitResolver[],
-): Promise<{ readonly pinned: Program["files"]; readonly warnings: string[] }> {
+): Promise<{ readonly pinned: Program["files"]; readonly warnings: Warning[] }> {
   const submitter = {
     project: caller.project,
     alongside: modelsAfter(program),
@@ -63,8 +64,8 @@ async function pinFiles(
     .filter(({ recreate }) => recreate === "always")
     .map(({ unit }) => unit);
 
-  const warnings = new Set<string>();
-  const warn = (line: string): void => {
+  const warnings = new Set<Warning>();
+  const warn = (line: Warning): void => {
     warnings.add(line);
   };
   const pin = async ([name, given]: [string, string]): Promise<[string, string]> => {

@@ -1,4 +1,4 @@
-import type { WantedService } from "@flotilla/client";
+import type { WantedService, Warning } from "@flotilla/client";
 import { concurrently, isOneOf } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { withContainers } from "../../../state/units/pods.js";
@@ -18,7 +18,7 @@ export async function withTagsLookedUp(
   const containers = request.services.flatMap(askingContainers);
   const questions = new Map(containers.map((model) => [questionOf(model), model.name.name]));
 
-  const warnings = new Set<string>();
+  const warnings = new Set<Warning>();
   const answers: string[] = [];
   await concurrently([...questions], async ([question, unit]) => {
     answers.push(await resolveUnit(resolvers, unit, question, (line) => void warnings.add(line)));

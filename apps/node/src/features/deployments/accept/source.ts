@@ -1,7 +1,9 @@
 // Decides which source follows an `up`, and stores it. Files are only compared, never interpreted.
+
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import type { DeploymentPlan, ServicePlan, SourceFile, UpRequest } from "@flotilla/client";
+import type { DeploymentPlan, ServicePlan, SourceFile, UpRequest, Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import {
@@ -72,7 +74,7 @@ export async function planSource(
 export async function storeSource(
   { stored, statement, sourceFiles }: Admitted,
   sources: SourceStore,
-): Promise<string[]> {
+): Promise<Warning[]> {
   if (!statement?.source || sourceFiles === undefined) return [];
 
   // Deployments that were refused or cancelled have left their sources behind.
@@ -82,7 +84,9 @@ export async function storeSource(
     return [];
   } catch (error) {
     if (!NodeError.is(error)) throw error;
-    return [`warning: the project's files are not kept with this revision: ${error.message}`];
+    return [
+      harmless(`warning: the project's files are not kept with this revision: ${error.message}`),
+    ];
   }
 }
 

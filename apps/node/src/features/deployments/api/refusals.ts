@@ -1,4 +1,5 @@
-import type { RefusalCause, ServiceRefusal } from "@flotilla/client";
+import type { RefusalCause, ServiceRefusal, Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { DeploymentRecord, OutageRecord } from "../records.js";
 
 /** A cause in the user's words, and its remedy for a service that cannot start first. */
@@ -52,8 +53,8 @@ export function refusalsOf(record: DeploymentRecord, nowMs: number): ServiceRefu
 }
 
 /** Returns a refusal as a warning of its deployment. */
-export function refusalWarning({ message, hint }: ServiceRefusal): string {
-  return `warning: ${message}\n  hint: ${hint}`;
+export function refusalWarning({ message, hint }: ServiceRefusal): Warning {
+  return harmless(`warning: ${message}\n  hint: ${hint}`);
 }
 
 /** A removed service is meant to stay down. One that only loses some units has other tasks too. */

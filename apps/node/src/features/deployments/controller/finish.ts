@@ -1,4 +1,5 @@
-import type { ProjectRevision } from "@flotilla/client";
+import type { ProjectRevision, Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { NodeError } from "../../../errors.js";
 import { keptFileWarnings } from "../../data/index.js";
 import type { Projects } from "../../projects/index.js";
@@ -120,7 +121,7 @@ async function recordRevision(
   [firstTask]: readonly TaskRecord[],
   facts: Pick<ProjectRevision, "outcome" | "refusals">,
   revisions: Projects["revisions"],
-): Promise<string[]> {
+): Promise<Warning[]> {
   if (record.revision === undefined) return [];
   const withData = !!record.restores && firstTask?.role === "data" && firstTask.state === "done";
   const result = { ...facts, ...(withData && { withData }) };
@@ -129,7 +130,7 @@ async function recordRevision(
     return [];
   } catch (error) {
     if (!NodeError.is(error) || error.code !== "bad-request") throw error;
-    return [`warning: cannot record the revision: ${error.message}`];
+    return [harmless(`warning: cannot record the revision: ${error.message}`)];
   }
 }
 

@@ -1,5 +1,8 @@
 // A container can pass its wait, and then exit and be restarted while the deployment waits for others.
 // That fails nothing, because the cause may be another service's update. But its version is not proven.
+
+import type { Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Program } from "../plan/program.js";
 import type { ProjectReader, ProjectUnit } from "../plan/project-reader.js";
 import { deploysNewVersion } from "../plan/service-change.js";
@@ -31,11 +34,12 @@ export function findLateRestarts(
 }
 
 /** Returns one warning for each service of these units. */
-export function lateRestartWarnings(project: string, units: readonly ProjectUnit[]): string[] {
+export function lateRestartWarnings(project: string, units: readonly ProjectUnit[]): Warning[] {
   const services = new Set(units.map(({ service }) => service));
-  return [...services].map(
-    (service) =>
+  return [...services].map((service) =>
+    harmless(
       `warning: ${service} has exited since it started, and may keep crashing; see flotilla compose -p ${project} logs ${service}`,
+    ),
   );
 }
 

@@ -1,5 +1,7 @@
 /** Prepares the automatic revert of an `up` for the paths that are in place. */
 
+import type { Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { isUploadOf } from "@flotilla/internal/node";
 import type { ContainerVolume } from "@flotilla/units";
 import { isConfined } from "../../../state/capabilities/confined.js";
@@ -53,7 +55,7 @@ export async function prepareReverts(
   const staysMounted = ({ name, subpath }: ContainerVolume): boolean =>
     newMounts.some((mount) => mount.name === name && mount.subpath === subpath);
 
-  const warnings: string[] = [];
+  const warnings: Warning[] = [];
   const adapted = new Map<string, string>();
   for (const unit of replaced) {
     const uploaded = await withoutOverridden(paths, unit, state, options);
@@ -62,12 +64,14 @@ export async function prepareReverts(
 
     for (const path of outdated) {
       warnings.push(
-        `warning: if its update fails, ${unit.service} returns to an old upload of ${path}`,
+        harmless(
+          `warning: if its update fails, ${unit.service} returns to an old upload of ${path}`,
+        ),
       );
     }
     for (const problem of await missingPaths(unit, staysMounted, options)) {
       warnings.push(
-        `warning: ${unit.service} cannot be rolled back if its update fails: ${problem}`,
+        harmless(`warning: ${unit.service} cannot be rolled back if its update fails: ${problem}`),
       );
     }
   }

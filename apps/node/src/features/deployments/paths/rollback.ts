@@ -1,4 +1,5 @@
 /** Keeps a rollback from replacing a path in place, and from stopping a service for one that is gone. */
+import { harmless } from "@flotilla/client/internal";
 import { NodeError } from "../../../errors.js";
 import type { Declaration, StoredRevision } from "../../projects/index.js";
 import { linkOf } from "../../volumes/index.js";
@@ -62,9 +63,10 @@ export async function reviewRestoredPaths(
   );
 
   const notes = restored.flatMap(({ service, kept }) =>
-    kept.map(
-      (path) =>
+    kept.map((path) =>
+      harmless(
         `warning: ${service} keeps ${path} in place, and does not get its upload of revision ${revision}`,
+      ),
     ),
   );
   const warnings = [...program.plan.warnings, ...new Set(notes)];

@@ -1,6 +1,7 @@
 // Decides what `down` deletes besides containers.
 
-import type { DownRequest, KeptVolume } from "@flotilla/client";
+import type { DownRequest, KeptVolume, Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import type { ProjectUnit } from "./project-reader.js";
 import type { ProjectState } from "./project-state.js";
@@ -64,7 +65,7 @@ export function imagesToRemove(
   removed: readonly ProjectUnit[],
   project: string,
   { copyOf }: DownFacts,
-): { readonly images?: readonly string[]; readonly warnings: readonly string[] } {
+): { readonly images?: readonly string[]; readonly warnings: readonly Warning[] } {
   if (which === undefined) return { warnings: [] };
   const used = removed.flatMap(({ role, image }) => (role === "one-off" ? [] : (image ?? [])));
   const all = [...new Set(used)];
@@ -73,8 +74,8 @@ export function imagesToRemove(
   if (copyOf === undefined) return { images: all, warnings: [] };
 
   const shared = all.filter((image) => !generated.includes(image));
-  const warnings = shared.map(
-    (image) => `warning: ${image} is kept: project ${copyOf} may need it`,
+  const warnings = shared.map((image) =>
+    harmless(`warning: ${image} is kept: project ${copyOf} may need it`),
   );
   return { images: generated, warnings };
 }

@@ -1,4 +1,5 @@
-import type { RemoveRequest } from "@flotilla/client";
+import type { RemoveRequest, Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { templateOf } from "./names.js";
 import { addRemovals, anonymousVolumesOf, withPodContainers } from "./plan-removal.js";
@@ -23,12 +24,12 @@ export function planRm(request: RemoveRequest, state: ProjectState): Program {
   // A stopped container stays if one that is not removed needs it.
   const replicas = containers.filter(({ role }) => role !== "one-off");
   const staying = replicas.filter((unit) => !chosen.includes(unit));
-  const warnings: string[] = [];
+  const warnings: Warning[] = [];
   const removable: ProjectUnit[] = [];
   for (const unit of chosen) {
     const reason = whyKept(unit, staying);
     if (reason === undefined) removable.push(unit);
-    else warnings.push(`warning: ${unit.shown} is kept: ${reason}`);
+    else warnings.push(harmless(`warning: ${unit.shown} is kept: ${reason}`));
   }
 
   // A container takes its pod with it, and a service's last one also its template and timer.

@@ -1,4 +1,4 @@
-import type { UpRequest } from "@flotilla/client";
+import type { UpRequest, Warning } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { compareService } from "./compare-service.js";
@@ -51,7 +51,7 @@ export interface Target extends Omit<UpRequest, "action"> {
   readonly isUnattended?: boolean;
   /** The number of the revision that a rollback restores. */
   readonly restores?: number;
-  readonly warnings?: readonly string[];
+  readonly warnings?: readonly Warning[];
 }
 
 /**

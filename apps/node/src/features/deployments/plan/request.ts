@@ -5,6 +5,7 @@ import type {
   RollbackRequest,
   UpdateRequest,
   UpRequest,
+  Warning,
 } from "@flotilla/client";
 import { isFinished } from "../../../state/runs/run.js";
 import type { TagDigests } from "../../images/index.js";
@@ -23,14 +24,14 @@ export interface UnattendedUp extends UpRequest {
    */
   readonly update?: {
     readonly images: readonly ImageUpdate[];
-    readonly warnings: readonly string[];
+    readonly warnings: readonly Warning[];
   };
   /** It is an automatic update. */
   readonly isUnattended?: boolean;
   /** The digests to deploy. They become the project's own. */
   readonly images?: TagDigests;
   /** The problems that were met before it was planned. */
-  readonly warnings?: readonly string[];
+  readonly warnings?: readonly Warning[];
   /** The digests that its other images keep, even if the project has built or pulled newer ones. */
   readonly keptImages?: TagDigests;
   /**

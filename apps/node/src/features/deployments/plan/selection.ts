@@ -1,5 +1,7 @@
 // Decides which services a command for existing containers applies to. The rules are Docker's.
-import type { ReachedContainer, ServiceSelection } from "@flotilla/client";
+
+import type { ReachedContainer, ServiceSelection, Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { templateOf } from "./names.js";
@@ -66,7 +68,7 @@ function deployedRestartRules(state: ProjectState): Record<string, readonly stri
 }
 
 /** Warns of the services that keep running because a command that names none has not selected them. */
-export function omittedWarnings(selection: ServiceSelection, { units }: State): string[] {
+export function omittedWarnings(selection: ServiceSelection, { units }: State): Warning[] {
   const keepsRunning = (unit: ProjectUnit): boolean =>
     unit.role === "timer" ? unit.desired === "launched" : isContainer(unit) && isLive(unit);
   const omitted = units
@@ -75,7 +77,7 @@ export function omittedWarnings(selection: ServiceSelection, { units }: State): 
     )
     .map(({ service }) => service);
   const reason = "it is not an active service of the Compose file, and was not named";
-  return [...new Set(omitted)].map((name) => `warning: ${name} keeps running: ${reason}`);
+  return [...new Set(omitted)].map((name) => harmless(`warning: ${name} keeps running: ${reason}`));
 }
 
 /** Returns the containers among these units that a machine may run, for a client that sends a `scope`. */

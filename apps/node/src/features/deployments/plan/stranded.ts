@@ -1,3 +1,5 @@
+import type { Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { ProjectUnit } from "./project-reader.js";
 import { hasStatus, type ProjectState } from "./project-state.js";
 import { publicAction, type ServiceChange } from "./service-change.js";
@@ -5,7 +7,7 @@ import { publicAction, type ServiceChange } from "./service-change.js";
 /** A container that has had no machine since its own went down. */
 export interface Stranded {
   readonly unit: string;
-  readonly warning: string;
+  readonly warning: Warning;
 }
 
 /**
@@ -26,6 +28,8 @@ export function findStranded(changes: readonly ServiceChange[], state: ProjectSt
 function strandedOf({ name, shown, pod }: ProjectUnit, state: ProjectState): Stranded | undefined {
   const machine = state.lostMachineOf(pod ?? name);
   if (machine === undefined) return undefined;
-  const warning = `warning: not waiting for ${shown}, because ${machine} is down; flotilla explain ${name} shows more`;
+  const warning = harmless(
+    `warning: not waiting for ${shown}, because ${machine} is down; flotilla explain ${name} shows more`,
+  );
   return { unit: name, warning };
 }

@@ -1,4 +1,7 @@
 /** Warns if a service can be reached in a way that its route's protection does not cover. */
+
+import type { Warning } from "@flotilla/client";
+import { requested } from "@flotilla/client/internal";
 import { attachmentOf, type PortMapping } from "@flotilla/units";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { type Claim, claimsIn, isProtected, ownersOf, routeName } from "../../ingress/index.js";
@@ -6,7 +9,7 @@ import { type Claim, claimsIn, isProtected, ownersOf, routeName } from "../../in
 const LOOPBACK = /^(127\.|::1$)/;
 
 /** Warns of each protected route whose port the same file also opens on the machine. */
-export function publishedPortWarnings(unit: string, content: string): string[] {
+export function publishedPortWarnings(unit: string, content: string): Warning[] {
   const protectedClaims = claimsIn(unit, content).filter(({ rule }) => isProtected(rule));
   if (protectedClaims.length === 0) return [];
 
@@ -15,10 +18,14 @@ export function publishedPortWarnings(unit: string, content: string): string[] {
     const service = `service ${compose?.service ?? unit}`;
     const effect = `bypasses the protection of ${routeName(rule)}`;
     if (network === "host" && rule.redirect === undefined) {
-      return `warning: ${service} uses the machine's network, where port ${rule.port} ${effect}; remove network_mode, or close the port in a firewall`;
+      return requested(
+        `warning: ${service} uses the machine's network, where port ${rule.port} ${effect}; remove network_mode, or close the port in a firewall`,
+      );
     }
     if (publishedPorts.some((mapping) => opensPort(mapping, rule.port))) {
-      return `warning: ${service} publishes port ${rule.port}, which ${effect}; use expose instead of ports`;
+      return requested(
+        `warning: ${service} publishes port ${rule.port}, which ${effect}; use expose instead of ports`,
+      );
     }
     return [];
   });
@@ -35,7 +42,7 @@ export function otherAddressWarnings(
   unit: string,
   content: string,
   present: readonly Claim[],
-): string[] {
+): Warning[] {
   const wanted = claimsIn(unit, content);
   const isNew = ({ rule }: Claim): boolean =>
     !present.some((claim) => routeName(claim.rule) === routeName(rule));
@@ -46,7 +53,9 @@ export function otherAddressWarnings(
       claim.owner === owner && claim.rule.port === rule.port && isProtected(claim.rule);
     const replaced = present.find(protectsSamePort);
     if (replaced === undefined || wanted.some(protectsSamePort)) return [];
-    return `warning: ${routeName(rule)} serves without protection what ${routeName(replaced.rule)} protects now`;
+    return requested(
+      `warning: ${routeName(rule)} serves without protection what ${routeName(replaced.rule)} protects now`,
+    );
   });
 }
 
@@ -55,7 +64,7 @@ export function droppedRouteWarnings(
   unit: string,
   content: string,
   present: readonly Claim[],
-): string[] {
+): Warning[] {
   const owners = ownersOf([{ name: unit, content }]);
   const wanted = claimsIn(unit, content);
   const isDropped = ({ owner, rule }: Claim): boolean =>
@@ -71,7 +80,9 @@ export function droppedRouteWarnings(
     network === "host" || publishedPorts.some((mapping) => opensPort(mapping, rule.port));
   const warnings = dropped.filter(isOpen).map(({ rule, compose }) => {
     const port = `port ${rule.port} of service ${compose?.service ?? unit}`;
-    return `warning: ${port} is open on its machine, and serves without protection what ${routeName(rule)} protects now`;
+    return requested(
+      `warning: ${port} is open on its machine, and serves without protection what ${routeName(rule)} protects now`,
+    );
   });
   // Each replica has a claim.
   return [...new Set(warnings)];

@@ -1,7 +1,9 @@
 /** Finds the changes that an `up` or a rollback makes to the standbys, snapshots and backups of data. */
+
 import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import type { ProtectionChange } from "@flotilla/client";
+import type { ProtectionChange, Warning } from "@flotilla/client";
+import { requested } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
 import { volumesOf } from "../../../state/placement/ties.js";
 import type { ParsedUnit } from "../../../state/units/unit-models.js";
@@ -135,13 +137,13 @@ function backupKeys({ method, dump, schedule, before = [] }: Settings): Record<s
   return { method, command: dump?.command, schedule, before: before.map(({ command }) => command) };
 }
 
-function warningsOf({ data, setting, action }: ProtectionChange): string[] {
+function warningsOf({ data, setting, action }: ProtectionChange): Warning[] {
   if (action !== "remove") return [];
   switch (setting) {
     case "standby":
-      return [`warning: volume ${data} loses its standby, and will not fail over`];
+      return [requested(`warning: volume ${data} loses its standby, and will not fail over`)];
     case "backup":
-      return [`warning: ${data} will be left out of backups`];
+      return [requested(`warning: ${data} will be left out of backups`)];
     // The volume stays on btrfs, and keeps the snapshots that it has.
     case "snapshots":
       return [];

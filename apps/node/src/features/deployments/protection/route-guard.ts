@@ -1,3 +1,5 @@
+import type { Warning } from "@flotilla/client";
+import { harmless, requested } from "@flotilla/client/internal";
 import type { IngressRule } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import type { FeatureContext } from "../../feature.js";
@@ -34,7 +36,7 @@ type RouteGuardOptions = Pick<FeatureContext, "keys" | "view" | "models"> &
 /** The field that {@link RouteGuard.keep} adds to a rollback's target. */
 interface KeptProtection {
   /** A message for each route that keeps its present protection. Absent with `--revert-protection`. */
-  readonly keptProtection?: readonly string[];
+  readonly keptProtection?: readonly Warning[];
 }
 
 const REVERT = "--revert-protection";
@@ -145,7 +147,7 @@ export class RouteGuard {
     const warnings = [
       ...program.plan.warnings,
       ...(kept ?? []),
-      ...changes.map((change) => `warning: ${changeText(change)}`),
+      ...changes.map((change) => requested(`warning: ${changeText(change)}`)),
       ...files.flatMap(({ unit, content }) => publishedPortWarnings(unit, content)),
       ...files.flatMap(({ unit, content }) => otherAddressWarnings(unit, content, claims)),
       ...files.flatMap(({ unit, content }) => droppedRouteWarnings(unit, content, claims)),
@@ -228,10 +230,10 @@ function coversProject(request: PlanRequest): boolean {
 }
 
 /** The remedy names a revision, because a second rollback without one would go further back. */
-function keptText(rule: IngressRule): string {
+function keptText(rule: IngressRule): Warning {
   const kinds = protectionOf(rule).join(", ");
   const remedy = `to change that, run up, or rollback REVISION ${REVERT}`;
-  return `${routeName(rule)} keeps its present protection (${kinds}); ${remedy}`;
+  return harmless(`${routeName(rule)} keeps its present protection (${kinds}); ${remedy}`);
 }
 
 function cannotKeep(project: string, revision: number | undefined, causes: string[]): NodeError {

@@ -1,4 +1,5 @@
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment, type Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { NodeError } from "../../../errors.js";
 import type { Projects } from "../../projects/index.js";
 import {
@@ -24,7 +25,7 @@ interface Source extends WorkingGroupsOptions, Pick<Projects, "revisions"> {
 /** The state that a rollback restores. */
 export interface ChosenRevision extends AmendedRevision {
   /** The warning to give if the project has this state already. */
-  readonly ifUnchanged?: string;
+  readonly ifUnchanged?: Warning;
 }
 
 /** Lists the services that the rollback to a revision would not change. */
@@ -94,12 +95,16 @@ function nothingToUndo(
   project: string,
   failed: readonly string[],
   previous: StoredRevision | undefined,
-): string {
+): Warning {
   const named = failed.filter((service) => service !== UNKNOWN_SERVICES);
   const failure = named.length > 0 ? `the failed up of ${named.join(", ")}` : "a failed up";
-  const warning = `warning: this rollback undoes only ${failure}, which has left no change`;
+  const warning = harmless(
+    `warning: this rollback undoes only ${failure}, which has left no change`,
+  );
   if (previous === undefined) return warning;
-  return `${warning}; to go further back, run flotilla compose -p ${project} rollback ${previous.revision}`;
+  return harmless(
+    `${warning}; to go further back, run flotilla compose -p ${project} rollback ${previous.revision}`,
+  );
 }
 
 /** Lists the open failures, without those of unawaited versions that have come up. */

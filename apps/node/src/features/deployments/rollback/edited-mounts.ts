@@ -1,3 +1,5 @@
+import type { Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { UnitGroup } from "../../projects/index.js";
 
 /** A folder's unit has this digest of the configuration that it mounts in place. */
@@ -7,7 +9,7 @@ const MOUNTED = /^Mounted=.*$/gm;
 export function editedMountWarnings(
   restored: readonly UnitGroup[],
   deployed: readonly UnitGroup[],
-): string[] {
+): Warning[] {
   const digestsOf = (group: UnitGroup | undefined): string | undefined =>
     group?.content.match(MOUNTED)?.join();
 
@@ -15,9 +17,9 @@ export function editedMountWarnings(
     const earlier = digestsOf(group);
     const present = digestsOf(deployed.find(({ name }) => name === group.name));
     if (earlier === undefined || present === undefined || earlier === present) return [];
-    return (
+    return harmless(
       `warning: ${group.name} mounts files in place that were edited since, and runs with those edits\n` +
-      "  hint: restore the files first, above all the script of a migration"
+        "  hint: restore the files first, above all the script of a migration",
     );
   });
 }

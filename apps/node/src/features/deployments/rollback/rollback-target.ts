@@ -1,4 +1,5 @@
-import { type Pins, splitPins, withPins } from "@flotilla/client";
+import { type Pins, splitPins, type Warning, withPins } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { isSchedule } from "@flotilla/internal/compose";
 import type { FeatureContext } from "../../feature.js";
 import type { TagDigests } from "../../images/index.js";
@@ -135,14 +136,19 @@ function stoppedContainers(units: Project["units"]): string[] {
 }
 
 /** Warns of each service that will not be as the restored revision has it. */
-function deviationWarnings({ amendments }: AmendedRevision, inactive: readonly string[]): string[] {
-  const warnings = inactive.map(
-    (service) => `warning: ${service} is not restored, because its profile is not active`,
+function deviationWarnings(
+  { amendments }: AmendedRevision,
+  inactive: readonly string[],
+): Warning[] {
+  const warnings = inactive.map((service) =>
+    harmless(`warning: ${service} is not restored, because its profile is not active`),
   );
   for (const [service, revision] of amendments ?? []) {
     if (inactive.includes(service)) continue;
     warnings.push(
-      `warning: ${service} goes back no further than revision ${revision}, in which it worked`,
+      harmless(
+        `warning: ${service} goes back no further than revision ${revision}, in which it worked`,
+      ),
     );
   }
   return warnings;

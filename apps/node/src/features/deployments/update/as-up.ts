@@ -1,5 +1,7 @@
 /** An update is an `up` whose services come from the project's declaration, and not from files. */
-import { type ImageUpdate, withPins } from "@flotilla/client";
+
+import { type ImageUpdate, type Warning, withPins } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
 import { CONFINED_PIN, isConfined } from "../../../state/capabilities/confined.js";
@@ -127,13 +129,14 @@ function stoppedWarnings(
   members: readonly Member[],
   users: readonly Member[],
   images: TagDigests,
-): string[] {
+): Warning[] {
   const leftBehind = members
     .filter((member) => usesOneOf(member, images))
     .filter(({ group }) => !users.some((user) => user.group === group));
-  return leftBehind.map(
-    (member) =>
+  return leftBehind.map((member) =>
+    harmless(
       `warning: ${member.service} is not running, and keeps the old image\n` +
-      `  hint: ${catchUpHint(project, [member])}`,
+        `  hint: ${catchUpHint(project, [member])}`,
+    ),
   );
 }

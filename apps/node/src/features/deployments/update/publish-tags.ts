@@ -1,4 +1,5 @@
-import type { ImageUpdate } from "@flotilla/client";
+import type { ImageUpdate, Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { NodeError } from "../../../errors.js";
 import { displayName } from "../../images/index.js";
 import { deployedGroups } from "../../projects/index.js";
@@ -15,13 +16,13 @@ export async function publishTags(
   project: string,
   updates: readonly ImageUpdate[],
   options: UpdateOptions,
-): Promise<string[]> {
+): Promise<Warning[]> {
   // An update that has replaced nothing has not confined the services of a limited caller.
   const replaced = updates.filter(({ from, to }) => from !== to);
   if (replaced.length === 0) return [];
 
   const known = tagUsersOf(membersOf(deployedGroups(project, options), options.view));
-  const warnings: string[] = [];
+  const warnings: Warning[] = [];
   for (const { reference, to } of replaced) {
     const users = known.find((candidate) => candidate.reference === reference);
     if (users === undefined) continue;
@@ -29,7 +30,9 @@ export async function publishTags(
       await options.imageTags.publish(reference, to, project, registryCaller(project, users, {}));
     } catch (error) {
       if (!NodeError.is(error) || error.code === "store-unavailable") throw error;
-      warnings.push(`warning: cannot move the tag ${displayName(reference)}: ${error.message}`);
+      warnings.push(
+        harmless(`warning: cannot move the tag ${displayName(reference)}: ${error.message}`),
+      );
     }
   }
   return warnings;

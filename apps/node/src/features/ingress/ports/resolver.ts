@@ -1,4 +1,5 @@
 import { composeServiceOf } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { type PortClaim, Scheduler } from "@flotilla/scheduler";
 import { parseUnitName } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
@@ -37,7 +38,9 @@ export function checkPublishedPorts(
   const subject = service ? `service ${service}` : name;
   const { port } = splitAddress(taken.get(first.id) ?? "");
   if (blocked.length < allowed.length) {
-    warn?.(`warning: ${subject} cannot start on ${first.name}, where ingress has port ${port}`);
+    warn?.(
+      harmless(`warning: ${subject} cannot start on ${first.name}, where ingress has port ${port}`),
+    );
     return;
   }
   throw new NodeError("bad-unit", `${subject}: cannot publish port ${port}: ingress uses it`, {

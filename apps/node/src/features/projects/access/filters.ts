@@ -16,6 +16,7 @@ import type {
   UnitInfo,
   UnitStatusReport,
   VolumeInfo,
+  Warning,
 } from "@flotilla/client";
 import type { Scope } from "./scope.js";
 
@@ -49,7 +50,7 @@ export function deployment(info: DeploymentInfo, scope: Scope): DeploymentInfo {
     containers: info.containers.map((one) =>
       one.detail ? { ...one, detail: conceal(one.detail) } : one,
     ),
-    warnings: info.warnings.map(conceal),
+    warnings: info.warnings.map((warning) => conceal(warning) as Warning),
   };
 }
 

@@ -1,3 +1,4 @@
+import type { Warning } from "@flotilla/client";
 import type { Caller } from "../../../../api/auth/caller.js";
 import type { TagDigests } from "../../../images/index.js";
 import type { Program } from "../../plan/program.js";
@@ -25,7 +26,7 @@ export interface Reserved extends Candidate {
 export interface Admitted extends Reserved {
   /** Its files have their pins. */
   readonly program: Program;
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
   /** The images, secrets, config files and checkpoints that existed while it was checked. */
   readonly existing: ReadonlySet<string>;
 }

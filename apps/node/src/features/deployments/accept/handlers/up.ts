@@ -1,3 +1,5 @@
+import type { Warning } from "@flotilla/client";
+import { requested } from "@flotilla/client/internal";
 import { isFinished, runOf } from "../../../../state/runs/run.js";
 import { desireOp, unchanged } from "../../../../state/writes/registry.js";
 import {
@@ -125,14 +127,14 @@ function sharedNameWarnings(
   { project, caller }: Command<UnattendedUp>,
   request: PlanRequest,
   parts: Parts,
-): string[] {
+): Warning[] {
   // A limited caller gets its names one by one, and is not told who has the others.
   const defines = request.action === "up" && !caller.project ? request.defines : undefined;
-  return checkDefinitions(parts, project, defines).map((text) => `warning: ${text}`);
+  return checkDefinitions(parts, project, defines).map((text) => requested(`warning: ${text}`));
 }
 
 interface ClientFacts {
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
   /** The request changes the declaration, even if it changes no unit. */
   readonly isRestated: boolean;
   readonly editedFiles: readonly string[];

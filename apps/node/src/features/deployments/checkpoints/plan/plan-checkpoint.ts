@@ -1,4 +1,5 @@
-import type { OmittedData } from "@flotilla/client";
+import type { OmittedData, Warning } from "@flotilla/client";
+import { harmless, requested } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../../errors.js";
 import { workersAmong } from "../../../../state/ordering/stop-order.js";
@@ -112,16 +113,19 @@ export async function withCheckpoint(
 }
 
 /** Warns of the mounts around a project's data. They do not show whether their units really write to it. */
-function surroundingWarnings({ parts, omitted, writers }: Selection): string[] {
+function surroundingWarnings({ parts, omitted, writers }: Selection): Warning[] {
   const ofKept = parts
     .flatMap((part) => writers.of(part).filter((writer) => writer.isSweeping))
-    .map(
-      ({ shown, folder }) =>
+    .map(({ shown, folder }) =>
+      requested(
         `warning: ${shown} mounts a folder around ${folder}; the checkpoint has ${folder}, so a rollback undoes all writes to it`,
+      ),
     );
   const ofOmitted = omitted.flatMap(({ sharedWith }) =>
     sharedWith?.relation === "around"
-      ? `warning: ${sharedWith.shown} mounts a folder around ${sharedWith.folder}, so the checkpoint lacks it\n  hint: ${SETTLE}`
+      ? harmless(
+          `warning: ${sharedWith.shown} mounts a folder around ${sharedWith.folder}, so the checkpoint lacks it\n  hint: ${SETTLE}`,
+        )
       : [],
   );
   return [...new Set([...ofKept, ...ofOmitted])];
@@ -136,7 +140,7 @@ function refuseDoubtful({ omitted }: Selection, verb: string): void {
   throw new NodeError("project-conflict", `cannot ${verb}: ${cause}`, { hint: SETTLE });
 }
 
-function withWarnings(program: Program, added: readonly string[]): Program {
+function withWarnings(program: Program, added: readonly Warning[]): Program {
   const warnings = [...program.plan.warnings, ...added];
   return { ...program, plan: { ...program.plan, warnings } };
 }

@@ -1,4 +1,11 @@
-import type { DeploymentPlan, LeaveOutOffer, OmittedData, ServicePlan } from "@flotilla/client";
+import type {
+  DeploymentPlan,
+  LeaveOutOffer,
+  OmittedData,
+  ServicePlan,
+  Warning,
+} from "@flotilla/client";
+import { requested } from "@flotilla/client/internal";
 import { NodeError } from "../../../../errors.js";
 import { volumesOf } from "../../../../state/placement/ties.js";
 import { timedRunOf } from "../../../../state/runs/launch.js";
@@ -177,7 +184,7 @@ function othersWarnings(
   { units }: ProjectState,
   verb: string,
   options: PlanOptions,
-): string[] {
+): Warning[] {
   const isOwn = ({ unit }: { readonly unit: string }): boolean =>
     units.some(({ name }) => name === unit);
   const others = restartedOthers(new DataMap(options), targets.flatMap(replacedBy), isOwn);
@@ -193,7 +200,9 @@ function othersWarnings(
         `${shown} can write to ${folder}, and its writes there are replaced too`,
     );
   if (options.seesAll || others.length === 0)
-    return [...others.map(restartWarning), ...new Set(ofDown)].map((text) => `warning: ${text}`);
+    return [...others.map(restartWarning), ...new Set(ofDown)].map((text) =>
+      requested(`warning: ${text}`),
+    );
   throw new NodeError(
     "not-allowed",
     `cannot ${verb}: that would restart units outside the project`,
@@ -208,16 +217,20 @@ function failureWarning(
   { project, revision }: Checkpoint,
   history: readonly StoredRevision[],
   { view }: PlanOptions,
-): string[] {
+): Warning[] {
   if (hasWorked(revision, history)) return [];
   const problem = hasFailed(revision, history) ? "had failed" : "was never seen to work";
-  const warning = `warning: revision ${revision} ${problem}, so its data may be partly migrated`;
+  const warning = requested(
+    `warning: revision ${revision} ${problem}, so its data may be partly migrated`,
+  );
   const good = checkpointsOf(view, project).findLast(
     (earlier) => earlier.revision < revision && hasWorked(earlier.revision, history),
   );
   if (good === undefined) return [warning];
   return [
-    `${warning}; flotilla compose -p ${project} rollback --data ${good.revision} restores the last one that worked`,
+    requested(
+      `${warning}; flotilla compose -p ${project} rollback --data ${good.revision} restores the last one that worked`,
+    ),
   ];
 }
 
