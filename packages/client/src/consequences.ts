@@ -3,7 +3,10 @@ import type { Consequence, ConsequenceClass } from "./api/consequences.js";
 
 /** The class of every consequence, by its code, in alphabetical order. The manual describes each. */
 const CLASSES = {
+  "ignored-restriction": "opens-access",
+  "project-stays": "leaves-undone",
   "second-writer": "loses-data",
+  "unsigned-images": "opens-access",
 } as const;
 
 /** The code of a consequence that this release knows. */

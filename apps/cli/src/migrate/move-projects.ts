@@ -1,4 +1,5 @@
 // The course of both directions: continue an interrupted switch, or else plan, confirm and run a move.
+import { consequence } from "@flotilla/client/internal";
 import { keepsSources, migrateDirectory } from "@flotilla/deploy/internal";
 import { hasCapability } from "@flotilla/internal";
 import { CliError } from "../errors.js";
@@ -141,11 +142,13 @@ async function planAndRun<P extends Plan>(
   if (!plan.space.fits) throw noRoomError(plan.space);
   if (dryRun) return plan;
 
+  const staying = refused.map((name) =>
+    consequence("project-stays", name, `${name} would not move, as the plan explains`),
+  );
+  await context.consent.require(staying);
   await requireConsent();
   await journal.reserveSpace();
   await way.run(session, plan);
-  if (refused.length > 0)
-    context.warn(`warning: the plan has refused ${refused.join(", ")}, which did not move`);
   return plan;
 }
 

@@ -51,6 +51,8 @@ export interface TrustedKeyQuery {
   readonly prefix?: string;
   /** A fingerprint, or at least its first 8 digits. */
   readonly fingerprint?: string;
+  /** The consequences that the caller accepts, separated by commas. */
+  readonly accept?: string;
 }
 
 /** An image to sign. */

@@ -1,4 +1,4 @@
-import type { Client, NetworkSubnet } from "@flotilla/client";
+import type { Client, Consequence, NetworkSubnet } from "@flotilla/client";
 import {
   type DockerNetwork,
   dockerNetworks,
@@ -7,6 +7,7 @@ import {
   NETWORK_RECORD_SUFFIX,
   networkId,
 } from "@flotilla/client/docker";
+import { consequence } from "@flotilla/client/internal";
 import { createdNetworks, ifAbsent } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import { withDetails } from "../../containers/details.js";
@@ -29,7 +30,9 @@ interface CreateOptions {
   readonly opt?: readonly string[];
 }
 
-const RESTRICTING_OPTION = /\.(?:host_binding_ipv4|enable_icc|enable_ip_masquerade)=/;
+/** Matches the options of a bridge that allow less than Docker's defaults. */
+const RESTRICTING_OPTION =
+  /\.(?:host_binding_ipv4=(?!0\.0\.0\.0$)|(?:enable_icc|enable_ip_masquerade)=(?!(?:1|t|true)$))/i;
 
 const NETWORKS: Listing<DockerNetwork> = {
   columns: { ID: "NETWORK ID", Name: "NAME", Driver: "DRIVER", Scope: "SCOPE" },
@@ -70,10 +73,7 @@ function poolOf({ warn }: Context, options: CreateOptions): NetworkSubnet | unde
   const known = isDirect ? ["parent", `${driver}_mode`] : [];
   const [parent, mode] = known.map((key) => opt.findLast((one) => one.startsWith(`${key}=`)));
   for (const other of opt.filter((one) => one !== parent && one !== mode)) {
-    const reason = RESTRICTING_OPTION.test(other)
-      ? "it restricts only a network that a Compose file defines"
-      : "the cluster's network settings apply";
-    warn(printable(`warning: --opt ${other} is ignored: ${reason}`));
+    warn(printable(`warning: --opt ${other} is ignored: the cluster's network settings apply`));
   }
   const settings: Omit<NetworkSubnet, "subnet"> = {
     ...(gateway && { gateway }),
@@ -88,12 +88,21 @@ function poolOf({ warn }: Context, options: CreateOptions): NetworkSubnet | unde
   throw new CliError("these options need a subnet", { hint: "add --subnet, as in 172.20.0.0/24" });
 }
 
+function ignoredRestrictions(name: string, { opt = [] }: CreateOptions): Consequence[] {
+  const restrictions = opt.filter((option) => RESTRICTING_OPTION.test(option));
+  if (restrictions.length === 0) return [];
+  const message = `network ${name} would be created without ${restrictions.join(", ")}`;
+  const hint = "define the network in a Compose file, with these driver_opts";
+  return [consequence("ignored-restriction", name, message, hint)];
+}
+
 /** `flotilla docker network create`. */
 export const create: Verb<CreateOptions> = async ({ context }, [name = ""], options) => {
   const { api, output } = context;
   checkName("network", name);
   if ((await listNetworks(api)).some((network) => network.name === name))
     throw new CliError(`network with name ${name} already exists`);
+  await context.consent.require(ignoredRestrictions(name, options));
   const pool = poolOf(context, options);
   if (pool !== undefined) await api.createNetwork(name, pool);
   await api.secrets

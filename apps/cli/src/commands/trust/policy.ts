@@ -43,17 +43,15 @@ export async function removeKeys(
   prefix: string | undefined,
   fingerprint: string | undefined,
 ): Promise<void> {
-  const change = await context.api.trust.removeKeys({
-    ...(prefix !== undefined && { prefix }),
-    ...(fingerprint !== undefined && { fingerprint }),
-  });
+  const change = await context.consent.send(({ accept }) =>
+    context.api.trust.removeKeys({
+      ...(prefix !== undefined && { prefix }),
+      ...(fingerprint !== undefined && { fingerprint }),
+      ...(accept && { accept: accept.join(",") }),
+    }),
+  );
   const lines = change.changed.map((each) => `Removed key ${short(each)} for ${each.prefix}`);
   await report(context, change, lines);
-  for (const emptied of new Set(change.changed.map((each) => each.prefix))) {
-    const isCovered = change.keys.some((key) => `${emptied}/`.startsWith(`${key.prefix}/`));
-    if (isCovered || change.requireSignatures) continue;
-    context.warn(`warning: ${emptied} has no key left, so it no longer requires signatures`);
-  }
 }
 
 /** `flotilla trust require`. */

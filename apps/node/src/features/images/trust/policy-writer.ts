@@ -1,4 +1,5 @@
 import type {
+  Consequence,
   PostTrustedKey,
   TrustChange,
   TrustedKey,
@@ -6,7 +7,9 @@ import type {
   TrustInfo,
   TrustSettings,
 } from "@flotilla/client";
+import { consequence } from "@flotilla/client/internal";
 import type { RequestOp } from "@flotilla/kv";
+import { refuseUnaccepted } from "../../../api/acceptance.js";
 import { NodeError } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp } from "../../../state/writes/registry.js";
@@ -55,6 +58,11 @@ export class PolicyWriter {
     const policy = await this.#current();
     const removed = select(policy.keys, query);
     const keys = policy.keys.filter((key) => !removed.includes(key));
+    // A request without a fingerprint names the end of the requirement itself.
+    if (query.fingerprint !== undefined) {
+      const accept = query.accept?.split(",") ?? [];
+      refuseUnaccepted(endedRequirements({ ...policy, keys }, removed), { accept });
+    }
     const writes = removed.map((key) =>
       deleteOp(this.#options.keys.of("trustKey", trustKeyName(key))),
     );
@@ -91,6 +99,24 @@ export class PolicyWriter {
     await view.reaches((await store.txn({ compare: [], success })).revision);
     return { ...policyOf(view), changed, unverified };
   }
+}
+
+/** Returns a consequence for each prefix whose images need no signature once these keys are removed. */
+function endedRequirements(next: TrustInfo, removed: readonly TrustedKey[]): Consequence[] {
+  if (next.requireSignatures) return [];
+  const isCovered = (prefix: string): boolean =>
+    next.keys.some((key) => `${prefix}/`.startsWith(`${key.prefix}/`));
+  const prefixes = [...new Set(removed.map(({ prefix }) => prefix))];
+  return prefixes
+    .filter((prefix) => !isCovered(prefix))
+    .map((prefix) =>
+      consequence(
+        "unsigned-images",
+        prefix,
+        `${prefix} would have no key left, so its images would run without a signature`,
+        `add the next key first, with flotilla trust add --prefix ${prefix} FILE`,
+      ),
+    );
 }
 
 /** Returns the keys that a query names. Throws if there are none, or if it is ambiguous. */

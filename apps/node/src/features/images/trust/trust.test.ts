@@ -82,7 +82,10 @@ it("rotates a key without a moment in which a signed unit cannot start", async (
   const second = await trust(bob, "r.test");
   registry.signatures = bob.signatures;
   const remove = ({ changed }) =>
-    policy.removeKeys({ fingerprint: changed[0].fingerprint.slice(0, 8) }, signal);
+    policy.removeKeys(
+      { fingerprint: changed[0].fingerprint.slice(0, 8), accept: "unsigned-images" },
+      signal,
+    );
   expect((await remove(first)).unverified).toEqual([]);
   registry.isDown = true;
   await verifier.check(IMAGE);
@@ -94,6 +97,20 @@ it("rotates a key without a moment in which a signed unit cannot start", async (
   await expect(verifier.check(IMAGE)).rejects.toThrow("does not match a trusted key");
   await expect(remove(second)).rejects.toMatchObject({ code: "not-found" });
   await expect(policy.removeKeys({}, signal)).rejects.toThrow("name a prefix");
+});
+
+it("ends the requirement of a prefix only if the request names that", async () => {
+  const { trust, policy } = await setUp();
+  const [{ fingerprint, prefix }] = (await trust(alice)).changed;
+  await expect(policy.removeKeys({ fingerprint }, signal)).rejects.toMatchObject({
+    code: "not-accepted",
+    consequences: [{ name: `unsigned-images:${prefix}`, class: "opens-access" }],
+  });
+
+  const accept = `other,unsigned-images:${prefix}`;
+  expect((await policy.removeKeys({ fingerprint, accept }, signal)).keys).toEqual([]);
+  await trust(alice);
+  expect((await policy.removeKeys({ prefix }, signal)).keys).toEqual([]);
 });
 
 it("selects an OpenPGP key by its key ID", () => {
