@@ -1,5 +1,17 @@
+import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import {
+  chmod,
+  mkdir,
+  mkdtemp,
+  readdir,
+  readFile,
+  readlink,
+  rm,
+  stat,
+  symlink,
+  writeFile,
+} from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { Readable } from "node:stream";
@@ -273,6 +285,29 @@ describe("units format", () => {
     expect((await run("format", "-w", path)).out).toBe(`${path}\n`);
     expect(await readFile(path, "utf8")).toBe("[Unit]\nAfter=b.service\n");
     expect((await run("format", "--check", path)).code).toBe(0);
+  });
+
+  it("writes through a symbolic link, and keeps the file's mode", async () => {
+    const path = await put("real/a.service", "[Unit]\nAfter = b.service\n");
+    await chmod(path, 0o664);
+    const link = join(folder, "a.service");
+    await symlink("real/a.service", link);
+    expect((await run("format", "-w", link)).code).toBe(0);
+    expect(await readlink(link)).toBe("real/a.service");
+    expect(await readFile(path, "utf8")).toBe("[Unit]\nAfter=b.service\n");
+    expect((await stat(path)).mode & 0o777).toBe(0o664);
+  });
+
+  it.runIf(existsSync("/usr/bin/prlimit"))("leaves a file whole if the write fails", async () => {
+    const text = `[Unit]\n${"After = b.service\n".repeat(100_000)}`;
+    const path = await put("a.service", text);
+    // Like a full disk, a limit on the size of files lets only a part be written.
+    const limit = (bytes) => execFileSync("prlimit", [`--pid=${process.pid}`, `--fsize=${bytes}:`]);
+    limit(1_000_000);
+    const { code, err } = await run("format", "-w", path).finally(() => limit("unlimited"));
+    expect([code, err]).toEqual([1, expect.stringContaining("EFBIG")]);
+    expect((await readFile(path, "utf8")) === text).toBe(true);
+    expect(await readdir(folder)).toEqual(["a.service"]);
   });
 });
 

@@ -1,7 +1,9 @@
 import { writeFile } from "node:fs/promises";
 import { messageOf } from "@flotilla/internal";
+import { replaceFile } from "@flotilla/internal/node";
 import { formatUnitFile, parseUnitFile } from "@flotilla/units";
 import { CliError, Exit } from "../../errors.js";
+import { keptAccess, replaceablePath } from "../../local-process/replaceable-path.js";
 import { isDataFormat, showData } from "../../output/output.js";
 import { readSources, type Source } from "./sources.js";
 import { printOut } from "./terminal.js";
@@ -51,10 +53,14 @@ export async function format(paths: readonly string[], options: FormatOptions): 
   if (checks && changed.length > 0) throw new Exit(1);
 }
 
+/** Replaces a file whole, so that a full disk leaves it as it was. A symbolic link stays. */
 async function writeBack({ path }: Source, text: string): Promise<void> {
   if (path === "-") return;
   try {
-    await writeFile(path, text);
+    const target = await replaceablePath(path);
+    if (target === undefined) return await writeFile(path, text);
+    const temporary = `${target}.${process.pid}.partial`;
+    await replaceFile(target, text, { ...(await keptAccess(target)), temporary });
   } catch (cause) {
     throw new CliError(`cannot write ${path}: ${messageOf(cause)}`, { cause });
   }
