@@ -57,7 +57,7 @@ export class BackupClient {
     return call(this.#connection, "GET /flotilla/v1/backup-status", options);
   }
 
-  /** Turns backups on, or replaces their settings. Creates the repository if it does not exist. */
+  /** Turns backups on, or changes the given settings. Creates the repository if it does not exist. */
   configure(settings: PutBackupSettings, options?: ProgressOptions): Promise<BackupStatus> {
     return this.#follow("PUT /flotilla/v1/backup-settings", settings, options);
   }

@@ -6,6 +6,7 @@ const CLASSES = {
   "ignored-restriction": "opens-access",
   "project-stays": "leaves-undone",
   "second-writer": "loses-data",
+  "shorter-retention": "loses-data",
   "unsigned-images": "opens-access",
 } as const;
 

@@ -222,8 +222,8 @@ export async function readOutcome<T, E = ImageProgress>(
     const event = JSON.parse(line) as ImageProgress | ImageFailure | { type: "done"; result: T };
     if (event.type === "done") return event.result;
     if (event.type === "error") {
-      const { code, message, hint, diagnostics = [] } = event.error;
-      throw new ClientError(code, message, { hint, details: diagnostics });
+      const { code, message, hint, diagnostics = [], consequences = [] } = event.error;
+      throw new ClientError(code, message, { hint, details: diagnostics, consequences });
     }
     await onProgress?.(event as E);
   }

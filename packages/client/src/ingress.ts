@@ -1,11 +1,11 @@
 import type {
-  AcmeSettings,
   IngressAddress,
-  IngressAddressSettings,
   IngressInfo,
   IngressLog,
   IngressLogQuery,
   IngressSettings,
+  PutAcmeSettings,
+  PutIngressAddress,
 } from "./api/ingress.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
@@ -23,12 +23,12 @@ export class IngressClient {
     return call(this.connection, "GET /flotilla/v1/ingress", options);
   }
 
-  /** Replaces the ACME settings. `{}` turns ACME off. */
-  async setAcme(settings: AcmeSettings, options: CallOptions = {}): Promise<void> {
+  /** Changes the given ACME settings. `{}` turns ACME off. */
+  async setAcme(settings: PutAcmeSettings, options: CallOptions = {}): Promise<void> {
     await call(this.connection, "PUT /flotilla/v1/ingress/acme", { ...options, body: settings });
   }
 
-  /** Replaces the settings of all proxies. */
+  /** Changes the given settings of all proxies. */
   async setSettings(body: IngressSettings, options: CallOptions = {}): Promise<void> {
     await call(this.connection, "PUT /flotilla/v1/ingress/settings", { ...options, body });
   }
@@ -46,10 +46,10 @@ export class IngressClient {
     return call(this.connection, "GET /flotilla/v1/ingress/addresses", options);
   }
 
-  /** Adds a floating address, or replaces its settings. It does not wait for a holder. */
+  /** Adds a floating address, or changes the given settings. It does not wait for a holder. */
   async addAddress(
     address: string,
-    body: IngressAddressSettings = {},
+    body: PutIngressAddress = {},
     options: CallOptions = {},
   ): Promise<void> {
     const input = { ...options, parameters: { address }, body };

@@ -30,7 +30,7 @@ export class ScalingClient {
     return call(this.connection, "GET /flotilla/v1/autoscalers", options);
   }
 
-  /** Replaces a template's autoscaling policy. */
+  /** Sets a template's autoscaling policy, or changes the given fields of it. */
   setPolicy(template: string, body: PutAutoscale, options: CallOptions = {}): Promise<Autoscaler> {
     const input = { ...options, parameters: { name: template }, body, timeoutMs: SCALE_MS };
     return call(this.connection, "PUT /flotilla/v1/autoscalers/:name", input);

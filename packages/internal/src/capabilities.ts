@@ -79,6 +79,8 @@ export const CAPABILITIES = {
   "ingress-options": "records",
   /** Gives containers the names and addresses that they had before a move from Docker. */
   "kept-identities": "nothing",
+  /** As a manager, keeps the settings that a request does not name. */
+  "kept-settings": "nothing",
   /** Knows the data requests `estimate`, `precopy` and `stop-workers`, and the backup method `freeze`. */
   "live-capture": "records",
   /** Copies a volume for its conversion while its units still run. */

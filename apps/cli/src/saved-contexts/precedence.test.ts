@@ -51,7 +51,7 @@ it("a named context overrides the environment; the current context's token goes 
   expect(production.shown.at(-1)).toBe("Bearer secret");
 });
 
-it("stores a context's file paths as absolute paths", async () => {
+it("stores a context's file paths as absolute paths, until an empty value removes one", async () => {
   const home = startHome();
   const files = ["--ca-file", "me/ca.crt", "--key-file", "/etc/key"];
   expect(await main(["context", "set", "prod", ...files], home)).toBe(0);
@@ -59,4 +59,6 @@ it("stores a context's file paths as absolute paths", async () => {
     caFile: resolve("me/ca.crt"),
     keyFile: "/etc/key",
   });
+  expect(await main(["context", "set", "prod", "--ca-file", ""], home)).toBe(0);
+  expect(readContexts(home).contexts["prod"]).toEqual({ keyFile: "/etc/key" });
 });

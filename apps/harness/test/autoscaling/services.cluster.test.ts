@@ -129,6 +129,8 @@ describe.runIf(canRunNetworkCluster && canRunIngress)("service autoscaling", () 
     expect((await cluster.flotilla("scale", "idle@", "4")).stderr).toContain("between 2 and 3");
     await cluster.ok("scale", "idle@", "3");
     await cluster.ok("autoscale", "idle@", "--interval=200ms", "--down-window=0");
+    const { policy } = await cluster.api.scaling.setPolicy("idle@.service", { max: 4, cpu: null });
+    expect(policy).toMatchObject({ min: 2, max: 4, memory: 90, intervalMs: 200 });
     await waitFor("the idle instance to go", async () => {
       return (await cluster.api.findUnit("idle@3.service")) === undefined;
     });

@@ -133,9 +133,10 @@ describe.runIf(canBackUp)("backups of a worker's data", { timeout: 300_000 }, ()
     await waitFor("a backup", async () =>
       (await cluster.api.backups.status()).items.every((one) => one.lastBackupAt),
     );
+    const daily = ["--schedule=daily", "--keep=last=2", "--accept=shorter-retention"];
     await waitFor(
       "a daily schedule",
-      async () => (await configure(repository, "--keep=last=2")).code === 0,
+      async () => (await configure(repository, ...daily)).code === 0,
     );
     await on("plain", "true");
     expect((await pids()).map((pid, i) => pid === before[i])).toEqual([true, true, false]);

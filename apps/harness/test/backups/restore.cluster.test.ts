@@ -38,6 +38,19 @@ it.runIf(canBackUp)(
     await cluster.ok("backup", "restore", "--project", "shop");
     expect(await runIn(cluster.api, "shop-app@1", DESCRIBE)).toBe(saved);
 
+    // New settings keep the others, and a shorter retention needs consent.
+    const configure = (...options) => cluster.flotilla("backup", "configure", ...options);
+    await cluster.ok("backup", "configure", "--keep=last=30");
+    await cluster.ok("backup", "configure", "--verify-schedule=never");
+    const kept = { schedule: "2099-01-01", verifySchedule: "never", keep: { last: 30 } };
+    await cluster.api.backups.run();
+    const [oldest] = await cluster.api.backups.list();
+    const refused = await configure("--keep=last=1");
+    expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining(oldest.id)]);
+    expect((await cluster.api.backups.status()).settings).toMatchObject(kept);
+    await cluster.api.backups.configure({ keep: { last: 2 } });
+    expect((await configure("--keep=last=1", "--accept=shorter-retention:backups")).code).toBe(0);
+
     // All machines see the project's folder, so the test deletes it with its machine.
     await cluster.powerOff();
     rmSync(project.directory, { recursive: true });

@@ -81,9 +81,7 @@ RFC2136_TSIG_ALGORITHM=hmac-sha256.\nRFC2136_TSIG_KEY=acme\nRFC2136_TSIG_SECRET=
     await first.api.secrets.set("secret", "dns", credentials(randomBytes(32).toString("base64")));
     expect(await first.ok(...flags)).toContain("DNS-01:    rfc2136 for all names; secret dns");
     await expect(first.api.secrets.remove("secret", "dns")).rejects.toThrow("ACME settings");
-    // This is what an older client sends.
-    const { directory, ca } = (await first.api.ingress.info()).acme;
-    await first.api.ingress.setAcme({ directory, ca, email: "ops@example.com" });
+    await first.api.ingress.setAcme({ email: "ops@example.com" });
 
     await first.api.put("web.service", { content: UNIT, desired: "launched" });
     const certificates = (what: string, holds) =>

@@ -49,6 +49,8 @@ describe.runIf(canRunNetworkCluster)("operating a local pool", { timeout: 600_00
     expect(JSON.stringify(await api.pools.list())).not.toContain("hunter2");
     expect((await cluster.flotilla("secret", "rm", secret!)).stderr).toContain("used by pool keys");
     await api.pools.create("keys", { ...request, credentials: "hunter3", replace: true });
+    await cluster.ok("pool", "create", "keys", "--provider=local", "--replace", "--idle-time=5s");
+    expect(await api.pools.list()).toMatchObject([{ secret, settings: { directory } }]);
     expect(JSON.parse(await cluster.ok("secret", "ls", "-ojson"))).toMatchObject([{ version: 2 }]);
     await cluster.ok("pool", "rm", "keys");
     expect(JSON.parse(await cluster.ok("secret", "ls", "-ojson"))).toEqual([]);

@@ -434,8 +434,8 @@ export const SITUATIONS: Record<string, Scenario> = {
     { web: server(), worker: server() },
     [
       run("compose -p shop-try up --from shop --allow-egress"),
-      run("compose -p shop-try up --from shop web"),
-      run("compose -p shop-try up --from shop"),
+      run("compose -p shop-try up --from shop --no-allow-egress web"),
+      run("compose -p shop-try up --from shop --no-allow-egress"),
     ],
   ),
   "a copy removes its images while production is down": situation(

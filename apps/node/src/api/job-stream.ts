@@ -107,10 +107,10 @@ export async function streamJob<T>(
     (error: unknown) => {
       noteOutcome(response.req, { error });
       const { code, message, hint } = toJobError(error);
-      const diagnostics = NodeError.is(error) ? error.diagnostics : undefined;
+      const { diagnostics, consequences } = NodeError.is(error) ? error : {};
       return {
         type: "error",
-        error: filteredError(response, { code, message, hint, diagnostics }),
+        error: filteredError(response, { code, message, hint, diagnostics, consequences }),
       };
     },
   );

@@ -128,7 +128,8 @@ it("keeps a checkpoint from retention and down -v while a copy has yet to read i
     checkpoint: true,
     checkpointPolicy: { keep: 1 },
   };
-  expect((await world.finish((await world.submit(request)).id, renew)).phase).toBe("done");
+  const { id: upgrade } = await world.submit(request, { accept: ["shorter-retention"] });
+  expect((await world.finish(upgrade, renew)).phase).toBe("done");
   expect(await world.history()).toEqual(["1 checkpoint", "2 checkpoint", "3"]);
 
   const down = await world.submit({ action: "down", volumes: ["shop_db"] });

@@ -1,3 +1,4 @@
+import type { Acceptance } from "./consequences.js";
 import type { ImageFailure, ImageProgress } from "./images.js";
 
 /** How many backups are kept. Each rule keeps the newest backup of that many periods, in UTC. */
@@ -21,14 +22,27 @@ export interface BackupRepository {
   readonly files?: Readonly<Record<string, string>>;
 }
 
-/** A request to turn backups on, or to replace their settings. */
-export interface PutBackupSettings {
-  readonly repository: BackupRepository;
+/**
+ * A change of the repository or its credentials. The first needs `location` and `password`. A location on
+ * another server gets none of the earlier storage's credentials.
+ */
+export interface BackupRepositoryChange {
+  readonly location?: string;
+  readonly password?: string;
+  /** The variables to set. Null removes one. */
+  readonly environment?: Readonly<Record<string, string | null>>;
+  /** The files to set, by the variable that names each. Null removes one. */
+  readonly files?: Readonly<Record<string, string | null>>;
+}
+
+/** A request to turn backups on, or to change their settings. The defaults apply only to the first. */
+export interface PutBackupSettings extends Acceptance {
+  readonly repository?: BackupRepositoryChange;
   /** A calendar expression of systemd. Default: `daily`. */
   readonly schedule?: string;
   /** When all data is read back: a calendar expression, or `never`. Default: `monthly`. */
   readonly verifySchedule?: string;
-  /** Default: the last 5, and 7 daily, 4 weekly and 6 monthly backups. */
+  /** Replaces all rules. Default: the last 5, and 7 daily, 4 weekly and 6 monthly backups. */
   readonly keep?: BackupRetention;
 }
 
@@ -194,7 +208,10 @@ export type BackupRestoreEvent =
 export interface BackupRoutes {
   /** Returns the settings, and the method and last backup of each volume. */
   "GET /flotilla/v1/backup-status": { role: "read"; gives: BackupStatus };
-  /** Creates or opens a repository, checks that the machines can open it, and saves the settings. */
+  /**
+   * Creates or opens a repository, checks that the machines can open it, and saves the settings. Those that are
+   * left out keep their values. It ends with `not-accepted` if a new retention would delete backups.
+   */
   "PUT /flotilla/v1/backup-settings": {
     role: "admin";
     takes: PutBackupSettings;

@@ -1,6 +1,6 @@
 /**
  * Makes a project a copy of another. Its volumes start with the source's data, and it cannot act as
- * the source. For a project that is such a copy already, it only replaces these settings.
+ * the source. For a project that is such a copy already, it only changes the settings that are given.
  */
 export interface CopyRequest {
   /** The source project. A limited caller needs a grant for it. */
@@ -11,8 +11,8 @@ export interface CopyRequest {
   readonly hosts?: readonly string[];
   /** Lets its containers connect to addresses outside its own networks. */
   readonly allowEgress?: boolean;
-  /** The time until the cluster removes the copy and its data, in milliseconds. Default: never. */
-  readonly expireMs?: number;
+  /** The time until the cluster removes the copy and its data, in milliseconds. Default, or null: never. */
+  readonly expireMs?: number | null;
 }
 
 /** The settings of a project that is a copy. */

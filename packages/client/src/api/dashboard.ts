@@ -14,7 +14,10 @@ export interface DashboardInfo {
   readonly problem?: string;
 }
 
-/** A request to serve the dashboard through ingress, or through the user's own proxy. */
+/**
+ * A request to serve the dashboard through ingress, or through the user's own proxy. If it has neither `tls`
+ * nor `via`, both keep their values.
+ */
 export interface PutDashboard {
   /** A host name that no other route uses. With `via`, it may end in `:PORT`. */
   readonly host: string;
@@ -22,7 +25,7 @@ export interface PutDashboard {
   readonly tls?: "auto" | "acme" | "internal";
   /**
    * The user's own proxy, which serves `host` over HTTPS instead of ingress: `PROJECT/SERVICE`, a unit,
-   * or `external` for one that Flotilla does not run. It excludes `tls`.
+   * or `external` for one that Flotilla does not run. It excludes `tls`, which returns to ingress.
    */
   readonly via?: string;
 }

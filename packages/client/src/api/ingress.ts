@@ -9,10 +9,27 @@ export interface AcmeSettings {
   readonly email?: string;
   /** PEM certificates that verify the directory's own TLS certificate, instead of the public roots. */
   readonly ca?: string;
-  /** External account binding. In a request, null removes it. Leaving it out keeps it for the same directory. */
+  /** External account binding. */
   readonly eab?: AcmeBinding | null;
-  /** The DNS-01 challenge. In a request, null removes it, and leaving it out keeps it. */
+  /** The DNS-01 challenge. */
   readonly dns?: AcmeDnsSettings | null;
+}
+
+/**
+ * A change of the {@link AcmeSettings}. A field that is left out keeps its value, also in `eab` and `dns`, and
+ * null removes it. Another `directory` has neither the earlier `ca` nor `eab`. `{}` removes all settings.
+ */
+export interface PutAcmeSettings {
+  readonly directory?: string;
+  readonly email?: string | null;
+  readonly ca?: string | null;
+  readonly eab?: Partial<AcmeBinding> | null;
+  readonly dns?: AcmeDnsChange | null;
+}
+
+/** A change of the {@link AcmeDnsSettings}. The first needs `provider`. */
+export interface AcmeDnsChange extends Partial<Omit<AcmeDnsSettings, "credentials">> {
+  readonly credentials?: string | null;
 }
 
 /** The credentials with which a CA ties the ACME account to a customer. */
@@ -168,6 +185,12 @@ export interface IngressAddressSettings {
   readonly command?: string;
 }
 
+/** A change of the {@link IngressAddressSettings}. A field that is left out keeps its value, and null removes it. */
+export interface PutIngressAddress {
+  readonly interface?: string | null;
+  readonly command?: string | null;
+}
+
 /** An ingress machine, as a possible holder of a floating address. */
 export interface IngressAddressCandidate {
   /** The machine's ID. */
@@ -194,18 +217,18 @@ export interface IngressAddress extends IngressAddressSettings {
 export interface IngressRoutes {
   /** Lists the host names with their backends and certificates, and the machines that serve them. */
   "GET /flotilla/v1/ingress": { role: "read"; gives: IngressInfo };
-  /** Replaces the ACME settings. Failed orders are retried at once. */
-  "PUT /flotilla/v1/ingress/acme": { role: "admin"; takes: AcmeSettings; gives: null };
-  /** Replaces the settings of all proxies. */
+  /** Changes the ACME settings. Failed orders are retried at once. */
+  "PUT /flotilla/v1/ingress/acme": { role: "admin"; takes: PutAcmeSettings; gives: null };
+  /** Changes the settings of all proxies. Those that are left out keep their values. */
   "PUT /flotilla/v1/ingress/settings": { role: "admin"; takes: IngressSettings; gives: null };
   /** Reads the access logs. A caller that is limited to a project sees the requests for its routes. */
   "GET /flotilla/v1/ingress/logs": { role: "read"; query: IngressLogQuery; gives: IngressLog };
   /** Lists the floating addresses with their holders. */
   "GET /flotilla/v1/ingress/addresses": { role: "read"; gives: IngressAddress[] };
-  /** Adds a floating address, or replaces its settings. It does not wait for a holder. */
+  /** Adds a floating address, or changes its settings. It does not wait for a holder. */
   "PUT /flotilla/v1/ingress/addresses/:address": {
     role: "admin";
-    takes: IngressAddressSettings;
+    takes: PutIngressAddress;
     gives: null;
   };
   /** Removes a floating address. Its holder releases it. */

@@ -4,23 +4,24 @@ export const POOL_MACHINES_MAX = 200;
 /** A provider's settings, such as the image and flavor. Every user who may read the cluster sees them. */
 export type ProviderSettings = Readonly<Record<string, string | readonly string[]>>;
 
-/** A request to create a pool. */
+/** A request to create a pool, or with `replace` to change it. The defaults apply only to a new pool. */
 export interface PutPool {
   /** `local` or `openstack`. */
   readonly provider: string;
-  readonly settings?: ProviderSettings;
+  /** The {@link ProviderSettings} to set. Null removes one. */
+  readonly settings?: Readonly<Record<string, string | readonly string[] | null>>;
   /** The provider's credentials. They are stored as a secret, and no route returns them. */
   readonly credentials?: string;
   /** The fewest machines. Default: 0. */
   readonly min?: number;
-  /** The most machines. */
-  readonly max: number;
+  /** The most machines. Default: `min`, and at least 1. */
+  readonly max?: number;
   /** Labels of the machines, in addition to `pool=NAME`. */
   readonly metadata?: Readonly<Record<string, string>>;
   /** SSH public keys to authorize on the machines. */
   readonly sshKeys?: readonly string[];
-  /** For a stock image with cloud-init: Flotilla's archive with Node, which each machine installs. */
-  readonly archive?: { readonly url: string; readonly sha256: string };
+  /** For a stock image with cloud-init: Flotilla's archive with Node, which each machine installs. Null removes it. */
+  readonly archive?: { readonly url: string; readonly sha256: string } | null;
   /** How long units must wait before a machine is added, in milliseconds. Default: 10 s. */
   readonly addDelayMs?: number;
   /** How long a machine must be idle before it is removed, in milliseconds. Default: 10 min. */
@@ -29,7 +30,7 @@ export interface PutPool {
   readonly joinTimeoutMs?: number;
   /** How long a machine must be down before it is deleted, in milliseconds. Default: 10 min. */
   readonly downTimeoutMs?: number;
-  /** Replace the settings and credentials of an existing pool. Its machines keep running. */
+  /** Change the given settings of an existing pool, and keep the others. Its machines keep running. */
   readonly replace?: boolean;
 }
 

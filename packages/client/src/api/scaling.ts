@@ -20,9 +20,9 @@ export interface PutScale {
 }
 
 /** An autoscaling policy. It needs `cpu`, `memory` or both. */
-export interface PutAutoscale {
+export interface AutoscalePolicy {
   /** The smallest number of instances. Default: 1. */
-  readonly min?: number;
+  readonly min: number;
   /** The largest number of instances, at most 1,000. */
   readonly max: number;
   /** The target for average CPU use, in percent of the unit's `CPU=`, or else of its `CPUQuota=`. */
@@ -30,19 +30,24 @@ export interface PutAutoscale {
   /** The target for average memory use, in percent of `Memory=`, or else of `MemoryMax=`. */
   readonly memory?: number;
   /** The time between two samples, in milliseconds. Default: 15,000. */
-  readonly intervalMs?: number;
+  readonly intervalMs: number;
   /** How long the load must be high before instances are added, in milliseconds. Default: 30,000. */
-  readonly upWindowMs?: number;
+  readonly upWindowMs: number;
   /** How long it must be low before instances are removed, in milliseconds. Default: 300,000. */
-  readonly downWindowMs?: number;
+  readonly downWindowMs: number;
 }
 
-/** A policy with its defaults filled in. */
-export interface AutoscalePolicy extends PutAutoscale {
-  readonly min: number;
-  readonly intervalMs: number;
-  readonly upWindowMs: number;
-  readonly downWindowMs: number;
+/** A change of an {@link AutoscalePolicy}. The first needs `max` and a target, and gets the defaults. */
+export interface PutAutoscale {
+  readonly min?: number;
+  readonly max?: number;
+  /** Null removes this target. */
+  readonly cpu?: number | null;
+  /** Null removes this target. */
+  readonly memory?: number | null;
+  readonly intervalMs?: number;
+  readonly upWindowMs?: number;
+  readonly downWindowMs?: number;
 }
 
 /** A change of an autoscaled template's count or policy, or the reason why the count is kept. */
@@ -96,7 +101,7 @@ export interface ScalingRoutes {
   "PUT /flotilla/v1/units/:name/scale": { role: "deploy"; takes: PutScale; gives: ScalePlan };
   /** Lists the autoscaled templates, sorted by name. */
   "GET /flotilla/v1/autoscalers": { role: "read"; gives: Autoscaler[] };
-  /** Replaces a template's autoscaling policy, and brings its count within the bounds at once. */
+  /** Changes the given fields of a template's autoscaling policy, and brings its count within the bounds at once. */
   "PUT /flotilla/v1/autoscalers/:name": { role: "deploy"; takes: PutAutoscale; gives: Autoscaler };
   /** Removes a policy that was set through the API. The instances keep running. */
   "DELETE /flotilla/v1/autoscalers/:name": { role: "deploy"; gives: null };

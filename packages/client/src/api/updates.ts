@@ -18,7 +18,7 @@ export interface UpdatePolicy {
   readonly channel?: string;
   /** Metadata that a machine must have. */
   readonly selector?: Readonly<Record<string, string>>;
-  /** A metadata key. All machines with one value finish before those with the next value begin. */
+  /** A metadata key. All machines with one value finish before those with the next value begin. Empty: none. */
   readonly groupBy?: string;
   /** The number of machines that must succeed before any other begins. Default: 1. */
   readonly canaries?: number;
@@ -88,7 +88,10 @@ export type UpdateSource =
   | { readonly type: "oci"; readonly reference: string }
   | { readonly type: "omaha"; readonly url: string; readonly appId: string };
 
-/** A request to follow a server. The name of the channel replaces the policy's. */
+/**
+ * A request to follow a server, or to change how. A setting that is left out keeps its value, also in `policy`.
+ * The name of the channel replaces the policy's.
+ */
 export interface PutUpdateChannel {
   readonly source: UpdateSource;
   /** The time between two checks, in milliseconds. Default: one hour. */

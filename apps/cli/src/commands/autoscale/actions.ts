@@ -1,6 +1,7 @@
 import type { Autoscaler, PutAutoscale } from "@flotilla/client";
 import { AUTOSCALE_LIMITS, formatTimeSpan } from "@flotilla/units";
 import { ifUnsupported } from "../../cluster/autoscalers.js";
+import { requireKeptSettings } from "../../cluster/kept-settings.js";
 import type { Context } from "../../command-context.js";
 import { decisionText, policyLines } from "../../descriptions/autoscaling.js";
 import { CliError } from "../../errors.js";
@@ -20,7 +21,7 @@ export interface PolicyOptions {
   readonly downWindow?: string;
 }
 
-type Changes = { -readonly [K in keyof PutAutoscale]?: number | undefined };
+type Changes = { -readonly [K in keyof PutAutoscale]: PutAutoscale[K] };
 
 const percent = (used: number | undefined, target: number | undefined): string =>
   target === undefined ? "" : `${used === undefined ? "?" : `${Math.round(used)}%`}/${target}%`;
@@ -58,10 +59,11 @@ export async function setPolicy(
   const hint = `for example: flotilla autoscale ${arg} --min 2 --max 20 --cpu 60`;
   const refusal = (message: string): CliError => new CliError(message, { hint, exitCode: 2 });
   if (max === undefined) throw refusal("--max is required");
-  if ((cpu ?? memory) === undefined) throw refusal("--cpu or --memory is required");
+  if (!cpu && !memory) throw refusal("--cpu or --memory is required");
   if (min > max) throw refusal(`--min ${min} exceeds --max ${max}`);
   if (Object.keys(changes).length === 0) throw refusal("no option changes the policy");
-  const result = await context.api.scaling.setPolicy(template, merged as PutAutoscale);
+  await requireKeptSettings(context.api, () => current !== undefined);
+  const result = await context.api.scaling.setPolicy(template, changes);
   if (current?.source === "file") {
     context.warn(`this overrides the unit file's policy until flotilla autoscale rm ${arg}`);
   }
@@ -119,7 +121,7 @@ function readChanges(options: PolicyOptions): Changes {
         exitCode: 2,
       });
     }
-    changes[key] = text === "off" ? undefined : bounded(`--${key}`, text, "percent");
+    changes[key] = text === "off" ? null : bounded(`--${key}`, text, "percent");
   }
   const { interval, upWindow, downWindow } = options;
   if (interval !== undefined) changes.intervalMs = bounded("--interval", interval, "intervalMs");

@@ -1,5 +1,6 @@
 import type { Readable } from "node:stream";
 import type { BackupFile, BackupInfo, PostBackupRestore } from "@flotilla/client";
+import { requireKeptSettings } from "../../cluster/kept-settings.js";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { onInterrupt } from "../../local-process/on-interrupt.js";
@@ -21,26 +22,37 @@ interface Quiet {
 }
 
 interface ConfigureOptions extends RepositoryOptions, Quiet {
-  readonly schedule: string;
-  readonly verifySchedule: string;
-  readonly keep: string;
+  readonly schedule?: string;
+  readonly verifySchedule?: string;
+  readonly keep?: string;
 }
 
 /** `flotilla backup configure`. */
 export async function configure(
-  { api, output }: Context,
-  location: string,
+  { api, output, consent }: Context,
+  location: string | undefined,
   options: ConfigureOptions,
   environment: Environment,
 ): Promise<void> {
   const { schedule, verifySchedule } = options;
-  const keep = parseRetention(options.keep);
-  const repository = await readRepository(location, options, environment);
+  const settings = {
+    ...(schedule !== undefined && { schedule }),
+    ...(verifySchedule !== undefined && { verifySchedule }),
+    ...(options.keep !== undefined && { keep: parseRetention(options.keep) }),
+    repository: await readRepository(location, options, environment),
+  };
+  await requireKeptSettings(api, async () => (await api.backups.status()).settings !== undefined);
+
   using progress = new TransferProgress(process.stderr, options);
-  const names = Object.keys({ ...repository.environment, ...repository.files }).join(", ");
-  if (names) await progress.onProgress({ type: "status", text: `sending as secrets: ${names}` });
-  const settings = { repository, schedule, verifySchedule, keep };
-  await output.show(await api.backups.configure(settings, progress), planText);
+  const variables = { ...settings.repository.environment, ...settings.repository.files };
+  const names = Object.keys(variables).filter((name) => variables[name] !== null);
+  if (names.length > 0) {
+    await progress.onProgress({ type: "status", text: `sending as secrets: ${names.join(", ")}` });
+  }
+  const result = await consent.send((acceptance) =>
+    api.backups.configure({ ...settings, ...acceptance }, progress),
+  );
+  await output.show(result, planText);
 }
 
 /** `flotilla backup run`. */

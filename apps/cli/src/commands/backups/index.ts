@@ -24,26 +24,28 @@ export function addBackups(program: Command, context: ContextOf, environment: En
 
   withProgress(
     add(
-      "configure <repository>",
-      "turn scheduled backups on, or replace their settings",
+      "configure [repository]",
+      "turn scheduled backups on, or change the settings that are given",
       (actions, own, command) =>
-        actions.configure(own, command.args[0]!, command.opts(), environment),
+        actions.configure(own, command.args[0], command.opts(), environment),
     )
-      .requiredOption("--password-file <file>", "the repository's password; a restore needs it")
+      .option("--password-file <file>", "the repository's password; a restore needs it")
       .option(
         "-e, --env <name[=value]>",
-        "a variable for restic; those of the repository's backend, such as AWS_ACCESS_KEY_ID, are taken from the environment",
+        "a variable for restic, which NAME= removes; with a repository, those of its backend, such as AWS_ACCESS_KEY_ID, are taken from the environment",
         collect,
       )
-      .option("--ssh-key <file>", "for sftp: a private key without a passphrase")
-      .option("--known-hosts <file>", "for sftp: the server's host key")
-      .option("--cacert <file>", "the CA of the repository's HTTPS server")
-      .option("--schedule <calendar>", "when to back up, as for OnCalendar=", "daily")
-      .option("--verify-schedule <calendar>", "when to read all data back, or never", "monthly")
+      .option("--ssh-key <file>", "for sftp: a private key without a passphrase; empty removes it")
+      .option("--known-hosts <file>", "for sftp: the server's host key; empty removes it")
+      .option("--cacert <file>", "the CA of the repository's HTTPS server; empty removes it")
+      .option("--schedule <calendar>", "when to back up, as for OnCalendar= (at first: daily)")
+      .option(
+        "--verify-schedule <calendar>",
+        "when to read all data back, or never (at first: monthly)",
+      )
       .option(
         "--keep <rules>",
-        "backups to keep: last, hourly, daily, weekly, monthly, yearly",
-        "last=5,daily=7,weekly=4,monthly=6",
+        "backups to keep: last, hourly, daily, weekly, monthly, yearly (at first: last=5,daily=7,weekly=4,monthly=6)",
       ),
   );
   withProgress(

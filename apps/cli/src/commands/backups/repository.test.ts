@@ -12,3 +12,11 @@ it.each([
   expect((await read(location, [name])).environment).toEqual(environment);
   expect((await read("/path")).environment).toEqual({});
 });
+
+it("names only what is given, and takes nothing from the environment without a location", async () => {
+  const options = { env: ["HTTPS_PROXY="], cacert: "" };
+  expect(await readRepository(undefined, options, { AWS_ACCESS_KEY_ID: "other" })).toEqual({
+    environment: { HTTPS_PROXY: null },
+    files: { SSL_CERT_FILE: null },
+  });
+});

@@ -1,5 +1,9 @@
 import { readFile } from "node:fs/promises";
-import { type BackupRepository, type BackupRetention, backendVariables } from "@flotilla/client";
+import {
+  type BackupRepositoryChange,
+  type BackupRetention,
+  backendVariables,
+} from "@flotilla/client";
 import { CliError } from "../../errors.js";
 
 /** The variables of this process. */
@@ -7,7 +11,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** The options of `flotilla backup configure` that describe the repository. */
 export interface RepositoryOptions {
-  readonly passwordFile: string;
+  readonly passwordFile?: string;
   readonly env?: readonly string[];
   readonly sshKey?: string;
   readonly knownHosts?: string;
@@ -24,13 +28,13 @@ const FILE_VARIABLES = [
 const EXPIRING = ["AWS_SESSION_TOKEN", "GOOGLE_ACCESS_TOKEN"];
 const RULES = ["last", "hourly", "daily", "weekly", "monthly", "yearly"];
 
-/** Collects a repository's password and credentials from files and the environment. */
+/** Collects the password and credentials that are given. The environment counts only with a location. */
 export async function readRepository(
-  location: string,
+  location: string | undefined,
   options: RepositoryOptions,
   environment: Environment,
-): Promise<BackupRepository> {
-  const variables = backendVariables(location, environment);
+): Promise<BackupRepositoryChange> {
+  const variables: Record<string, string | null> = backendVariables(location ?? "", environment);
   const named = (options.env ?? []).map((text) => text.split("=", 1)[0]);
   const expiring = EXPIRING.find((name) => name in variables && !named.includes(name));
   if (expiring !== undefined) {
@@ -43,24 +47,29 @@ export async function readRepository(
     const [, name = "", assigned] = /^([^=]*)(?:=(.*))?$/s.exec(text) ?? [];
     const value = assigned ?? environment[name];
     if (value === undefined) throw new CliError(`--env: ${name} is not set`, { exitCode: 2 });
-    variables[name] = value;
+    variables[name] = assigned === "" ? null : value;
   }
   const { sshKey, knownHosts, cacert } = options;
-  const paths: Environment = {
+  const paths: Record<string, string | null | undefined> = {
     ...Object.fromEntries(FILE_VARIABLES.map((name) => [name, variables[name]])),
     SSH_KEY: sshKey,
     SSH_KNOWN_HOSTS: knownHosts,
     SSL_CERT_FILE: cacert,
   };
-  const files: Record<string, string> = {};
+  const files: Record<string, string | null> = {};
   for (const [name, path] of Object.entries(paths)) {
     if (path === undefined) continue;
-    files[name] = await read(path);
+    files[name] = path ? await read(path) : null;
     delete variables[name];
   }
-  // restic trims a password file in the same way.
-  const password = (await read(options.passwordFile)).trim();
-  return { location, password, environment: variables, files };
+  const { passwordFile } = options;
+  return {
+    ...(location !== undefined && { location }),
+    // restic trims a password file in the same way.
+    ...(passwordFile !== undefined && { password: (await read(passwordFile)).trim() }),
+    environment: variables,
+    files,
+  };
 }
 
 /** Parses `daily=7,weekly=4`. */

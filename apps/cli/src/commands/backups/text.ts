@@ -52,7 +52,9 @@ export function planText(status: BackupStatus): string {
   const notes = [
     ...(stops ? [ADVICE] : []),
     "Keep the password outside the cluster: nothing can be restored without it.",
-    "flotilla backup run makes the first backup now.",
+    ...(items.some(({ lastBackupAt }) => lastBackupAt !== undefined)
+      ? []
+      : ["flotilla backup run makes the first backup now."]),
   ];
   return `${settingsText(status)}\n${table([["DATA", "MACHINE", "BACKUP"], ...rows])}\n${notes.join("\n")}\n`;
 }

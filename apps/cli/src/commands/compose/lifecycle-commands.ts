@@ -42,9 +42,14 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
       "create this project as a copy of another, with its data (experimental)",
     )
     .option("--checkpoint-of <revision>", "copy the data of that checkpoint, not the current data")
-    .option("--host <[old=]name>", "host name of the copy's ingress; may be repeated", collect)
+    .option(
+      "--host <[old=]name>",
+      "host name of the copy's ingress; may be repeated; empty removes all",
+      collect,
+    )
     .option("--allow-egress", "let the copy connect to addresses outside its own networks")
-    .option("--expire <span>", "remove the copy and its data after this time, such as 2d")
+    .option("--no-allow-egress", "block those connections again")
+    .option("--expire <span>", "remove the copy and its data after this time, such as 2d, or never")
     .action(action(async () => (await import("./up/index.js")).upCommand));
   withFormat(compose.command("update [services...]"))
     .description("deploy newer images of the running services, after a checkpoint; needs no files")

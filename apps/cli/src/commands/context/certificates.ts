@@ -126,7 +126,10 @@ function importBundle(
       hint: `give --name with another name, or --name ${name} to replace it`,
     });
   }
-  const changed = { ...contexts, [name]: storeBundle(environment, bundle) };
+  // A bundle has new credentials, but does not know how this computer reaches the cluster.
+  const { tunnel, sshUsername } = isSameCluster && old ? old : {};
+  const route = { ...(tunnel && { tunnel }), ...(sshUsername && { sshUsername }) };
+  const changed = { ...contexts, [name]: { ...route, ...storeBundle(environment, bundle) } };
   writeContexts(environment, { current: name, contexts: changed });
   if (old !== undefined) deleteStoredFiles(environment, old, changed);
   return { name, inUse: true, endpoint: bundle.endpoints.join(), as: "certificate" };

@@ -57,7 +57,9 @@ export function addContexts(
     });
   context
     .command("set <name>")
-    .description("create or update a context from --endpoint, --token, --ca-file, --tunnel, …")
+    .description(
+      "create or update a context from --endpoint, --token, --ca-file, --tunnel, …; an empty value removes one",
+    )
     .addOption(formatOption())
     .action(async (name: string, _: unknown, command: Command) => {
       const given = givenOptions(program);
@@ -68,7 +70,8 @@ export function addContexts(
         });
       }
       const { current = name, contexts } = readContexts(environment);
-      const changed = { ...contexts, [name]: { ...contexts[name], ...given } };
+      const settings = Object.entries({ ...contexts[name], ...given }).filter(([, value]) => value);
+      const changed = { ...contexts, [name]: Object.fromEntries(settings) };
       writeContexts(environment, { current, contexts: changed });
       const inUse = current === name ? " and in use" : "";
       await report(command, name, `Context ${name} is set${inUse}\n`);
@@ -122,7 +125,7 @@ function givenOptions(program: Command): NamedContext {
   const given = CONTEXT_OPTIONS.filter((name) => program.getOptionValueSource(name) === "cli");
   const remembered = (name: string): string => {
     const value = String(program.getOptionValue(name));
-    return name.endsWith("File") ? resolve(value) : value;
+    return name.endsWith("File") && value !== "" ? resolve(value) : value;
   };
   return Object.fromEntries(given.map((name) => [name, remembered(name)]));
 }

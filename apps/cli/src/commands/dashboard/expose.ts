@@ -5,11 +5,7 @@ import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { formatOption } from "../../output/format-option.js";
 import { linkLines, reachable } from "./login-link.js";
-import { exposeViaProxy } from "./own-proxy.js";
-
-interface Options extends Required<Pick<PutDashboard, "tls">> {
-  readonly via?: string;
-}
+import { showOwnProxy } from "./own-proxy.js";
 
 /** The longest wait for the proxies and the certificate, in milliseconds. */
 const READY_MS = 90_000;
@@ -25,9 +21,10 @@ export function addExposure(dashboard: Command, context: ContextOf): void {
     .command("expose <host>")
     .description("serve the dashboard under a host name, through ingress or your own proxy")
     .addOption(
-      new Option("--tls <source>", "source of the certificate, as for other routes")
-        .choices(["auto", "acme", "internal"])
-        .default("auto"),
+      new Option(
+        "--tls <source>",
+        "use ingress, with this source of the certificate (at first: auto)",
+      ).choices(["auto", "acme", "internal"]),
     )
     .addOption(
       new Option(
@@ -36,10 +33,8 @@ export function addExposure(dashboard: Command, context: ContextOf): void {
       ).conflicts("tls"),
     )
     .addOption(formatOption())
-    .action((host: string, { tls, via }: Options, command: Command) =>
-      via === undefined
-        ? expose(context(command), { host, tls })
-        : exposeViaProxy(context(command), { host, via }),
+    .action((host: string, { tls, via }: Omit<PutDashboard, "host">, command: Command) =>
+      expose(context(command), { host, ...(tls && { tls }), ...(via !== undefined && { via }) }),
     );
   dashboard
     .command("unexpose")
@@ -50,7 +45,9 @@ export function addExposure(dashboard: Command, context: ContextOf): void {
 
 async function expose(context: Context, request: PutDashboard): Promise<void> {
   const { api, output, warn } = context;
-  const { host, warnings } = await api.dashboard.expose(request);
+  const result = await api.dashboard.expose(request);
+  if (result.upstream !== undefined) return await showOwnProxy(context, result);
+  const { host, warnings } = result;
   for (const warning of warnings) warn(warning);
 
   const ingress = await waitUntilServed(api, host);

@@ -1,11 +1,11 @@
+import type { PutDashboardResult } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 
-/** Runs `flotilla dashboard expose HOST --via PROXY`, and prints what to enter in that proxy. */
-export async function exposeViaProxy(
-  { api, output, warn }: Context,
-  request: { readonly host: string; readonly via: string },
+/** Prints what to enter in the user's own proxy, through which the dashboard is now exposed. */
+export async function showOwnProxy(
+  { output, warn }: Context,
+  { host, upstream, caFile, warnings }: PutDashboardResult,
 ): Promise<void> {
-  const { host, upstream, caFile, warnings } = await api.dashboard.expose(request);
   const url = `https://${host}/ui/`;
   const trust = upstream?.startsWith("https:")
     ? [`              Trust its certificate${caFile ? `; the CA is in ${caFile}` : ""}`]

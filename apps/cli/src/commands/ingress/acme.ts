@@ -1,7 +1,8 @@
 import { readFile } from "node:fs/promises";
-import type { AcmeDnsSettings, AcmeSettings } from "@flotilla/client";
+import type { AcmeDnsSettings, PutAcmeSettings } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import { type Command, Option } from "commander";
+import { requireKeptSettings } from "../../cluster/kept-settings.js";
 import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { withFormat } from "../../output/format-option.js";
@@ -41,11 +42,17 @@ export function addAcme(ingress: Command, context: ContextOf): void {
       `ACME directory, or ${[...DIRECTORIES.keys()].join(" or ")}; accepts the CA's terms of service`,
     )
     .option("--email <address>", "contact address of the ACME account; empty removes it")
-    .option("--directory-ca <file>", "PEM file of the CA that signed the directory's certificate")
+    .option(
+      "--directory-ca <file>",
+      "PEM file of the CA that signed the directory's certificate; empty removes it",
+    )
     .option("--eab-key-id <id>", "key ID for external account binding; empty removes the binding")
     .option("--eab-secret <secret>", "name of the secret with the binding's HMAC key")
     .option("--dns <provider>", "use DNS-01 with this provider of lego; empty turns it off")
-    .option("--dns-credentials <secret>", "name of the secret with the provider's NAME=VALUE lines")
+    .option(
+      "--dns-credentials <secret>",
+      "name of the secret with the provider's NAME=VALUE lines; empty removes it",
+    )
     .option(
       "--dns-domains <domains>",
       "comma-separated domains that use DNS-01; empty means all",
@@ -59,7 +66,9 @@ export function addAcme(ingress: Command, context: ContextOf): void {
     .addOption(
       switchOption("--dns-propagation-check", "wait until the zone's name servers have the record"),
     )
-    .addOption(new Option("--off", "stop ordering certificates").conflicts(FLAGS))
+    .addOption(
+      new Option("--off", "stop ordering certificates, and remove these settings").conflicts(FLAGS),
+    )
     .action((flags: AcmeFlags, command: Command) => acme(context(command), flags));
 }
 
@@ -75,7 +84,8 @@ async function acme({ api, output }: Context, flags: AcmeFlags): Promise<void> {
   }
   let settings = info.acme;
   if (flags.off || FLAGS.some((name) => flags[name] !== undefined)) {
-    await api.ingress.setAcme(flags.off ? {} : await changed(settings, flags));
+    await requireKeptSettings(api, () => !flags.off && Object.keys(info.acme).length > 0);
+    await api.ingress.setAcme(flags.off ? {} : await changeOf(flags));
     settings = (await api.ingress.info()).acme;
   }
   await output.show(settings, ({ directory, email = "none", ca, eab, dns }) => {
@@ -100,50 +110,38 @@ function dnsText(dns: AcmeDnsSettings): string {
   return parts.filter(Boolean).join("; ");
 }
 
-/** The server keeps `eab` and `dns` if they are left out. Older servers refuse these fields. */
-async function changed(current: AcmeSettings, flags: AcmeFlags): Promise<AcmeSettings> {
-  const directory = DIRECTORIES.get(flags.directory ?? "") ?? flags.directory ?? current.directory;
-  const email = flags.email ?? current.email;
-  // A CA and a binding belong to their directory.
-  const kept = directory === current.directory ? current : {};
-  let { ca } = kept;
-  if (flags.directoryCa !== undefined) {
-    ca = await readFile(flags.directoryCa, "utf8").catch((error: unknown) => {
-      throw new CliError(`cannot read --directory-ca: ${messageOf(error)}`);
-    });
-  }
+/** Returns the settings that the options name. An empty value removes one. */
+async function changeOf(flags: AcmeFlags): Promise<PutAcmeSettings> {
+  const { directory, email, directoryCa } = flags;
   return {
-    ...(directory !== undefined && { directory }),
-    ...(email && { email }),
-    ...(ca !== undefined && { ca }),
-    ...changedBinding(kept, flags),
-    ...changedDns(current, flags),
+    ...(directory !== undefined && { directory: DIRECTORIES.get(directory) ?? directory }),
+    ...(email !== undefined && { email: email || null }),
+    ...(directoryCa !== undefined && { ca: directoryCa ? await readCa(directoryCa) : null }),
+    ...bindingChange(flags),
+    ...dnsChange(flags),
   };
 }
 
-function changedBinding({ eab }: AcmeSettings, flags: AcmeFlags): AcmeSettings {
-  if ((flags.eabKeyId ?? flags.eabSecret) === undefined) return {};
-  const { eabKeyId: keyId = eab?.keyId, eabSecret: secret = eab?.secret } = flags;
-  if (keyId === "") return { eab: null };
-  if (keyId && secret) return { eab: { keyId, secret } };
-  throw new CliError("a binding needs both --eab-key-id and --eab-secret", { exitCode: 2 });
+function readCa(file: string): Promise<string> {
+  return readFile(file, "utf8").catch((error: unknown) => {
+    throw new CliError(`cannot read --directory-ca: ${messageOf(error)}`);
+  });
 }
 
-function changedDns({ dns }: AcmeSettings, flags: AcmeFlags): AcmeSettings {
-  if (flags.dns === undefined && DNS_FLAGS.every((name) => flags[name] === undefined)) return {};
-  const { dns: provider = dns?.provider, dnsDomains, dnsResolvers, dnsPropagationCheck } = flags;
+function bindingChange({ eabKeyId: keyId, eabSecret: secret }: AcmeFlags): PutAcmeSettings {
+  if ((keyId ?? secret) === undefined) return {};
+  if (keyId === "") return { eab: null };
+  return { eab: { ...(keyId && { keyId }), ...(secret !== undefined && { secret }) } };
+}
+
+function dnsChange(flags: AcmeFlags): PutAcmeSettings {
+  const { dns: provider, dnsCredentials, dnsDomains, dnsResolvers, dnsPropagationCheck } = flags;
+  if (provider === undefined && DNS_FLAGS.every((name) => flags[name] === undefined)) return {};
   if (provider === "") return { dns: null };
-  if (provider === undefined) {
-    const hint = "add --dns PROVIDER; lego dnshelp lists the providers";
-    throw new CliError("DNS-01 is not configured", { hint, exitCode: 2 });
-  }
-  const { credentials: known, ...rest } = dns ?? { provider };
-  const credentials = flags.dnsCredentials ?? known;
   return {
     dns: {
-      ...rest,
-      provider,
-      ...(credentials && { credentials }),
+      ...(provider && { provider }),
+      ...(dnsCredentials !== undefined && { credentials: dnsCredentials || null }),
       ...(dnsDomains && { domains: dnsDomains }),
       ...(dnsResolvers && { resolvers: dnsResolvers }),
       ...(dnsPropagationCheck && { propagationCheck: dnsPropagationCheck === "on" }),

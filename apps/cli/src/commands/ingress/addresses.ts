@@ -18,9 +18,12 @@ export function addAddresses(ingress: Command, context: ContextOf): void {
     .command("address")
     .description("manage floating addresses, which move to a healthy ingress machine");
   withFormat(address.command("add <address>"))
-    .description("add a floating IPv4 address or DNS name, or replace its settings")
-    .option("--interface <name>", "network interface (default: the one in the address's subnet)")
-    .option("--command <text>", "shell command that each new holder runs as root")
+    .description("add a floating IPv4 address or DNS name, or change the settings that are given")
+    .option(
+      "--interface <name>",
+      "network interface (at first, or if empty: the one in the address's subnet)",
+    )
+    .option("--command <text>", "shell command that each new holder runs as root; empty removes it")
     .option("--no-block", "do not wait until a machine holds the address")
     .action((name: string, flags: AddFlags, command: Command) =>
       add(context(command), name, flags),
@@ -52,8 +55,8 @@ async function machineNames({ api }: Context): Promise<(id: string) => string> {
 async function add(context: Context, name: string, flags: AddFlags): Promise<void> {
   const { api, output } = context;
   const settings = {
-    ...(flags.interface !== undefined && { interface: flags.interface }),
-    ...(flags.command !== undefined && { command: flags.command }),
+    ...(flags.interface !== undefined && { interface: flags.interface || null }),
+    ...(flags.command !== undefined && { command: flags.command || null }),
   };
   await api.ingress.addAddress(name, settings);
   const nameOf = await machineNames(context);

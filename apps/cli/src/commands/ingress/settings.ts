@@ -1,6 +1,7 @@
 import type { IngressSettings } from "@flotilla/client";
 import { readAddressRange } from "@flotilla/units";
 import { type Command, Option } from "commander";
+import { requireKeptSettings } from "../../cluster/kept-settings.js";
 import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { withFormat } from "../../output/format-option.js";
@@ -52,8 +53,9 @@ async function settings({ api, output, warn }: Context, flags: SettingsFlags): P
     throw new CliError(message, { hint: "write ranges such as 10.0.0.0/8", exitCode: 2 });
   }
   if ((trustedProxies ?? proxyProtocol ?? accessLog) !== undefined) {
+    const stored = await read();
+    await requireKeptSettings(api, () => Object.keys(stored).length > 0);
     await api.ingress.setSettings({
-      ...(await read()),
       ...(trustedProxies && { trustedProxies }),
       ...(proxyProtocol && { proxyProtocol: proxyProtocol === "on" }),
       ...(accessLog && { accessLog: accessLog === "on" }),

@@ -1,6 +1,7 @@
 import type { PutPool } from "@flotilla/client";
 import { CloudError, readSource } from "@flotilla/cloud";
 import { ProviderError } from "@flotilla/cloud/providers";
+import { requireKeptSettings } from "../../cluster/kept-settings.js";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
@@ -12,16 +13,16 @@ import { type Flags, PROVIDERS } from "./providers.js";
 /** The options of `flotilla pool create`, and those of its providers. */
 export type CreateFlags = Flags & {
   readonly provider: string;
-  readonly min: string;
+  readonly min?: string;
   readonly max?: string;
   readonly metadata?: string;
   readonly sshKeys?: string;
   readonly archiveUrl?: string;
   readonly archiveSha256?: string;
-  readonly addDelay: string;
-  readonly idleTime: string;
-  readonly joinTimeout: string;
-  readonly downTimeout: string;
+  readonly addDelay?: string;
+  readonly idleTime?: string;
+  readonly joinTimeout?: string;
+  readonly downTimeout?: string;
   readonly replace?: boolean;
 };
 
@@ -31,7 +32,10 @@ export async function createPool(
   flags: CreateFlags,
   environment: Environment,
 ): Promise<void> {
-  const request = await requestOf(flags, environment).catch((cause: unknown) => {
+  const exists =
+    flags.replace === true && (await api.pools.list()).some((pool) => pool.name === name);
+  if (exists) await requireKeptSettings(api, () => true);
+  const request = await requestOf(flags, environment, exists).catch((cause: unknown) => {
     if (!CloudError.is(cause) && !ProviderError.is(cause)) throw cause;
     throw new CliError(cause.message, { hint: cause.hint, cause });
   });
@@ -41,26 +45,31 @@ export async function createPool(
   );
 }
 
-async function requestOf(flags: CreateFlags, environment: Environment): Promise<PutPool> {
-  const { provider, archiveUrl: url, archiveSha256: sha256 } = flags;
+/** Returns the settings that the options name. */
+async function requestOf(
+  flags: CreateFlags,
+  environment: Environment,
+  exists: boolean,
+): Promise<PutPool> {
+  const { provider, min, max, metadata, sshKeys, archiveUrl: url, archiveSha256: sha256 } = flags;
+  const { addDelay, idleTime, joinTimeout, downTimeout } = flags;
   refuseOtherProviders(flags);
-  if ((url === undefined) !== (sha256 === undefined)) {
+  if (!url !== !sha256) {
     throw new CliError("--archive-url and --archive-sha256 go together", { exitCode: 2 });
   }
-  const min = numberOption("--min", flags.min);
   return {
     provider,
-    min,
-    max: flags.max === undefined ? Math.max(min, 1) : numberOption("--max", flags.max),
-    metadata: labelsOf(flags.metadata ?? ""),
-    ...(url !== undefined && sha256 !== undefined && { archive: { url, sha256 } }),
-    addDelayMs: spanOption("--add-delay", flags.addDelay),
-    idleMs: spanOption("--idle-time", flags.idleTime),
-    joinTimeoutMs: spanOption("--join-timeout", flags.joinTimeout),
-    downTimeoutMs: spanOption("--down-timeout", flags.downTimeout),
+    ...(min !== undefined && { min: numberOption("--min", min) }),
+    ...(max !== undefined && { max: numberOption("--max", max) }),
+    ...(metadata !== undefined && { metadata: labelsOf(metadata) }),
+    ...(url !== undefined && { archive: url && sha256 ? { url, sha256 } : null }),
+    ...(addDelay !== undefined && { addDelayMs: spanOption("--add-delay", addDelay) }),
+    ...(idleTime !== undefined && { idleMs: spanOption("--idle-time", idleTime) }),
+    ...(joinTimeout !== undefined && { joinTimeoutMs: spanOption("--join-timeout", joinTimeout) }),
+    ...(downTimeout !== undefined && { downTimeoutMs: spanOption("--down-timeout", downTimeout) }),
+    ...(sshKeys !== undefined && { sshKeys: sshKeys === "" ? [] : await keysOf(sshKeys) }),
     replace: flags.replace === true,
-    sshKeys: flags.sshKeys === undefined ? [] : await keysOf(flags.sshKeys),
-    ...(await PROVIDERS[flags.provider]?.read(flags, environment)),
+    ...(await PROVIDERS[provider]?.read(flags, environment, exists)),
   };
 }
 

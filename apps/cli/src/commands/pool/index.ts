@@ -18,17 +18,26 @@ export function addPools(program: Command, context: ContextOf, environment: Envi
         .choices(Object.keys(PROVIDERS))
         .makeOptionMandatory(),
     )
-    .option("--min <n>", "fewest machines", "0")
+    .option("--min <n>", "fewest machines (default: 0)")
     .option("--max <n>", "most machines (default: --min, and at least 1)")
     .option("--metadata <labels>", "machine labels besides pool=NAME, KEY=VALUE,…")
     .option("--ssh-keys <file>", "file with SSH public keys to authorize, one per line")
     .option("--archive-url <url>", "for a stock image: URL of Flotilla's archive with Node")
     .option("--archive-sha256 <hex>", "for a stock image: SHA-256 of that archive")
-    .option("--add-delay <span>", "time that units wait before a machine is added", "10s")
-    .option("--idle-time <span>", "time that a machine is idle before it is removed", "10min")
-    .option("--join-timeout <span>", "time that a new server has to join", "15min")
-    .option("--down-timeout <span>", "time that a machine is down before it is deleted", "10min")
-    .option("--replace", "replace the settings and credentials of an existing pool")
+    .option("--add-delay <span>", "time that units wait before a machine is added (default: 10s)")
+    .option(
+      "--idle-time <span>",
+      "time that a machine is idle before it is removed (default: 10min)",
+    )
+    .option("--join-timeout <span>", "time that a new server has to join (default: 15min)")
+    .option(
+      "--down-timeout <span>",
+      "time that a machine is down before it is deleted (default: 10min)",
+    )
+    .option(
+      "--replace",
+      "change the given settings of an existing pool; an empty value removes one",
+    )
     .action(async (name: string, flags: CreateFlags, command: Command) => {
       const { createPool } = await import("./create.js");
       await createPool(context(command), name, flags, environment);

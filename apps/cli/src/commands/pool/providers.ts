@@ -11,8 +11,12 @@ export type Flags = Readonly<Record<string, string | string[] | boolean | undefi
 interface ProviderCommand {
   /** They must have no defaults, so that those of another provider can be refused. */
   options(): Option[];
-  /** Turns the provider's own options into settings and credentials. */
-  read(flags: Flags, environment: Environment): Promise<Pick<PutPool, "settings" | "credentials">>;
+  /** Turns the provider's own options into settings and credentials. `exists` is true for a change. */
+  read(
+    flags: Flags,
+    environment: Environment,
+    exists: boolean,
+  ): Promise<Pick<PutPool, "settings" | "credentials">>;
 }
 
 /** Returns an option that can be given several times. */
@@ -22,13 +26,21 @@ export function repeatable(flags: string, description: string): Option {
   );
 }
 
-/** Drops the settings that were not given. */
+/** Drops the settings that were not given. An empty value removes one. */
 function given(settings: Flags): NonNullable<PutPool["settings"]> {
-  return Object.fromEntries(
-    Object.entries(settings).flatMap(([name, value]) =>
-      value === undefined ? [] : [[name, Array.isArray(value) ? value : String(value)]],
-    ),
-  );
+  const entries = Object.entries(settings).flatMap(([name, value]) => {
+    if (value === undefined) return [];
+    const text = Array.isArray(value) ? value.filter(Boolean) : String(value);
+    return [[name, text.length > 0 ? text : null]];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** Flotilla's own image reads only a config drive; cloud-init also asks the metadata service. */
+function configDriveOf({ configDrive, archiveUrl }: Flags, exists: boolean): Flags[string] {
+  if (configDrive !== undefined) return configDrive;
+  if (!exists) return !archiveUrl;
+  return archiveUrl === "" ? true : undefined;
 }
 
 /** The providers, by the value of `--provider`. */
@@ -63,11 +75,18 @@ export const PROVIDERS: Readonly<Record<string, ProviderCommand>> = {
       ),
       new Option("--os-region-name <name>", "region (default: OS_REGION_NAME, or the entry's)"),
     ],
-    async read(flags, environment) {
+    async read(flags, environment, exists) {
       const { image, flavor, network, securityGroup, keyName, availabilityZone } = flags;
-      if (!image || !flavor) {
+      if (!exists && (!image || !flavor)) {
         throw new CliError("--provider openstack needs --image and --flavor", { exitCode: 2 });
       }
+      const lists = { networks: network, securityGroups: securityGroup };
+      const rest = { keyName, availabilityZone, configDrive: configDriveOf(flags, exists) };
+      const settings = given({ image, flavor, ...lists, ...rest });
+
+      const { OS_CLOUD, OS_AUTH_URL } = environment;
+      const namesCloud = flags["osCloud"] || flags["osRegionName"] || OS_CLOUD || OS_AUTH_URL;
+      if (exists && !namesCloud) return { settings };
       const { loadOpenStackCredentials } = await import("@flotilla/cloud/openstack");
       const credentials = await loadOpenStackCredentials({
         cloud: flags["osCloud"]?.toString(),
@@ -75,11 +94,7 @@ export const PROVIDERS: Readonly<Record<string, ProviderCommand>> = {
         environment,
         directory: process.cwd(),
       });
-      const lists = { networks: network, securityGroups: securityGroup };
-      // Flotilla's own image reads only a config drive; cloud-init also asks the metadata service.
-      const configDrive = flags["configDrive"] ?? flags["archiveUrl"] === undefined;
-      const rest = { keyName, availabilityZone, configDrive };
-      return { settings: given({ image, flavor, ...lists, ...rest }), credentials };
+      return { settings, credentials };
     },
   },
 };

@@ -52,7 +52,9 @@ export async function apply(
   }
   const { update } = before;
   const isRunning = update?.phase === "running" && update.version === version && !update.isRollback;
-  if (isRunning && !isDeepStrictEqual(update.policy, policy)) {
+  // Without a selector or a window, this command asks for all machines, now.
+  const wanted = { ...update?.policy, selector: {}, windows: [], ...policy };
+  if (isRunning && !isDeepStrictEqual(update.policy, wanted)) {
     context.warn(
       `warning: the update to ${version} is already running with other options, which it keeps\n` +
         "  hint: to change them, run flotilla update pause, and repeat this command",

@@ -163,21 +163,27 @@ function addReleases(add: Add, context: ContextOf): void {
 
 function addChannels(add: Add, context: ContextOf): void {
   withPolicy(
-    add("follow <source>", "take a channel's releases from REGISTRY/NAME:TAG or an Omaha URL"),
+    add(
+      "follow <source>",
+      "take a channel's releases from REGISTRY/NAME:TAG or an Omaha URL; a repetition changes only the options that it has",
+    ),
   )
     .option("--app-id <id>", "application ID on the Omaha server")
-    .option("--interval <time>", "time between two checks", "1h")
+    .option("--interval <time>", "time between two checks (default: 1h)")
     .action(
       async (
         server: string,
-        options: PolicyOptions & { appId?: string; interval: string },
+        options: PolicyOptions & { appId?: string; interval?: string },
         command: Command,
       ) => {
         const { api, output } = context(command);
         const { channel, appId, interval } = options;
         const source = sourceOf(server, appId);
-        const intervalMs = spanOption("--interval", interval);
-        await api.updates.follow(channel, { source, intervalMs, policy: policyOf(options) });
+        await api.updates.follow(channel, {
+          source,
+          ...(interval !== undefined && { intervalMs: spanOption("--interval", interval) }),
+          policy: policyOf(options),
+        });
         await output.show({ channel }, () => `Channel ${channel} follows ${server}.\n`);
       },
     );

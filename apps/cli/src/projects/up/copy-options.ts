@@ -29,24 +29,21 @@ export function copyRequest(options: CopyOptions): { readonly copy?: CopyRequest
     if (name === undefined) return {};
     throw new CliError(`--${name} applies to a copy`, { hint: "add --from PROJECT", exitCode: 2 });
   }
-  const expireMs = expire === undefined ? undefined : spanOption("--expire", expire);
-  if (
-    expireMs !== undefined &&
-    !(HAS_UNIT.test(expire ?? "") && expireMs > 0 && expireMs < 2 ** 50)
-  ) {
-    throw new CliError(`--expire: "${expire}" is not a time span such as 12h or 2d`, {
-      exitCode: 2,
-    });
-  }
   const revision =
     checkpointOf === undefined ? undefined : numberOption("--checkpoint-of", checkpointOf);
   return {
     copy: {
       from,
       ...(revision !== undefined && { checkpointOf: revision }),
-      ...(hosts && { hosts }),
-      ...(allowEgress && { allowEgress }),
-      ...(expireMs && { expireMs }),
+      ...(hosts && { hosts: hosts.filter(Boolean) }),
+      ...(allowEgress !== undefined && { allowEgress }),
+      ...(expire !== undefined && { expireMs: expire === "never" ? null : expiryOf(expire) }),
     },
   };
+}
+
+function expiryOf(text: string): number {
+  const expireMs = spanOption("--expire", text);
+  if (HAS_UNIT.test(text) && expireMs > 0 && expireMs < 2 ** 50) return expireMs;
+  throw new CliError(`--expire: "${text}" is not a time span such as 12h or 2d`, { exitCode: 2 });
 }

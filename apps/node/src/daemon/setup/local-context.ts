@@ -41,10 +41,17 @@ export class LocalContext {
       all.contexts[each]?.["endpoint"]?.split(",")[0] === this.#socket;
     let chosen = name;
     for (let number = 2; !isFree(chosen); number++) chosen = `${name}-${number}`;
-    const endpoint = options.api === undefined ? this.#socket : `${this.#socket},${options.api}`;
+    const known = all.contexts[chosen];
+    const own = options.api === undefined ? [this.#socket] : [this.#socket, options.api];
+    // A repeated set-up keeps the endpoints that were added after its own.
+    const added = known?.["endpoint"]?.split(",").slice(own.length) ?? [];
+    const endpoint = [...new Set([...own, ...added])].join();
     const { caFile, certFile, keyFile } = files;
     const current = options.use ? chosen : (all.current ?? chosen);
-    const contexts = { ...all.contexts, [chosen]: { endpoint, caFile, certFile, keyFile } };
+    const contexts = {
+      ...all.contexts,
+      [chosen]: { ...known, endpoint, caFile, certFile, keyFile },
+    };
     writeJsonFile(this.#file, { ...all, current, contexts });
     return { name: chosen, isCurrent: current === chosen };
   }

@@ -35,7 +35,7 @@ export function isOnMachine(
 }
 
 /** Returns the server of an `sftp:`, `rest:` or `s3:` location. */
-function hostOf(location: string): string | undefined {
+export function hostOf(location: string): string | undefined {
   const match = /^(?:sftp|rest|s3):(?:[a-z]*:?\/\/)?(?:[^/]*@)?(?:\[([^\]]+)\]|([^:/]+))/.exec(
     location,
   );

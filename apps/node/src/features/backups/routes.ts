@@ -4,6 +4,7 @@ import type { BackupFile, PutBackupSettings } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import { nextDate, parseCalendar } from "@flotilla/units";
 import * as v from "valibot";
+import { AcceptSchema } from "../../api/acceptance.js";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Report, streamJob } from "../../api/job-stream.js";
@@ -28,19 +29,20 @@ import { requireSettings } from "./settings.js";
 import { backupStatus } from "./status.js";
 
 const optionalText = v.exactOptional(v.string());
-const variables = v.exactOptional(v.record(v.string(), v.string()));
+const variables = v.exactOptional(v.record(v.string(), v.nullable(v.string())));
 
 const SettingsSchema = v.strictObject({
   /** Checked apart, because an error must not quote it. */
-  repository: v.unknown(),
+  repository: v.optional(v.unknown(), {}),
   schedule: optionalText,
   verifySchedule: optionalText,
   keep: v.exactOptional(v.strictObject(RETENTION_ENTRIES)),
+  accept: AcceptSchema,
 });
 
 const RepositorySchema = v.strictObject({
-  location: v.string(),
-  password: v.string(),
+  location: optionalText,
+  password: optionalText,
   environment: variables,
   files: variables,
 });
@@ -192,14 +194,13 @@ export function checkSettings(body: unknown): PutBackupSettings {
   const { success, output: repository } = v.safeParse(RepositorySchema, settings.repository);
   if (!success) throw refuse("invalid repository", "give its location and password as strings");
   const { location, password, environment, files } = repository;
-  const isBadUrl = location.startsWith("sftp://") && !URL.canParse(location);
-  if (!LOCATION.test(location) || isBadUrl || /\p{Cc}|^sftp:[^:/]*\s/u.test(location)) {
+  if (location !== undefined && !isLocation(location)) {
     const hint =
       "give an absolute path, or a location such as s3:HOST/BUCKET or sftp:USER@HOST:PATH";
     throw refuse(`invalid repository location ${JSON.stringify(redact(location))}`, hint);
   }
   if (password === "") throw refuse("the password is empty", "write it into the password file");
-  if ([password, ...Object.values(environment ?? {})].some((text) => text.includes("\0"))) {
+  if ([password, ...Object.values(environment ?? {})].some((text) => text?.includes("\0"))) {
     throw refuse("the password or a variable contains a null byte", "use text");
   }
   const unknown = Object.keys({ ...environment, ...files }).find((name) => !VARIABLE.test(name));
@@ -221,4 +222,9 @@ export function checkSettings(body: unknown): PutBackupSettings {
     throw refuse("the retention policy keeps no backup", "give a count above 0");
   }
   return { ...settings, repository };
+}
+
+function isLocation(text: string): boolean {
+  const isBadUrl = text.startsWith("sftp://") && !URL.canParse(text);
+  return LOCATION.test(text) && !isBadUrl && !/\p{Cc}|^sftp:[^:/]*\s/u.test(text);
 }

@@ -1,4 +1,5 @@
 import type { DashboardInfo } from "@flotilla/client";
+import type { IngressRule } from "@flotilla/units";
 import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { claimsIn, isDashboardUnit } from "../ingress/index.js";
@@ -34,10 +35,14 @@ export function ownProxyOrigin(view: ClusterView): string | undefined {
 /** Returns the host name under which ingress or the user's own proxy serves the dashboard. */
 export function dashboardHost(view: ClusterView): string | undefined {
   const own = ownProxyOf(view);
-  if (own !== undefined) return own.host;
+  return own === undefined ? dashboardRule(view)?.host : own.host;
+}
+
+/** Returns the dashboard's route in ingress. */
+export function dashboardRule(view: ClusterView): IngressRule | undefined {
   if (!isDashboardUnit(view, DASHBOARD_UNIT)) return undefined;
   const content = view.units.get(DASHBOARD_UNIT)?.value.content ?? "";
-  return claimsIn(DASHBOARD_UNIT, content)[0]?.rule.host;
+  return claimsIn(DASHBOARD_UNIT, content)[0]?.rule;
 }
 
 function pageAt(origin: string): string {

@@ -173,9 +173,19 @@ describe("the user's own proxy", () => {
     expect(view.units.has(DASHBOARD_UNIT)).toBe(false);
     expect((await admin.dashboard.info()).problem).toBe("its proxy is not running");
 
-    await admin.dashboard.expose({ host: "a.test" });
+    await admin.dashboard.expose({ host: "a.test", tls: "auto" });
     expect(view.records.dashboardProxy.size).toBe(0);
     expect(kinds()).toEqual(["session", "link", "token"]);
+  });
+
+  it("stays with a new host name, as does the source of the certificate", async () => {
+    const { admin, view } = await startExposed();
+    await admin.dashboard.expose({ host: "a.test", tls: "internal" });
+    await admin.dashboard.expose({ host: "b.test" });
+    expect(view.units.get(DASHBOARD_UNIT).value.content).toContain("b.test 1 tls=internal");
+    await admin.dashboard.expose({ host: "b.test", via: "external" });
+    expect(await admin.dashboard.expose({ host: "c.test" })).toHaveProperty("upstream");
+    expect(view.units.has(DASHBOARD_UNIT)).toBe(false);
   });
 
   it.each(["other.test", "other.test:8443"])("shares %s with no route", async (host) => {

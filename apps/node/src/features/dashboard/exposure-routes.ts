@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { PutDashboard, PutDashboardResult, Warning } from "@flotilla/client";
 import { harmless, requested } from "@flotilla/client/internal";
 import { hasCapability } from "@flotilla/internal";
@@ -13,15 +14,17 @@ import { upMachinesWith } from "../../state/capabilities/queries.js";
 import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import { fenceFor, resolveUnit, type UnitResolver } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
+import type { Fencing } from "../../state/writes/registry.js";
 import type { FeatureContext } from "../feature.js";
 import { dashboardUnit, type Ingress, type PortObstacle } from "../ingress/index.js";
-import { dashboardInfo } from "./address.js";
-import { putOwnProxy, putRoute, removeExposure } from "./exposure-writes.js";
+import { dashboardInfo, dashboardRule } from "./address.js";
+import { changedConcurrently, putOwnProxy, putRoute, removeExposure } from "./exposure-writes.js";
 import type { ProxyListener } from "./own-proxy/listener.js";
 import { hostFencing } from "./own-proxy/reserved-host.js";
 import { EXTERNAL } from "./own-proxy/units.js";
 import { findUpstream, type UpstreamOptions } from "./own-proxy/upstream.js";
 import { servingProblem } from "./problem.js";
+import { ownProxyOf } from "./records.js";
 
 /** The parts of the daemon that {@link exposureRoutes} uses. */
 export interface ExposureOptions extends Pick<FeatureContext, "store" | "keys">, UpstreamOptions {
@@ -32,6 +35,9 @@ export interface ExposureOptions extends Pick<FeatureContext, "store" | "keys">,
   /** The protocol of this machine's API. */
   readonly scheme: "http" | "https";
 }
+
+/** Extends a fence, so that the write fails if the settings that a request keeps have changed. */
+type Guard = (fencing: Fencing) => Fencing;
 
 const ExposureSchema = v.strictObject({
   host: v.pipe(
@@ -69,11 +75,18 @@ export function exposureRoutes(router: Router, options: ExposureOptions): void {
       { manager: true },
     )
     .on("PUT /flotilla/v1/dashboard", async ({ request, response }) => {
-      const { via, ...exposure } = checked(ExposureSchema, await readJson(request));
+      const given = checked(ExposureSchema, await readJson(request));
+      await view.refresh();
+      const settings = withKeptSettings(given, view);
+      const guarded: Guard = (fencing) => () => {
+        if (isDeepStrictEqual(withKeptSettings(given, view), settings)) return fencing();
+        throw changedConcurrently();
+      };
+      const { via, ...exposure } = settings;
       const result =
         via === undefined
-          ? await exposeThroughIngress(exposure, options)
-          : await exposeThroughProxy(exposure, via, options);
+          ? await exposeThroughIngress(exposure, guarded, options)
+          : await exposeThroughProxy(exposure, via, guarded, options);
       sendJson(response, 200, result);
     })
     .on("DELETE /flotilla/v1/dashboard", async ({ response }) => {
@@ -82,9 +95,19 @@ export function exposureRoutes(router: Router, options: ExposureOptions): void {
     });
 }
 
+/** Adds the present proxy or source of the certificate to a request that names neither. */
+function withKeptSettings(given: PutDashboard, view: ClusterView): PutDashboard {
+  if (given.tls !== undefined || given.via !== undefined) return given;
+  const via = ownProxyOf(view)?.via;
+  if (via !== undefined) return { ...given, via };
+  const tls = dashboardRule(view)?.tls;
+  return { ...given, tls: tls === "acme" || tls === "internal" ? tls : "auto" };
+}
+
 /** The same checks and fences guard the route as any other unit's. */
 async function exposeThroughIngress(
   { host, tls = "auto" }: PutDashboard,
+  guarded: Guard,
   options: ExposureOptions,
 ): Promise<PutDashboardResult> {
   const { view, ingress, resolvers, scheme } = options;
@@ -102,7 +125,7 @@ async function exposeThroughIngress(
   const pinned = await resolveUnit(resolvers, DASHBOARD_UNIT, content, (line) => {
     warnings.push(line);
   });
-  const fencing = fenceFor(resolvers, [{ name: DASHBOARD_UNIT, content: pinned }]);
+  const fencing = guarded(fenceFor(resolvers, [{ name: DASHBOARD_UNIT, content: pinned }]));
   const replaced = await putRoute({ host, content: pinned, fencing }, options);
   return { host, warnings: [...warnings, ...revocationWarnings(replaced)] };
 }
@@ -110,6 +133,7 @@ async function exposeThroughIngress(
 async function exposeThroughProxy(
   exposure: PutDashboard,
   via: string,
+  guarded: Guard,
   options: ExposureOptions,
 ): Promise<PutDashboardResult> {
   if (exposure.tls !== undefined) {
@@ -119,7 +143,6 @@ async function exposeThroughProxy(
   }
   // A browser leaves the port 443 out of its origin.
   const { host } = new URL(`https://${exposure.host}`);
-  await options.view.refresh();
   const { warnings, ...upstream } = findUpstream(via, options);
   if (await options.listener?.isTaken(upstream.upstream)) {
     const message = `cannot expose the dashboard via ${via}: another program listens on port ${DASHBOARD_PORT}`;
@@ -128,7 +151,7 @@ async function exposeThroughProxy(
     });
   }
 
-  const fencing = hostFencing(options.resolvers, host);
+  const fencing = guarded(hostFencing(options.resolvers, host));
   const replaced = await putOwnProxy({ host, via }, fencing, options);
   return { host, ...upstream, warnings: [...warnings, ...revocationWarnings(replaced)] };
 }

@@ -113,7 +113,12 @@ async function commit(options: WriteOptions, plan: () => Change): Promise<void> 
     if (revokesLogins) await writeAll(loginDeletions(options, revision), options);
     return;
   }
-  throw new NodeError("unit-differs", "the dashboard's host name is being changed concurrently", {
+  throw changedConcurrently();
+}
+
+/** Returns the error for a request that has lost to another one. */
+export function changedConcurrently(): NodeError {
+  return new NodeError("unit-differs", "the dashboard's host name is being changed concurrently", {
     reason: "contention",
     hint: "try again",
   });

@@ -237,6 +237,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
           "folder-projects",
           "shared-data",
           "declarations",
+          "kept-settings",
         ],
     resolver: Object.assign(withOriginPin(copyResolver({ view, models, ownership }), view), {
       fence: containerNameFence({ view, models, keys, ownership }),

@@ -1,4 +1,3 @@
-import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import { readAddressRange } from "@flotilla/units";
 import * as v from "valibot";
@@ -7,9 +6,10 @@ import { sendJson } from "../../api/http-errors.js";
 import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import { encodeRecord, type Records } from "../../state/records.js";
+import type { Records } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import { parseChain } from "./certificates/key-pair.js";
+import { changeRecord, withChange } from "../../state/writes/settings.js";
+import { changedAcme } from "./certificates/changed-settings.js";
 import type { Lego } from "./certificates/lego.js";
 import { tryProvider } from "./certificates/try-provider.js";
 import { ACME_SETTINGS, secretProblem } from "./certificates/wanted.js";
@@ -41,18 +41,25 @@ const Settings = v.strictObject({
     ),
   ),
   email: v.exactOptional(
-    v.pipe(v.string(), v.maxLength(254), v.rfcEmail("must be an e-mail address")),
+    v.nullable(v.pipe(v.string(), v.maxLength(254), v.rfcEmail("must be an e-mail address"))),
   ),
-  ca: v.exactOptional(v.string()),
+  ca: v.exactOptional(v.nullable(v.string())),
   eab: v.exactOptional(
-    v.nullable(v.strictObject({ keyId: text(/^[!-~]+$/, "must be a key ID"), secret: v.string() })),
+    v.nullable(
+      v.strictObject({
+        keyId: v.exactOptional(text(/^[!-~]+$/, "must be a key ID")),
+        secret: v.exactOptional(v.string()),
+      }),
+    ),
   ),
   dns: v.exactOptional(
     v.nullable(
       v.strictObject({
         // The provider `manual` waits for a person at a terminal.
-        provider: text(/^(?!manual$)[a-z\d-]+$/, "must be a code that lego dnshelp lists"),
-        credentials: v.exactOptional(v.string()),
+        provider: v.exactOptional(
+          text(/^(?!manual$)[a-z\d-]+$/, "must be a code that lego dnshelp lists"),
+        ),
+        credentials: v.exactOptional(v.nullable(v.string())),
         domains: v.exactOptional(
           list(v.pipe(text(/^[a-z\d-]+(\.[a-z\d-]+)*$/i, "must be a domain"), v.toLowerCase())),
         ),
@@ -69,17 +76,11 @@ const AddressRange = v.pipe(
   v.string("must be an IP address or a CIDR range, such as 10.0.0.0/8"),
 );
 
-const ProxySettings = v.pipe(
-  v.strictObject({
-    trustedProxies: v.exactOptional(list(AddressRange)),
-    proxyProtocol: v.exactOptional(v.boolean()),
-    accessLog: v.exactOptional(v.boolean()),
-  }),
-  v.check(
-    ({ proxyProtocol, trustedProxies = [] }) => !proxyProtocol || trustedProxies.length > 0,
-    "the PROXY protocol needs trusted proxies, or every client could claim any address",
-  ),
-);
+const ProxySettings = v.strictObject({
+  trustedProxies: v.exactOptional(list(AddressRange)),
+  proxyProtocol: v.exactOptional(v.boolean()),
+  accessLog: v.exactOptional(v.boolean()),
+});
 
 function text(pattern: RegExp, message: string): v.GenericSchema<string> {
   return v.pipe(v.string(), v.maxLength(1_000), v.regex(pattern, message));
@@ -91,42 +92,43 @@ function list(item: v.GenericSchema<string>): v.GenericSchema<string[]> {
 
 /** Adds the routes of ingress. */
 export function ingressRoutes(router: Router, options: IngressRoutesOptions): void {
-  const { store, keys, view, routes } = options;
+  const { view, routes } = options;
   router
     .on("GET /flotilla/v1/ingress", ({ response }) => {
       sendJson(response, 200, ingressInfo(view, routes, Date.now()));
     })
     .on("PUT /flotilla/v1/ingress/acme", async ({ request, response, signal }) => {
       const given = checked(Settings, await readJson(request));
-      const record = await acmeRecord(options, given);
-      if (given.dns) await tryProvider(options.lego, given.dns.provider, signal);
-      const key = keys.of("ingressSettings", ACME_SETTINGS);
-      const { revision } = await store.put(key, encodeRecord("ingressSettings", record));
-      await view.reaches(revision);
+      await changeRecord(options, "ingressSettings", ACME_SETTINGS, async (stored = {}) => {
+        const settings = changedAcme(stored, given);
+        checkAcme(settings, options);
+        if (given.dns && settings.dns)
+          await tryProvider(options.lego, settings.dns.provider, signal);
+        return settings;
+      });
       response.writeHead(204).end();
     })
     .on("PUT /flotilla/v1/ingress/settings", async ({ request, response }) => {
-      const settings = checked(ProxySettings, await readJson(request));
-      const key = keys.of("ingressProxySettings", PROXY_SETTINGS);
-      const { revision } = await store.put(key, encodeRecord("ingressProxySettings", settings));
-      await view.reaches(revision);
+      const change = checked(ProxySettings, await readJson(request));
+      await changeRecord(options, "ingressProxySettings", PROXY_SETTINGS, (stored = {}) => {
+        const settings = withChange(stored, change);
+        if (!settings.proxyProtocol || settings.trustedProxies?.length) return settings;
+        const message =
+          "the PROXY protocol needs trusted proxies, or every client could claim any address";
+        throw new NodeError("bad-request", message);
+      });
       response.writeHead(204).end();
     });
 }
 
-/** Older clients do not know `eab` and `dns`, so these stay unless they are null. */
-async function acmeRecord(
+/** Throws NodeError unless the cluster can use the binding and the DNS provider. */
+function checkAcme(
+  { directory, eab, dns }: Records["ingressSettings"],
   { view, projectOfSecret }: IngressRoutesOptions,
-  given: v.InferOutput<typeof Settings>,
-): Promise<Records["ingressSettings"]> {
-  await view.refresh();
-  const known = given.directory ? view.records.ingressSettings.get(ACME_SETTINGS)?.value : {};
-  // A binding belongs to its directory.
-  const bound = known?.directory === given.directory ? known?.eab : undefined;
-  const { ca, eab = bound, dns = known?.dns, ...rest } = given;
+): void {
   if (eab || dns) {
     const what = `cannot use ${dns ? "DNS-01" : "external account binding"}`;
-    if (given.directory === undefined) {
+    if (directory === undefined) {
       throw new NodeError("bad-request", `${what}: no ACME directory is configured`, {
         hint: "add --directory",
       });
@@ -138,16 +140,5 @@ async function acmeRecord(
     if (problem === undefined) continue;
     const hint = "store it under a name outside all projects: flotilla secret set NAME FILE";
     throw new NodeError("bad-request", problem, { hint });
-  }
-  const trust = ca === undefined ? {} : { ca: onlyCertificates(ca) };
-  return { ...rest, ...trust, ...(eab && { eab }), ...(dns && { dns }) };
-}
-
-/** Every reader sees the settings, so a private key in the same file must not be stored. */
-function onlyCertificates(pem: string): string {
-  try {
-    return parseChain(pem).join("");
-  } catch (error) {
-    throw new NodeError("bad-request", `ca: ${messageOf(error)}`);
   }
 }

@@ -43,14 +43,24 @@ export async function createProvider(name: string, input: ProviderInput): Promis
 
 /** Opens a pool's provider with the current version of its credentials. */
 export async function openProvider(pool: Pool, view: ClusterView, vault: Vault): Promise<Provider> {
-  const { provider, settings, secret } = pool;
-  if (secret === undefined) return createProvider(provider, { settings, credentials: undefined });
+  const credentials = await readCredentials(pool, view, vault);
+  return createProvider(pool.provider, { settings: pool.settings, credentials });
+}
+
+/** Returns the current version of a pool's credentials, if it has any. Throws ProviderError. */
+export async function readCredentials(
+  { secret }: Pool,
+  view: ClusterView,
+  vault: Vault,
+): Promise<string | undefined> {
+  if (secret === undefined) return undefined;
   const reference = referenceOf("secret", secret);
   const id = valueId(reference, currentVersion(view, reference) ?? "");
   const value = await vault.read(id).catch((cause: unknown) => {
     const message = `cannot read the secret ${secret}: ${messageOf(cause)}`;
-    const hint = "store the credentials again with flotilla pool create --replace";
+    const hint =
+      "store the credentials again with flotilla pool create --replace and its --os-cloud or OS_* variables";
     throw new ProviderError("authentication", message, { hint, cause });
   });
-  return createProvider(provider, { settings, credentials: Buffer.from(value).toString("utf8") });
+  return Buffer.from(value).toString("utf8");
 }

@@ -1,4 +1,4 @@
-import type { AutoscalePolicy, Autoscaler, PutAutoscale } from "@flotilla/client";
+import type { AutoscalePolicy, Autoscaler } from "@flotilla/client";
 import { AUTOSCALE_LIMITS, isValidUnitName, parseUnitName } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { ParsedUnit, UnitModels } from "../../state/units/unit-models.js";
@@ -19,8 +19,11 @@ const METRICS = {
 /** A policy and its origin. */
 export type ActivePolicy = Pick<Autoscaler, "policy" | "source">;
 
+/** A policy without its defaults. */
+type GivenPolicy = Partial<AutoscalePolicy> & Pick<AutoscalePolicy, "max">;
+
 /** Fills in the defaults. */
-export function withDefaults(policy: PutAutoscale): AutoscalePolicy {
+export function withDefaults(policy: GivenPolicy): AutoscalePolicy {
   return { ...DEFAULTS, ...policy };
 }
 
@@ -47,7 +50,7 @@ export function baseOf(unit: ParsedUnit): Autoscaler["base"] {
 /** Throws NodeError `bad-unit` if a policy cannot work for a unit file and its instances. */
 export function checkPolicy(
   template: string,
-  policy: PutAutoscale,
+  policy: GivenPolicy,
   unit: ParsedUnit,
   instances: readonly NumberedInstance[] = [],
 ): void {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { BackupRepository, PutBackupSettings } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import * as v from "valibot";
+import { refuseUnaccepted } from "../../../api/acceptance.js";
 import type { Report } from "../../../api/job-stream.js";
 import { backgroundTask } from "../../../background-task.js";
 import { NodeError } from "../../../errors.js";
@@ -11,15 +12,23 @@ import { toJobError } from "../../../job-error.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { isTrial, TRIAL } from "../../../state/membership/trial.js";
 import { encodeRecord } from "../../../state/records.js";
+import { readOrRefuse } from "../../../state/view/unreadable.js";
 import { deleteOp, noneUnder, putOp, unchanged } from "../../../state/writes/registry.js";
 import { valueKey } from "../../secrets/index.js";
 import { deriveKey } from "../cluster-state.js";
 import { type BackupContext, errorText, type Job } from "../context.js";
-import { CREDENTIALS, credentialsId, openRestic, workDirectory } from "../credentials.js";
+import {
+  CREDENTIALS,
+  credentialsId,
+  openRestic,
+  readAccess,
+  workDirectory,
+} from "../credentials.js";
 import { CLUSTER, listItems } from "../items.js";
 import { isOnMachine } from "../location.js";
 import { repositoryId, requireCapable } from "../machine/tasks.js";
 import { SETTINGS } from "../records.js";
+import { changedRepository } from "../repository-change.js";
 import { ResticError, redact } from "../restic/errors.js";
 import { type Access, Restic } from "../restic/restic.js";
 import { DEFAULT_KEEP } from "../retention.js";
@@ -29,24 +38,21 @@ import type { Director } from "./director.js";
 import type { Operation } from "./operations.js";
 import { recordItems } from "./record-items.js";
 import { restorable } from "./restore.js";
+import { shorterRetention } from "./shorter-retention.js";
 
 const Keys = v.array(v.object({ id: v.string(), current: v.boolean() }));
 
+const DEFAULTS = { schedule: "daily", verifySchedule: "monthly", keep: DEFAULT_KEEP };
+
 const newId = (): string => randomBytes(8).toString("hex");
 
-/** Prepares a repository, tries it from the machines, and only then replaces the settings. */
+/** Prepares a repository, tries it from the machines, and only then changes the settings. */
 export async function configure(
   director: Director,
   request: PutBackupSettings,
   report: Report,
 ): Promise<void> {
   const { view, keys, operations, secrets, store, log } = director;
-  const {
-    repository,
-    schedule = "daily",
-    verifySchedule = "monthly",
-    keep = DEFAULT_KEEP,
-  } = request;
   if (isTrial(view)) {
     throw new NodeError("volume-conflict", "a trial restore writes to no repository", {
       hint: RESUME_HINT,
@@ -59,7 +65,19 @@ export async function configure(
   const credentials = newId();
   const intent = { type: "configure", credentials, machines, results: [] };
   await operations.run(intent, report, async (operation) => {
+    // The operation's record keeps other requests from changing the settings until it commits.
+    const stored = readOrRefuse(view, "backupSettings", SETTINGS)?.value;
+    const base = stored ?? DEFAULTS;
+    const { schedule = base.schedule, verifySchedule = base.verifySchedule } = request;
+    const { keep = base.keep } = request;
+    const known = stored && (await storedRepository(director, stored, request, operation));
+    const repository = changedRepository(known, request.repository);
+
     const { id, owner, machine } = await prepare(director, repository, operation);
+    if (stored?.repositoryId === id) {
+      const change = { before: stored, keep };
+      refuseUnaccepted(await shorterRetention(director, owner, change, operation), request);
+    }
     try {
       for (const [holder, access] of [
         ["owner", owner],
@@ -106,6 +124,25 @@ export async function configure(
       await backgroundTask(log, "delete unused backup credentials").watch(deletion);
     }
   });
+}
+
+/** Reads the stored credentials. If they are lost, as with the cluster key, a complete request replaces them. */
+async function storedRepository(
+  director: Director,
+  { credentials }: Settings,
+  { repository }: PutBackupSettings,
+  { signal }: Job,
+): Promise<BackupRepository | undefined> {
+  try {
+    return await readAccess(director, credentials, "owner", signal);
+  } catch (cause) {
+    if (!NodeError.is(cause) || cause.code === "store-unavailable") throw cause;
+    if (repository?.location !== undefined && repository.password !== undefined) return undefined;
+    throw new NodeError("failed", `cannot read the repository's credentials: ${cause.message}`, {
+      hint: "give them again with flotilla backup configure REPOSITORY --password-file FILE",
+      cause,
+    });
+  }
 }
 
 /** Creates the repository and the machines' key, unless they exist. */

@@ -46,7 +46,7 @@ const copy = optional(
     checkpointOf: optional(count(1)),
     hosts: optional(v.pipe(names, v.maxLength(100))),
     allowEgress: flag,
-    expireMs: optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
+    expireMs: optional(v.nullable(v.pipe(v.number(), v.safeInteger(), v.minValue(1)))),
   }),
 );
 

@@ -111,3 +111,41 @@ describe("the checkpoint policy of an up", () => {
     expect(await effects(world)).toEqual([true, ["shop_uploads"]]);
   });
 });
+
+describe("a policy that keeps fewer checkpoints", () => {
+  const keeping = (keep, version, more = {}) => ({
+    action: "up",
+    services: shop(version),
+    checkpointPolicy: keep ? { keep } : {},
+    ...more,
+  });
+  async function startWithFour() {
+    const world = await start();
+    await world.deploy(keeping(1, 1));
+    for (const version of [2, 3, 4, 5])
+      await world.deploy(keeping(9, version, { checkpoint: true }));
+    const costOf = async (request) => (await world.plan(request)).consequences?.[0].message;
+    return { ...world, costOf };
+  }
+
+  it("is refused until the request accepts what it deletes", async () => {
+    const world = await startWithFour();
+    const request = keeping(2, 6, { checkpoint: true });
+    expect(await world.costOf(request)).toBe(
+      "keeping 2 instead of 9 deletes the checkpoints of revisions 1, 2, 3",
+    );
+    await expect(world.deploy(request)).rejects.toMatchObject({ code: "not-accepted" });
+    expect(world.view.records.checkpoint.size).toBe(4);
+    await world.deploy(request, { accept: ["shorter-retention:checkpoints"] });
+    expect(world.view.records.checkpoint.size).toBe(2);
+    expect(await world.costOf(keeping(2, 7, { checkpoint: true }))).toBeUndefined();
+  });
+
+  it("counts if it deletes later, is removed or comes from a rollback, but not if all fit", async () => {
+    const { costOf } = await startWithFour();
+    expect(await costOf(keeping(2, 5))).toContain("revisions 1, 2 when the next one is taken");
+    expect(await costOf(keeping(undefined, 5))).toContain("keeping 3 instead of 9");
+    expect(await costOf({ action: "rollback", revision: 1 })).toContain("keeping 1 instead of 9");
+    expect(await costOf(keeping(4, 5))).toBeUndefined();
+  });
+});

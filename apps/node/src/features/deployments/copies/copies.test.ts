@@ -93,7 +93,7 @@ describe("a copy", () => {
     const world = await startWithShop();
     await world.deploy(world.up({ allowEgress: true }));
     expect(world.file()).not.toContain("internal");
-    await world.deploy(world.up({}, 2));
+    await world.deploy(world.up({ allowEgress: false }, 2));
     await world.deploy({ action: "rollback" });
     expect(world.file()).toMatch(/internal=true\n.*V=1/s);
   });
@@ -105,13 +105,14 @@ describe("a copy", () => {
       return { ...request, services: [...request.services, inCopy(service("worker"))] };
     };
     await world.deploy(both({ allowEgress: true }));
-    await expect(world.deploy(world.up({}))).rejects.toThrow("worker would keep it");
+    const blocked = { allowEgress: false };
+    await expect(world.deploy(world.up(blocked))).rejects.toThrow("worker would keep it");
     const kept = both({}).services.map((one) => ({ ...one, recreate: "never" }));
-    await expect(world.deploy({ ...both({}), services: kept })).rejects.toThrow(
+    await expect(world.deploy({ ...both(blocked), services: kept })).rejects.toThrow(
       "web, worker would",
     );
     expect(world.ownership.copy("try").allowEgress).toBe(true);
-    await world.deploy(both({}));
+    await world.deploy(both(blocked));
     expect(world.files()["try-worker@1.service"]).toContain("internal=true");
     // The version before it had egress.
     expect(world.view.rollouts.get("try-web@.service").value.strategy.revert).toBe(false);
@@ -176,6 +177,17 @@ describe("a copy", () => {
     await expect(world.deploy(world.up({}))).rejects.toThrow(/flotillad of .* is too old/);
     await world.deploy({ action: "up", services: [inCopy(service("web"))] });
     await expect(world.deploy(world.up({}))).rejects.toThrow("it exists already");
+  });
+
+  it("keeps the settings that a later up --from does not name", async () => {
+    const world = await startWithShop();
+    await world.deploy(world.up({ hosts: ["a.example.com"], allowEgress: true, expireMs: DAY_MS }));
+    const { hosts, expiresAt } = world.ownership.copy("try");
+    await world.deploy(world.up({}, 2));
+    expect(world.ownership.copy("try")).toMatchObject({ hosts, allowEgress: true, expiresAt });
+    await world.deploy(world.up({ hosts: [], expireMs: null }, 2));
+    expect(world.ownership.copy("try")).not.toHaveProperty("expiresAt");
+    expect(world.file()).not.toContain("a.example.com");
   });
 
   it("expires unless it is renewed, and stays a copy until its project is removed", async () => {

@@ -38,7 +38,7 @@ export function isEmpty(project: string, source: CopySource): boolean {
 export async function recordFor(
   project: string,
   { services }: Target,
-  { from, checkpointOf, hosts = [], allowEgress = false, expireMs }: CopyRequest,
+  { from, checkpointOf, hosts, allowEgress, expireMs }: CopyRequest,
   known: CopyRecord | undefined,
   options: CopyOptions,
 ): Promise<CopyRecord> {
@@ -88,18 +88,31 @@ export async function recordFor(
   const sourceCopy = options.ownership.copy(from);
   const origin = sourceCopy?.origin ?? sourceCopy?.from;
   const revision = hasData ? known.checkpointOf : checkpointOf;
+  const expiresAt = expiryAfter(expireMs, known);
+  // A client may plan without services, to learn which volumes the copy gets.
+  const namesHosts = hosts !== undefined && wanted.length > 0;
   return {
     ...kept,
     from,
-    allowEgress,
+    allowEgress: allowEgress ?? known?.allowEgress ?? false,
     withheld,
     state: known?.state ?? "filling",
-    // A client may plan without services, to learn which volumes the copy gets.
-    hosts: wanted.length === 0 ? {} : readHosts(hosts, wanted, withheld.hosts),
+    hosts: namesHosts ? readHosts(hosts, wanted, withheld.hosts) : (known?.hosts ?? {}),
     ...(!hasData && origin && { origin }),
     ...(revision && { checkpointOf: revision }),
-    ...(expireMs && { expiresAt: Date.now() + expireMs }),
+    ...(expiresAt && { expiresAt }),
   };
+}
+
+/** Returns when a copy expires after a request. A time that has passed would remove it at once, and is not kept. */
+function expiryAfter(
+  expireMs: CopyRequest["expireMs"],
+  known: CopyRecord | undefined,
+): number | undefined {
+  if (expireMs === null) return undefined;
+  if (expireMs !== undefined) return Date.now() + expireMs;
+  const { expiresAt = 0 } = known ?? {};
+  return expiresAt > Date.now() ? expiresAt : undefined;
 }
 
 /**

@@ -7,8 +7,8 @@ import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import { upMachinesWith } from "../../../state/capabilities/queries.js";
 import { downMachines } from "../../../state/membership/roster.js";
-import { encodeRecord } from "../../../state/records.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { changeRecord, withChange } from "../../../state/writes/settings.js";
 import type { FeatureContext } from "../../feature.js";
 import { placeAddress } from "./decisions.js";
 import { probeAddress, readLinks } from "./links.js";
@@ -20,10 +20,10 @@ const ADDRESSES_MAX = 16;
 const DNS_NAME = /^(?=.{1,253}$)([a-z0-9][a-z0-9-]{0,62}\.)+[a-z][a-z0-9-]{0,62}$/;
 
 const Settings = v.strictObject({
-  interface: v.exactOptional(
+  interface: v.nullish(
     v.pipe(v.string(), v.regex(/^\w[\w.-]{0,14}$/, "must be an interface name, such as eth0")),
   ),
-  command: v.exactOptional(
+  command: v.nullish(
     v.pipe(
       v.string(),
       v.maxLength(4_096, "must have at most 4096 characters"),
@@ -43,13 +43,14 @@ export function addressRoutes(router: Router, context: FeatureContext): void {
       "PUT /flotilla/v1/ingress/addresses/:address",
       async ({ request, response, parameters }) => {
         const address = (parameters["address"] ?? "").toLowerCase();
-        const settings = checked(Settings, await readJson(request));
-        checkAddress(address, settings);
-        await view.refresh();
-        await checkPlace(context, address, settings);
-        if (!view.records.ingressAddress.has(address)) await checkFree(view, address, settings);
-        const record = encodeRecord("ingressAddress", settings);
-        await view.reaches((await store.put(keys.of("ingressAddress", address), record)).revision);
+        const change = checked(Settings, await readJson(request));
+        await changeRecord(context, "ingressAddress", address, async (stored) => {
+          const settings = withChange(stored ?? {}, change);
+          checkAddress(address, settings);
+          await checkPlace(context, address, settings);
+          if (stored === undefined) await checkFree(view, address, settings);
+          return settings;
+        });
         response.writeHead(204).end();
       },
     )

@@ -56,7 +56,7 @@ export function addressFindings(view: ClusterView): KnownFinding[] {
           code: "ingress-address-command-failing",
           where,
           what: `the command fails on ${nameOf(holder)}: ${error}`,
-          hint: "it is retried; to replace it, run flotilla ingress address add again",
+          hint: "it is retried; to replace it, run flotilla ingress address add with another --command",
         });
       }
       if (!hasSpare && view.machines.size > 1) {

@@ -15,7 +15,7 @@ import type { Versioned } from "../../../state/view/cluster-view.js";
 import { putOp, unchanged } from "../../../state/writes/registry.js";
 import type { Vault } from "../../secrets/index.js";
 import { observeMachines } from "../observe.js";
-import { createProvider, PROVIDER_CALL_MS } from "../providers.js";
+import { createProvider, PROVIDER_CALL_MS, readCredentials } from "../providers.js";
 import type { Pool } from "../record-helpers.js";
 import { checkUserData } from "../user-data.js";
 import { type PoolSources, poolInfo } from "./pool-info.js";
@@ -57,8 +57,8 @@ export class PoolApi {
   async create(name: string, body: unknown, signal: AbortSignal): Promise<PoolInfo> {
     const { view, models, vault } = this.#options;
     checkPoolName(name);
-    const { credentials, replace, ...settings } = parsePutPool(body);
     const known = await this.#find(name);
+    const { credentials, replace, ...settings } = parsePutPool(body, known?.value);
     const clusterTag = known?.value.clusterTag ?? this.#clusterTag();
     this.#checkCluster(settings.provider);
     if (known !== undefined) checkReplacement(name, known.value, settings, replace);
@@ -68,14 +68,15 @@ export class PoolApi {
     const servers = observeMachines(name, view, models).flatMap(({ record, live }) =>
       live === undefined || record.state === "deleting" ? [] : (record.server ?? []),
     );
-    const request = { ...settings, clusterTag, credentials };
+    const used = credentials ?? (known && (await this.#credentialsOf(known.value)));
+    const request = { ...settings, clusterTag, credentials: used };
     const size = await checkWithProvider(name, request, servers, signal);
     const generation = randomBytes(4).toString("hex");
     // The suffix keeps it from overwriting a user's secret, or that of a concurrent request.
     const secret = known?.value.secret ?? `pool-${name}-${generation}`;
     const pool: Pool = {
       ...settings,
-      ...(credentials !== undefined && { secret }),
+      ...(used !== undefined && { secret }),
       clusterTag,
       generation,
       size,
@@ -111,6 +112,14 @@ export class PoolApi {
     if (!(await this.#write(name, { ...known.value, removing }, known))) {
       throw changedMeanwhile(name);
     }
+  }
+
+  #credentialsOf(pool: Pool): Promise<string | undefined> {
+    const { view, vault } = this.#options;
+    return readCredentials(pool, view, vault).catch((cause: ProviderError) => {
+      const { message, hint } = cause;
+      throw new NodeError("bad-request", message, { ...(hint && { hint }), cause });
+    });
   }
 
   /** Two tenants may choose the same cluster ID, but their CAs differ. */

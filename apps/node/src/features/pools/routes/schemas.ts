@@ -2,6 +2,7 @@ import { POOL_MACHINES_MAX, type PutPool, type PutPoolSize } from "@flotilla/cli
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { NodeError } from "../../../errors.js";
+import { withChange } from "../../../state/writes/settings.js";
 import type { Pool } from "../record-helpers.js";
 
 const DAY_MS = 86_400_000;
@@ -19,26 +20,26 @@ const labelKey = v.pipe(
   v.check((key) => key !== "pool" && !key.startsWith("flotilla."), "this label is reserved"),
 );
 
-function span(minMs: number, defaultMs: number) {
+function span(minMs: number) {
   const range = `must be between ${minMs / 1_000} s and 30 days`;
   const ms = v.pipe(v.number(), v.minValue(minMs, range), v.maxValue(30 * DAY_MS, range));
-  return v.optional(ms, defaultMs);
+  return v.exactOptional(ms);
 }
 
 const PutSchema = v.strictObject({
   provider: text,
-  settings: v.optional(v.record(text, v.union([text, v.array(text)])), {}),
+  settings: v.optional(v.record(text, v.nullable(v.union([text, v.array(text)]))), {}),
   // The default message would quote the value.
   credentials: v.exactOptional(v.string("must be a string")),
-  min: v.optional(count, 0),
-  max: count,
-  metadata: v.optional(v.record(labelKey, label), {}),
-  sshKeys: v.optional(v.pipe(v.array(text), v.maxLength(20)), []),
-  archive: v.exactOptional(v.strictObject({ url: text, sha256: text })),
-  addDelayMs: span(0, 10_000),
-  idleMs: span(1_000, 600_000),
-  joinTimeoutMs: span(10_000, 900_000),
-  downTimeoutMs: span(1_000, 600_000),
+  min: v.exactOptional(count),
+  max: v.exactOptional(count),
+  metadata: v.exactOptional(v.record(labelKey, label)),
+  sshKeys: v.exactOptional(v.pipe(v.array(text), v.maxLength(20))),
+  archive: v.exactOptional(v.nullable(v.strictObject({ url: text, sha256: text }))),
+  addDelayMs: span(0),
+  idleMs: span(1_000),
+  joinTimeoutMs: span(10_000),
+  downTimeoutMs: span(1_000),
   replace: v.optional(v.boolean(), false),
 });
 
@@ -47,13 +48,45 @@ const SizeSchema = v.strictObject({ min: v.exactOptional(count), max: v.exactOpt
 /** The fields of a pool that its user chooses. */
 export type PoolSettings = Omit<Pool, "secret" | "clusterTag" | "generation" | "size" | "removing">;
 
-/** Validates a {@link PutPool}, and fills in the defaults. Throws `bad-request`. */
+/** Validates a {@link PutPool}, and returns the settings after it. Throws `bad-request`. */
 export function parsePutPool(
   body: unknown,
+  known?: Pool,
 ): PoolSettings & Pick<PutPool, "credentials" | "replace"> {
-  const request = checked(PutSchema, body);
-  checkLimits(request);
-  return request;
+  const { credentials, replace, settings, ...change } = checked(PutSchema, body);
+  const base = known && replace ? settingsOf(known) : defaults(change.provider, change.min);
+  const pool = withChange(base, {
+    ...change,
+    settings: withChange<Partial<Pool["settings"]>>(base.settings, settings) as Pool["settings"],
+  });
+  checkLimits(pool);
+  return { ...pool, replace, ...(credentials !== undefined && { credentials }) };
+}
+
+function settingsOf({
+  secret,
+  clusterTag,
+  generation,
+  size,
+  removing,
+  ...rest
+}: Pool): PoolSettings {
+  return rest;
+}
+
+function defaults(provider: string, min = 0): PoolSettings {
+  return {
+    provider,
+    settings: {},
+    min,
+    max: Math.max(min, 1),
+    metadata: {},
+    sshKeys: [],
+    addDelayMs: 10_000,
+    idleMs: 600_000,
+    joinTimeoutMs: 900_000,
+    downTimeoutMs: 600_000,
+  };
 }
 
 /** Validates a {@link PutPoolSize}. Throws `bad-request`. */

@@ -141,12 +141,14 @@ export function revert(call: LimitedCall): void {
   }
 }
 
-/** Checks the number of instances in a field of the body. */
-export function instances(field: "count" | "max"): Check {
-  const schema = v.object({ [field]: v.number() });
+/** Checks the largest number of instances in these fields of the body. */
+export function instances(...fields: readonly ("count" | "min" | "max")[]): Check {
+  const schema = v.object(
+    Object.fromEntries(fields.map((name) => [name, v.optional(v.number(), 0)])),
+  );
   return async (call) => {
     const template = ownUnit(call);
-    const count = checked(schema, await readJson(call.request))[field] ?? 0;
+    const count = Math.max(...Object.values(checked(schema, await readJson(call.request))));
     call.confinement.checkScale(call.scope.project, template, count);
   };
 }

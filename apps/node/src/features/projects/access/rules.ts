@@ -153,7 +153,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "GET /flotilla/v1/autoscalers": {
     show: (all, scope) => all.filter(({ template }) => scope.hasUnit(template)),
   },
-  "PUT /flotilla/v1/autoscalers/:name": { check: check.instances("max") },
+  "PUT /flotilla/v1/autoscalers/:name": { check: check.instances("min", "max") },
   "DELETE /flotilla/v1/autoscalers/:name": { check: check.ownRecord("autoscaler") },
 
   "GET /flotilla/v1/services": {

@@ -2,6 +2,7 @@ import {
   type AutoscalePolicy,
   type Autoscaler,
   type AutoscaleStatus,
+  type PutAutoscale,
   readText,
 } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
@@ -13,6 +14,7 @@ import type { Peers } from "../../../api/peers.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import { unknownUnit } from "../../../state/writes/registry.js";
+import { withChange } from "../../../state/writes/settings.js";
 import { countOf, numberedInstances, planCount, progressOf } from "../instances.js";
 import { baseOf, checkPolicy, policyText, withDefaults } from "../policy.js";
 import type { ScaleChange } from "../scaler.js";
@@ -24,19 +26,15 @@ const NOT_YET: AutoscaleStatus = { kind: "stabilising", reason: "collecting the 
 const within = ({ min, max }: { readonly min: number; readonly max: number }) =>
   v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max));
 
-const PolicySchema = v.pipe(
-  v.strictObject({
-    min: v.exactOptional(within(AUTOSCALE_LIMITS.count)),
-    max: within(AUTOSCALE_LIMITS.count),
-    cpu: v.exactOptional(within(AUTOSCALE_LIMITS.percent)),
-    memory: v.exactOptional(within(AUTOSCALE_LIMITS.percent)),
-    intervalMs: v.exactOptional(within(AUTOSCALE_LIMITS.intervalMs)),
-    upWindowMs: v.exactOptional(within(AUTOSCALE_LIMITS.windowMs)),
-    downWindowMs: v.exactOptional(within(AUTOSCALE_LIMITS.windowMs)),
-  }),
-  v.check(({ min = 1, max }) => min <= max, "min must not exceed max"),
-  v.check(({ cpu, memory }) => (cpu ?? memory) !== undefined, "a cpu or memory target is required"),
-);
+const PolicySchema = v.strictObject({
+  min: v.exactOptional(within(AUTOSCALE_LIMITS.count)),
+  max: v.exactOptional(within(AUTOSCALE_LIMITS.count)),
+  cpu: v.exactOptional(v.nullable(within(AUTOSCALE_LIMITS.percent))),
+  memory: v.exactOptional(v.nullable(within(AUTOSCALE_LIMITS.percent))),
+  intervalMs: v.exactOptional(within(AUTOSCALE_LIMITS.intervalMs)),
+  upWindowMs: v.exactOptional(within(AUTOSCALE_LIMITS.windowMs)),
+  downWindowMs: v.exactOptional(within(AUTOSCALE_LIMITS.windowMs)),
+});
 
 /** The parts of the daemon that {@link autoscalerRoutes} uses. */
 export interface AutoscalerRoutesOptions extends ScalingContext {
@@ -58,8 +56,12 @@ export function autoscalerRoutes(router: Router, options: AutoscalerRoutesOption
     })
     .on("PUT /flotilla/v1/autoscalers/:name", async (call) => {
       const template = templateOf(call);
-      const policy = withDefaults(checked(PolicySchema, await readJson(call.request)));
-      await applyChange(options, () => setting(template, policy, options));
+      const change = checked(PolicySchema, await readJson(call.request));
+      await options.view.refresh();
+      await applyChange(options, () => {
+        const policy = changedPolicy(options.policies.of(template)?.policy, change);
+        return setting(template, policy, options);
+      });
       const info = describe(template, NOT_YET, options);
       if (info === undefined) throw unknownUnit(template);
       sendJson(call.response, 200, info);
@@ -69,6 +71,19 @@ export function autoscalerRoutes(router: Router, options: AutoscalerRoutesOption
       await applyChange(options, () => removal(template, options));
       call.response.writeHead(204).end();
     });
+}
+
+/** Returns a policy after a change. Throws NodeError if it is incomplete. */
+function changedPolicy(
+  present: AutoscalePolicy | undefined,
+  change: PutAutoscale,
+): AutoscalePolicy {
+  const max = change.max ?? present?.max;
+  if (max === undefined) throw new NodeError("bad-request", "max is required");
+  const policy = withChange(present ?? withDefaults({ max }), change);
+  if (policy.min > max) throw new NodeError("bad-request", "min must not exceed max");
+  if ((policy.cpu ?? policy.memory) !== undefined) return policy;
+  throw new NodeError("bad-request", "a cpu or memory target is required");
 }
 
 function setting(

@@ -11,6 +11,7 @@ import { type Call, type CallOf, type Router, readJson } from "../../../api/rout
 import { NodeError } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { changeRecord } from "../../../state/writes/settings.js";
 import type { CapabilityUsers } from "../../feature.js";
 import { changeUpdate, pause, resume, rollback, start } from "../commands.js";
 import { refuse, type Update, type UpdateContext } from "../context.js";
@@ -89,11 +90,10 @@ export function updateRoutes(
     })
     .on("PUT /flotilla/v1/updates/channels/:name", async ({ parameters, request, response }) => {
       const { name = "" } = parameters;
-      const channel = parseChannel(name, await readJson(request));
-      // Changing the policy must not start a release again that was rolled back.
-      const { offer } = view.records.updateChannel.get(name)?.value ?? {};
-      const record = encodeRecord("updateChannel", { ...channel, ...(offer && { offer }) });
-      await view.reaches((await store.put(keys.of("updateChannel", name), record)).revision);
+      const body = await readJson(request);
+      await changeRecord(context, "updateChannel", name, (stored) =>
+        parseChannel(name, body, stored),
+      );
       response.writeHead(204).end();
     })
     .on("DELETE /flotilla/v1/updates/channels/:name", (call) => {

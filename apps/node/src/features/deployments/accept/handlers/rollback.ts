@@ -1,5 +1,5 @@
 import { type Declaration, loadDeclaration, type StoredRevision } from "../../../projects/index.js";
-import { chooseCheckpoint, withData } from "../../checkpoints/plan/index.js";
+import { chooseCheckpoint, withData, withShorterRetention } from "../../checkpoints/plan/index.js";
 import { planCopy, saveCopy, withCopy } from "../../copies/plan-copy.js";
 import {
   type AdaptedRevision,
@@ -44,7 +44,7 @@ export const rollbackHandler: Handler<UnattendedRollback> = {
       ...parts,
       seesAll: caller.project === undefined,
     });
-    const program = await reviewRestoredPaths(
+    const reviewed = await reviewRestoredPaths(
       project,
       withCopy(steps, copy, parts),
       revision,
@@ -53,6 +53,12 @@ export const rollbackHandler: Handler<UnattendedRollback> = {
 
     const { remove = [] } = request.action === "rollback" ? request : {};
     const statement = statementOfRevision(project, revision, remove, declaration, parts);
+    const policy = {
+      project,
+      before: declaration.applied.checkpoints,
+      after: statement.checkpoints,
+    };
+    const program = await withShorterRetention(reviewed, policy, parts);
     return parts.guard.review({ request, state, caller, copy, program, statement });
   },
 

@@ -8,7 +8,7 @@ import {
   loadDeclaration,
   withWritablePaths,
 } from "../../../projects/index.js";
-import { withData } from "../../checkpoints/plan/index.js";
+import { withData, withShorterRetention } from "../../checkpoints/plan/index.js";
 import { planCopy, saveCopy, withCopy } from "../../copies/plan-copy.js";
 import { prepareReverts } from "../../paths/revert.js";
 import { type PlanRequest, planDeployment } from "../../plan/index.js";
@@ -61,7 +61,10 @@ export const upHandler: Handler<UnattendedUp> = {
     const steps = planDeployment(request, afterStopping(given, state));
     const options = { ...parts, seesAll: caller.project === undefined };
     const withCheckpoint = await withData(steps, { given, request }, state, options);
-    const complete = withCopy(withCheckpoint, copy, options);
+    const before = reading.declaration.applied.checkpoints;
+    const policy = { project, before, after: stated.checkpoints };
+    const withRetention = await withShorterRetention(withCheckpoint, policy, options);
+    const complete = withCopy(withRetention, copy, options);
     const isLimited = caller.project !== undefined;
     const planned = await prepareReverts(
       { program: complete, state, statement: stated, isLimited },

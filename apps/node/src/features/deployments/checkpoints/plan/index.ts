@@ -10,6 +10,7 @@ import { planDataRollback } from "./plan-data-rollback.js";
 import type { PlanOptions } from "./select-data.js";
 
 export { chooseCheckpoint } from "./choose.js";
+export { withShorterRetention } from "./shorter-retention.js";
 
 /** Extends the program of a request by the checkpoints that it takes, restores or deletes. */
 export async function withData(

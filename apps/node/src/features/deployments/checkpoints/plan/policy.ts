@@ -7,7 +7,8 @@ import type { ProjectState } from "../../plan/project-state.js";
 import type { Wanted } from "../../plan/wanted.js";
 import { lastWorkedOf } from "../../rollback/failed-images.js";
 
-const KEPT_BY_DEFAULT = 3;
+/** The number of checkpoints that a project without a policy keeps. */
+export const KEPT_BY_DEFAULT = 3;
 
 /**
  * Tells whether the services that an `up` changes bring an image that could migrate the data. They are
