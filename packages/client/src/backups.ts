@@ -67,7 +67,7 @@ export class BackupClient {
     await call(this.#connection, "DELETE /flotilla/v1/backup-settings", options);
   }
 
-  /** Ends a trial restore, and lets a restored cluster make backups. */
+  /** Ends a trial restore, and lets the backups of a restored cluster expire. */
   async resume(options: CallOptions = {}): Promise<void> {
     await call(this.#connection, "POST /flotilla/v1/backup-settings/resume", options);
   }

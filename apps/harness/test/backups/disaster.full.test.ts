@@ -189,14 +189,15 @@ describe.runIf(canRun)("a cluster whose machines are all lost", { timeout: 400_0
     await waitFor("two machines", async () => (await fresh.api.machines()).length === 2);
   });
 
-  it("makes no backups until `backup resume`, and then keeps those of the original", async () => {
+  it("makes backups, which expire only after `backup resume`, and keeps those of the original", async () => {
     const original = await snapshots();
-    expect((await cluster.flotilla("backup", "run")).stderr).toContain("backups are paused");
+    await cluster.ok("backup", "run");
+    await cluster.ok("backup", "run");
+    expect(await cluster.api.backups.list()).toHaveLength(3);
     expect((await cluster.api.doctor()).findings.map(({ code }) => code)).toContain(
       "backups-paused",
     );
     await cluster.ok("backup", "resume");
-    await cluster.ok("backup", "run");
     await cluster.ok("backup", "run");
     expect(await snapshots()).toEqual(expect.arrayContaining(original));
     expect(await cluster.api.backups.list()).toHaveLength(2);

@@ -52,8 +52,10 @@ export interface BackupSettings {
   readonly schedule: string;
   readonly verifySchedule: string;
   readonly keep: BackupRetention;
-  /** The cluster was restored, and does not write to the repository until backups are resumed. */
+  /** The cluster is a trial restore, and does not write to the repository until it is resumed. */
   readonly paused: boolean;
+  /** The cluster was restored. Until it is resumed, no backup expires and no verification is scheduled. */
+  readonly expiryPaused?: boolean;
 }
 
 /** How a backup gets a consistent copy. `none`: the data is not backed up. */
@@ -119,6 +121,8 @@ export interface BackupInfo {
   readonly clusterId: string;
   /** It has everything that it was meant to have. */
   readonly complete: boolean;
+  /** A restored copy of this cluster has made it. It is restored only by its ID. */
+  readonly ofCopy?: boolean;
   /** Its restic snapshots. */
   readonly items: {
     readonly type: BackupItemStatus["type"];
@@ -220,7 +224,7 @@ export interface BackupRoutes {
   };
   /** Turns backups off, and cancels the operations in progress. The repository is not changed. */
   "DELETE /flotilla/v1/backup-settings": { role: "admin"; gives: null };
-  /** Ends a trial restore, and lets a restored cluster make backups. It never deletes those from before. */
+  /** Ends a trial restore, and lets the backups of a restored cluster expire. It never deletes those from before. */
   "POST /flotilla/v1/backup-settings/resume": { role: "admin"; gives: null };
   /** Lists the backups in the repository, oldest first. */
   "GET /flotilla/v1/backups": { role: "deploy"; gives: BackupInfo[] };

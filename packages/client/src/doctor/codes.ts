@@ -73,7 +73,7 @@ export const FINDING_CODES = {
     "backup-verify-failed": "The repository failed its check.",
     "backup-prune-failed": "Old backups were not removed.",
     "backup-snapshot-unknown": "The repository has snapshots that cannot be shown to be complete.",
-    "backups-paused": "A restored cluster makes no backups until they are resumed.",
+    "backups-paused": "No backup of a restored cluster expires until it is resumed.",
     "backups-on-same-machine": "The repository is on a machine whose data it holds.",
     "trial-restore": "The cluster is a trial restore, and holds back its effects on the outside.",
   },

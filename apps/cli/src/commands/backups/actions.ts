@@ -86,7 +86,7 @@ export async function list(
     id: ({ id }) => printable(id),
     time: ({ time }) => longTime(time),
     cluster: ({ clusterId }) => printable(clusterId),
-    state: ({ complete }) => (complete ? "complete" : "partial"),
+    state: ({ complete, ofCopy }) => (complete ? "complete" : "partial") + (ofCopy ? "-copy" : ""),
     volumes: ({ items }) => String(items.filter(({ type }) => type !== "cluster").length),
     items: ({ items }) => printable(items.map(({ name }) => name).join(", ")),
   };

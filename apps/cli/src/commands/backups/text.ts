@@ -26,10 +26,10 @@ function effectOf({ type, method, units, reason }: BackupItemStatus): string {
 
 function settingsText({ settings, items }: BackupStatus): string {
   if (settings === undefined) return "Backups are off. flotilla backup configure turns them on.\n";
-  const { repository, schedule, verifySchedule, keep, paused } = settings;
+  const { repository, schedule, verifySchedule, keep, paused, expiryPaused } = settings;
   const next = items[0]?.nextBackupAt;
   const when = paused
-    ? "PAUSED after a restore; see flotilla backup resume"
+    ? "PAUSED in a trial restore; see flotilla backup resume"
     : next && `next at ${longTime(next)}`;
   return table([
     ["Repository:", printable(repository)],
@@ -41,6 +41,7 @@ function settingsText({ settings, items }: BackupStatus): string {
         .join(", "),
     ],
     ["Verify:", verifySchedule],
+    ...(expiryPaused ? [["Expiry:", "PAUSED after a restore; see flotilla backup resume"]] : []),
   ]);
 }
 

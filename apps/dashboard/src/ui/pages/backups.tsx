@@ -61,10 +61,12 @@ function Backups(props: { readonly status: BackupStatus; readonly volumes: Volum
           <code>flotilla backup configure</code>.
         </p>
       )}
-      {settings?.paused && (
+      {(settings?.paused || settings?.expiryPaused) && (
         <p class="note busy">
-          <strong>Backups are paused after a restore.</strong> An admin resumes them with{" "}
-          <code>flotilla backup resume</code>.
+          <strong>
+            {settings.paused ? "Backups are paused" : "No backup expires"} after a restore.
+          </strong>{" "}
+          An admin ends that with <code>flotilla backup resume</code>.
         </p>
       )}
       {running.map(({ type, machineName, startedAt }) => (

@@ -4,7 +4,7 @@ import { backendVariables } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { DataDirectory } from "../../config/data-directory.js";
 import { NodeError } from "../../errors.js";
-import { PAUSED_IN_TRIAL, type Recovery, recover } from "../../features/backups/index.js";
+import { PAUSED_AFTER_RESTORE, PAUSED_IN_TRIAL, type Recovery, recover } from "../../features/backups/index.js";
 import { say } from "./report.js";
 
 /** The options of `flotillad init --restore-from`. */
@@ -52,7 +52,7 @@ export async function restoreFrom(
   say(
     isTrial
       ? `This is a trial: ${PAUSED_IN_TRIAL} are held back. If this cluster is to replace the original, resume them: flotilla backup resume`
-      : "Backups are paused, because the original cluster may still run. To resume them: flotilla backup resume",
+      : `Backups continue on their schedule. The original cluster may still run, so ${PAUSED_AFTER_RESTORE} are paused. To resume them: flotilla backup resume`,
   );
   return recovery;
 }

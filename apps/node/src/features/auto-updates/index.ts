@@ -1,7 +1,7 @@
 import { backgroundTask } from "../../background-task.js";
 import type { Controller } from "../../engine/engine.js";
 import { ANNOUNCEMENTS, alertsFeature } from "../alerts/index.js";
-import { backupsFeature, isPaused } from "../backups/index.js";
+import { backupsFeature, mayBeCopy } from "../backups/index.js";
 import { dataFeature } from "../data/index.js";
 import { type Deployments, deploymentsFeature } from "../deployments/index.js";
 import type { Feature, FeatureDefinition } from "../feature.js";
@@ -112,7 +112,7 @@ function autoUpdateController(options: UpdaterOptions): Controller {
       const all = new Set([...asking.projects, ...covered, ...view.records.autoUpdate.keys()]);
       for (const [name, at] of next) if (!all.has(name) && at < Infinity) next.delete(name);
       // A restored cluster may be a trial, whose original is still running.
-      if (all.size === 0 || isPaused(view)) return undefined;
+      if (all.size === 0 || mayBeCopy(view)) return undefined;
       const running = [...next.values()].filter((at) => at === Infinity).length;
       const due = [...all]
         .filter((name) => (next.get(name) ?? 0) <= performance.now())

@@ -7,7 +7,7 @@ import { CLUSTER, type Known, listItems } from "./items.js";
 import { ELSEWHERE_HINT, isOnMachine } from "./location.js";
 import { lostMountsHint } from "./lost-mounts.js";
 import { isOverdue, type Result, scheduledSince } from "./schedule.js";
-import { isPaused, PAUSED_IN_TRIAL, RESUME_HINT, settingsOf } from "./settings.js";
+import { mayBeCopy, PAUSED_AFTER_RESTORE, PAUSED_IN_TRIAL, RESUME_HINT, settingsOf } from "./settings.js";
 
 const RETRY_HINT = "fix the cause, then run flotilla backup run";
 
@@ -42,9 +42,9 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
     if (hasData) add("warning", "no-backups", "it has data, but no backups", hint);
     return findings;
   }
-  if (isPaused(view)) {
-    add("error", "backups-paused", "it was restored, and makes no backups", RESUME_HINT);
-    return findings;
+  if (mayBeCopy(view)) {
+    const what = `it was restored, so ${PAUSED_AFTER_RESTORE} are paused`;
+    add("warning", "backups-paused", what, RESUME_HINT);
   }
   const resultOf = (key: string): Result | undefined => view.records.backupResult.get(key)?.value;
   const age = (result: Result | undefined): string =>

@@ -25,7 +25,7 @@ import { settingsOf } from "./settings.js";
 export { requireWholeRecovery } from "./recovery/losses.js";
 export { type Recovery, recover } from "./recovery/recover.js";
 export { resticVersion } from "./restic/program.js";
-export { isPaused, PAUSED_IN_TRIAL } from "./settings.js";
+export { mayBeCopy, PAUSED_AFTER_RESTORE, PAUSED_IN_TRIAL } from "./settings.js";
 
 /** How often the leader looks for work that is due. */
 const SCHEDULE_MS = 5_000;

@@ -1,4 +1,5 @@
 // A partial snapshot can be restored, but lacks some of its item's data, or may lack it.
+import { historyOf, type Maker } from "./history.js";
 import { CLUSTER } from "./items.js";
 import { lostMountsText } from "./lost-mounts.js";
 import { newestByItem, type Snapshot } from "./restic/snapshots.js";
@@ -25,15 +26,16 @@ export interface Chosen extends Snapshot, Partial<Pick<Judged, "content">> {
 /** Returns the newest snapshot of each item. It is known to lack data only if all of its lineage are. */
 export function newestComplete(
   snapshots: readonly Snapshot[],
-  { cluster, lineage }: Pick<Snapshot, "cluster" | "lineage">,
+  maker: Maker & Pick<Snapshot, "lineage">,
 ): Map<string, Chosen> {
-  const now = { cluster, lineage, time: Number.POSITIVE_INFINITY };
-  const chosen: Map<string, Chosen> = newestByItem(snapshots, now);
+  const history = historyOf(snapshots, maker);
+  const now = { ...maker, time: Number.POSITIVE_INFINITY };
+  const chosen: Map<string, Chosen> = newestByItem(history, now);
   // The cluster's state is saved last.
   const state = chosen.get(CLUSTER);
 
   for (const [item, newest] of chosen) {
-    const series = snapshots.filter((one) => one.item === item && one.lineage === newest.lineage);
+    const series = history.filter((one) => one.item === item && one.lineage === newest.lineage);
     const withDisks = series.filter(({ lostMounts }) => !lostMounts);
     // An older backup certainly lacks the newer data, so a mere risk is no reason to prefer it.
     const best = withDisks.findLast(({ partial }) => partial !== "yes") ?? withDisks.at(-1);

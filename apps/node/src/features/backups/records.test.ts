@@ -4,14 +4,16 @@ import {
   SETTINGS,
   startBackupState as startCluster,
 } from "../../../test/support/backup-state.js";
-import { configure, resume } from "./controller/configure.js";
+import { configure, disable } from "./controller/configure.js";
+import { resume } from "./controller/note-restore.js";
+import { startWhatIsDue } from "./controller/scheduler.js";
 import { Operations } from "./controller/operations.js";
 import { backupFindings } from "./findings.js";
 import { queuesOf } from "./groups.js";
 import { listItems } from "./items.js";
 import { editRecords } from "./recovery/rehome.js";
 import { checkSettings } from "./routes.js";
-import { isPaused, requireActive } from "./settings.js";
+import { makerOf, mayBeCopy, settingsOf } from "./settings.js";
 import { backupStatus } from "./status.js";
 
 it("gives every volume and bind mount a consistent method, unless its unit chooses another", async () => {
@@ -115,10 +117,34 @@ it("reports missing, overdue, failed and partial backups, each cause once", asyn
   expect(found()).toEqual(["backup-failed cluster", "backup-verify-failed cluster"]);
 });
 
-it("pauses after any restore of the store", () => {
-  const records = { backupSettings: new Map([["cluster", { modRevision: 50 }]]), trial: new Map() };
-  expect(isPaused({ records, revision: 5_000_000 })).toBe(false);
-  expect(isPaused({ records, revision: 1_000_000_060 })).toBe(true);
+it("makes backups in a lineage of its own after any restore of the store, and lets none expire", async () => {
+  const cluster = await startCluster();
+  await cluster.put("backupSettings", "cluster", SETTINGS);
+  const { view } = cluster;
+  const begun = [];
+  const operations = { run: async ({ type }) => begun.push(type) && new Map() };
+  const director = { ...cluster, operations, config: { "cluster-id": "c" } };
+  expect([mayBeCopy(view), makerOf(director)]).toEqual([false, { cluster: "c" }]);
+
+  // A restore skips a billion revisions.
+  view.records.backupSettings.get("cluster").modRevision -= 1e9;
+  const txn = (request) => cluster.store.txn({ ...request, compare: [] });
+  await startWhatIsDue({ ...director, store: { txn } }, Date.now());
+  expect(begun).toEqual([]);
+  expect(settingsOf(view).lineage).not.toBe(SETTINGS.lineage);
+  await startWhatIsDue(director, Date.now() + 24 * 3_600_000);
+  await expect.poll(() => begun).toEqual(["backup"]);
+  expect(backupStatus(cluster).settings).toMatchObject({ paused: false, expiryPaused: true });
+  expect(backupFindings(cluster, Date.now())).toMatchObject([
+    { code: "backups-paused", severity: "warning" },
+  ]);
+
+  const [maker, settings] = [makerOf(director), settingsOf(view)];
+  expect(maker.restores).toMatch(/^\d+$/);
+  await resume(director);
+  expect([mayBeCopy(view), settingsOf(view)]).toEqual([false, settings]);
+  await disable(director);
+  expect(makerOf(director)).toEqual(maker);
 });
 
 it("excludes a second operation, and records one whose manager restarted as failed", async () => {
@@ -191,11 +217,10 @@ it("marks a trial restore, which writes to no repository until it is resumed", a
   });
   await cluster.view.refresh();
   expect(backupFindings(cluster, NOW).map(({ code }) => code)).toEqual(["trial-restore"]);
-  expect(() => requireActive(cluster.view)).toThrow("paused");
   await expect(configure(cluster, {})).rejects.toThrow("writes to no repository");
   await resume(cluster);
   expect(backupFindings(cluster, Date.now())).toEqual([]);
-  expect(requireActive(cluster.view).lineage).not.toBe(SETTINGS.lineage);
+  expect(settingsOf(cluster.view).lineage).not.toBe(SETTINGS.lineage);
 });
 
 it("keeps a restored cluster's pools from deleting the original's servers", async () => {

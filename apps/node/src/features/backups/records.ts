@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
 
-/** The name of the one settings record. */
+/** The name of the one settings record, and of the one for restores. */
 export const SETTINGS = "cluster";
 
 const count = v.exactOptional(v.pipe(v.number(), v.integer(), v.minValue(0)));
@@ -31,6 +31,13 @@ const settings = fields({
   since: v.number(),
   /** The machines on which the location was a network file system when it was configured. */
   remoteOn: v.exactOptional(v.array(v.string())),
+});
+
+const restores = fields({
+  /** When the cluster went through each of its restores, in milliseconds since the epoch. */
+  times: v.array(v.number()),
+  /** The user has said that the original of the last one no longer runs. */
+  isResumed: v.boolean(),
 });
 
 const operation = fields({
@@ -105,10 +112,17 @@ const item = fields({
 
 /** Record kinds for backups. The encrypted credentials are under the private prefix. */
 export const BACKUP_KINDS = {
-  /** One record. Each backup rewrites it: see `isPaused`. */
+  /** One record. Each backup rewrites it: see `hasNewRestore`. */
   backupSettings: {
     folder: "backup-settings",
     schema: settings,
+    writer: "manager",
+    followers: "managers",
+  },
+  /** One record, in a cluster that was restored. It is also kept while backups are off. */
+  backupRestores: {
+    folder: "backup-restores",
+    schema: restores,
     writer: "manager",
     followers: "managers",
   },

@@ -13,8 +13,9 @@ import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
 import { branchesOf, listFiles, locateFile, missing } from "./browse.js";
 import { backUp } from "./controller/back-up.js";
-import { configure, disable, resume } from "./controller/configure.js";
+import { configure, disable } from "./controller/configure.js";
 import { type Director, incompleteSnapshots } from "./controller/director.js";
+import { resume } from "./controller/note-restore.js";
 import { restorable, restore } from "./controller/restore.js";
 import { isNamed, resolveName } from "./controller/select-restore.js";
 import { verify } from "./controller/verify.js";
@@ -25,7 +26,7 @@ import { RETENTION_ENTRIES } from "./records.js";
 import { redact } from "./restic/errors.js";
 import { backupsOf, listSnapshots, withoutIncomplete } from "./restic/snapshots.js";
 import { readStream } from "./restic/transfer.js";
-import { requireSettings } from "./settings.js";
+import { makerOf, requireSettings } from "./settings.js";
 import { backupStatus } from "./status.js";
 
 const optionalText = v.exactOptional(v.string());
@@ -98,7 +99,8 @@ export function backupRoutes(router: Router, director: Director): void {
       async ({ response, signal }) => {
         await using restic = await open(signal);
         const all = await listSnapshots(restic, signal);
-        sendJson(response, 200, backupsOf(withoutIncomplete(all, incompleteSnapshots(view))));
+        const good = withoutIncomplete(all, incompleteSnapshots(view));
+        sendJson(response, 200, backupsOf(good, makerOf(director)));
       },
       manager,
     )

@@ -5,7 +5,7 @@ import { VERIFY } from "./damage.js";
 import { CLUSTER, type Known, listItems, listOmitted } from "./items.js";
 import { isOnMachine } from "./location.js";
 import { dueAt, scheduledSince } from "./schedule.js";
-import { isPaused, settingsOf } from "./settings.js";
+import { mayBeCopy, settingsOf } from "./settings.js";
 
 const MISSING = "it is missing or empty, so it is skipped";
 
@@ -13,7 +13,7 @@ const MISSING = "it is missing or empty, so it is skipped";
 export function backupStatus(known: Known): BackupStatus {
   const { view } = known;
   const settings = settingsOf(view);
-  const paused = isPaused(view);
+  const paused = isTrial(view);
   function progress(key: string, isWanted: boolean, own?: string): Partial<BackupItemStatus> {
     const result = view.records.backupResult.get(key)?.value;
     const isScheduled = settings !== undefined && isWanted && !paused;
@@ -67,6 +67,7 @@ export function backupStatus(known: Known): BackupStatus {
         verifySchedule: settings.verifySchedule,
         keep: settings.keep,
         paused,
+        ...(mayBeCopy(view) && { expiryPaused: true }),
       },
     }),
     ...(isTrial(view) && { trial: true }),

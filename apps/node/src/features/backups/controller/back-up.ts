@@ -31,8 +31,9 @@ import {
 import { LONG_MS, saveNote } from "../restic/transfer.js";
 import type { Judged } from "../restic/verdicts.js";
 import { expired } from "../retention.js";
-import { requireActive, type Settings } from "../settings.js";
+import { makerOf, mayBeCopy, refuseInTrial, requireSettings, type Settings } from "../settings.js";
 import type { Director } from "./director.js";
+import { noteRestore } from "./note-restore.js";
 import type { Failure, Operation } from "./operations.js";
 import { recordItems } from "./record-items.js";
 import { recordAll, skippedItem } from "./record-results.js";
@@ -55,8 +56,10 @@ export async function backUp(
   report: Report,
   moved?: string,
 ): Promise<void> {
-  const { view, keys, operations, config } = director;
-  const settings = requireActive(view);
+  const { view, keys, operations } = director;
+  refuseInTrial(view);
+  await noteRestore(director);
+  const settings = requireSettings(view);
   const movedItems = moved === undefined ? [] : findMoved(items, moved);
   const intent = {
     type: "backup",
@@ -70,7 +73,7 @@ export async function backUp(
     // This count is an estimate. The snapshot of the cluster's state, which comes last, has the final one.
     const expected = items.filter(({ key }) => !view.records.backupResult.get(key)?.value.missing);
     const tags: BackupTags = {
-      cluster: config["cluster-id"],
+      ...makerOf(director),
       lineage: settings.lineage,
       backup: randomBytes(4).toString("hex"),
       began: new Date(startedAt).toISOString(),
@@ -216,6 +219,7 @@ async function prune(
   { signal, report, record, commit, startedAt }: Operation,
 ): Promise<void> {
   const { view, keys } = director;
+  if (mayBeCopy(view)) return;
   // Until the repository passes a verification, any snapshot may have the last good copy of a file.
   if (mayBeDamaged(view)) return;
   // A restore holds no lock, and may be reading any snapshot.

@@ -10,10 +10,9 @@ import { backgroundTask } from "../../../background-task.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
-import { isTrial, TRIAL } from "../../../state/membership/trial.js";
 import { encodeRecord } from "../../../state/records.js";
 import { readOrRefuse } from "../../../state/view/unreadable.js";
-import { deleteOp, noneUnder, putOp, unchanged } from "../../../state/writes/registry.js";
+import { deleteOp, noneUnder, putOp } from "../../../state/writes/registry.js";
 import { valueKey } from "../../secrets/index.js";
 import { deriveKey } from "../cluster-state.js";
 import { type BackupContext, errorText, type Job } from "../context.js";
@@ -33,8 +32,9 @@ import { ResticError, redact } from "../restic/errors.js";
 import { type Access, Restic } from "../restic/restic.js";
 import { DEFAULT_KEEP } from "../retention.js";
 import { resultOf } from "../schedule.js";
-import { isPaused, RESUME_HINT, requireSettings, type Settings, settingsOf } from "../settings.js";
+import { refuseInTrial, type Settings, settingsOf } from "../settings.js";
 import type { Director } from "./director.js";
+import { noteRestore } from "./note-restore.js";
 import type { Operation } from "./operations.js";
 import { recordItems } from "./record-items.js";
 import { restorable } from "./restore.js";
@@ -53,11 +53,8 @@ export async function configure(
   report: Report,
 ): Promise<void> {
   const { view, keys, operations, secrets, store, log } = director;
-  if (isTrial(view)) {
-    throw new NodeError("volume-conflict", "a trial restore writes to no repository", {
-      hint: RESUME_HINT,
-    });
-  }
+  refuseInTrial(view);
+  await noteRestore(director);
   const holders = listItems(director).flatMap(({ machine, method }) =>
     method === "none" ? [] : machine,
   );
@@ -92,7 +89,7 @@ export async function configure(
       const before = settingsOf(view);
       const isSame = before?.repositoryId === id;
       const settings: Settings = {
-        ...(isSame && !isPaused(view) ? before : { lineage: newId(), since: Date.now() }),
+        ...(isSame ? before : { lineage: newId(), since: Date.now() }),
         repository: redact(repository.location),
         repositoryId: id,
         credentials,
@@ -257,26 +254,12 @@ async function deleteUnusedCredentials(
 }
 
 /** Forgets the settings and credentials. Operations in progress end, because their records go. */
-export async function disable({ view, keys, store }: BackupContext): Promise<void> {
+export async function disable(context: BackupContext): Promise<void> {
+  const { view, keys, store } = context;
+  await noteRestore(context);
   const kinds = ["backupSettings", "backupOperation", "backupResult"] as const;
   const prefixes = [...kinds.map((kind) => keys.of(kind, "")), valueKey(keys, CREDENTIALS)];
   await view.reaches((await store.txn({ compare: [], success: prefixes.map(deleteAll) })).revision);
-}
-
-/** Ends a trial, and lets a restored cluster make backups, in a lineage of its own. */
-export async function resume({ view, keys, store }: BackupContext): Promise<void> {
-  const settings = isTrial(view) ? settingsOf(view) : requireSettings(view);
-  if (!isPaused(view) && !isTrial(view)) return;
-  const key = keys.of("backupSettings", SETTINGS);
-  const renewed =
-    settings &&
-    encodeRecord("backupSettings", { ...settings, lineage: newId(), since: Date.now() });
-  const { succeeded, revision } = await store.txn({
-    compare: [unchanged(key, view.records.backupSettings.get(SETTINGS)?.modRevision ?? 0)],
-    success: [deleteOp(keys.of("trial", TRIAL)), ...(renewed ? [putOp(key, renewed)] : [])],
-  });
-  await view.reaches(revision);
-  if (!succeeded) throw new NodeError("volume-conflict", "the backup settings have just changed");
 }
 
 function deleteAll(prefix: string): RequestOp {

@@ -37,7 +37,7 @@ import {
   withoutIncomplete,
 } from "../restic/snapshots.js";
 import { resultOf } from "../schedule.js";
-import { requireSettings } from "../settings.js";
+import { makerOf, requireSettings } from "../settings.js";
 import { type Director, incompleteSnapshots } from "./director.js";
 import type { Operation } from "./operations.js";
 import { isInPlace, planRestore, type Step, unitsOf } from "./plan-restore.js";
@@ -57,15 +57,16 @@ export async function restorable(
 }
 
 function restorableAmong(
-  { view, config }: BackupContext,
+  context: BackupContext,
   listed: readonly Snapshot[],
   backup: string | undefined,
 ): Chosen[] {
+  const { view } = context;
   const all = withoutIncomplete(listed, incompleteSnapshots(view));
   if (backup !== undefined) return [...newestByItem(all, findBackup(all, backup)).values()];
 
   const { lineage } = requireSettings(view);
-  return [...newestComplete(all, { cluster: config["cluster-id"], lineage }).values()];
+  return [...newestComplete(all, { ...makerOf(context), lineage }).values()];
 }
 
 /**

@@ -1,18 +1,21 @@
 import { messageOf } from "@flotilla/internal";
+import { isTrial } from "../../../state/membership/trial.js";
 import { VERIFY } from "../damage.js";
 import { CLUSTER, listItems } from "../items.js";
 import { dueAt, scheduledSince } from "../schedule.js";
-import { isPaused, settingsOf } from "../settings.js";
+import { mayBeCopy, settingsOf } from "../settings.js";
 import { backUp } from "./back-up.js";
 import type { Director } from "./director.js";
+import { noteRestore } from "./note-restore.js";
 import { verify } from "./verify.js";
 
 /** Starts the backup or verification that is due, on the leader. It does not wait for its end. */
 export async function startWhatIsDue(director: Director, now: number): Promise<void> {
   const { view, operations, log } = director;
   if (view.records.backupOperation.size > 0) await operations.clearAbandoned();
+  await noteRestore(director);
   const settings = settingsOf(view);
-  if (settings === undefined || isPaused(view) || view.records.backupOperation.has("write")) return;
+  if (settings === undefined || isTrial(view) || view.records.backupOperation.has("write")) return;
   const isDue = (key: string, schedule: string): boolean => {
     const result = view.records.backupResult.get(key)?.value;
     const since = scheduledSince(view, settings, key);
@@ -28,5 +31,7 @@ export async function startWhatIsDue(director: Director, now: number): Promise<v
     log.warn({ reason: messageOf(error) }, "a scheduled operation failed");
   if (items.length > 0 || isDue(CLUSTER, settings.schedule)) {
     backUp(director, items, silent).catch(warn);
-  } else if (isDue(VERIFY, settings.verifySchedule)) verify(director, silent).catch(warn);
+  } else if (isDue(VERIFY, settings.verifySchedule) && !mayBeCopy(view)) {
+    verify(director, silent).catch(warn);
+  }
 }

@@ -6,13 +6,14 @@ import { CLUSTER, listItems } from "../items.js";
 import { checkData } from "../restic/check.js";
 import type { Damage } from "../restic/damage-messages.js";
 import { isAmong, listSnapshots, type Snapshot } from "../restic/snapshots.js";
-import { requireActive } from "../settings.js";
+import { refuseInTrial, requireSettings } from "../settings.js";
 import type { Director } from "./director.js";
 
 /** Reads all data in the repository back, and checks that it has each item's last backup. */
 export async function verify(director: Director, report: Report): Promise<void> {
   const { view, operations } = director;
-  const { credentials, repository } = requireActive(view);
+  refuseInTrial(view);
+  const { credentials, repository } = requireSettings(view);
   const intent = { type: "verify", credentials, machines: [], results: [VERIFY] };
   await operations.run(intent, report, async ({ signal, report, record, startedAt }) => {
     await using restic = await openRestic(director, credentials, "owner", signal);

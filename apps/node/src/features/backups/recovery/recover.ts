@@ -5,6 +5,7 @@ import { loadImageArchive } from "../../images/index.js";
 import { type Manifest, STORE_FILE, unsealState } from "../cluster-state.js";
 import { IMAGE_FILE } from "../controller/save-cluster.js";
 import { workDirectory } from "../credentials.js";
+import { lastStates, restoredAt } from "../history.js";
 import { CLUSTER } from "../items.js";
 import { newestComplete, partialWarnings } from "../partial.js";
 import { isStreamDamaged } from "../restic/check.js";
@@ -113,16 +114,13 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
 
 function chooseState(all: readonly Snapshot[], { backup, repository }: RecoveryOptions): Snapshot {
   const states = all.filter(({ item }) => item === CLUSTER);
-  const byCluster = new Map(states.map((state) => [state.cluster, state]));
-  if (backup === undefined && byCluster.size > 1) {
-    const choices = [...byCluster.values()].map(
-      (state) => `${state.backup} (cluster ${state.cluster}, ${state.began})`,
-    );
+  const candidates = lastStates(states);
+  if (backup === undefined && candidates.length > 1) {
     throw new NodeError("bad-option", "the repository has backups of several clusters", {
-      hint: `choose one with --backup: ${choices.join(", ")}`,
+      hint: `choose one with --backup: ${candidates.map(describeChoice).join(", ")}`,
     });
   }
-  const state = backup === undefined ? states.at(-1) : findBackup(states, backup);
+  const state = backup === undefined ? candidates[0] : findBackup(states, backup);
   if (state !== undefined) return state;
   throw new NodeError(
     "not-found",
@@ -131,6 +129,12 @@ function chooseState(all: readonly Snapshot[], { backup, repository }: RecoveryO
       hint: "give the repository of flotilla backup configure",
     },
   );
+}
+
+function describeChoice(state: Snapshot): string {
+  const time = restoredAt(state);
+  const origin = time === undefined ? "" : ` as restored at ${new Date(time).toISOString()}`;
+  return `${state.backup} (cluster ${state.cluster}${origin}, ${state.began})`;
 }
 
 async function restoreImages(

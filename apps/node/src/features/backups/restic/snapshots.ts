@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import type { BackupInfo, BackupItemStatus } from "@flotilla/client";
 import * as v from "valibot";
 import { NodeError } from "../../../errors.js";
+import { descendsFrom, historyOf, type Maker } from "../history.js";
 import { CLUSTER } from "../items.js";
 import { markLostMounts } from "../lost-mounts.js";
 import type { Restic } from "./restic.js";
@@ -14,6 +15,8 @@ export interface Tags {
   /** The ID of the cluster. */
   readonly cluster: string;
   readonly lineage: string;
+  /** The times of the restores that the cluster has gone through, separated by spaces: see `history.ts`. */
+  readonly restores?: string;
   /** The ID of the backup, the time when it began, and the number of its items. */
   readonly backup: string;
   readonly began: string;
@@ -61,7 +64,7 @@ export interface Tags {
 }
 
 /** The tags that all snapshots of one backup share. */
-export type BackupTags = Pick<Tags, "cluster" | "lineage" | "backup" | "began" | "items">;
+export type BackupTags = Pick<Tags, "cluster" | "lineage" | "restores" | "backup" | "began" | "items">;
 
 /** A restic snapshot that Flotilla made. `time` is when its backup began. */
 export interface Snapshot extends Tags {
@@ -192,8 +195,10 @@ export function withoutIncomplete(all: readonly Snapshot[], known: readonly stri
   return good.filter((one) => one.content === "intact" || !hasIntactVersion.has(one.fingerprint));
 }
 
-/** Groups snapshots into backups, oldest first. */
-export function backupsOf(snapshots: readonly Snapshot[]): BackupInfo[] {
+/** Groups snapshots into backups, oldest first. Those that a copy of the cluster `viewer` has made are marked. */
+export function backupsOf(snapshots: readonly Snapshot[], viewer?: Maker): BackupInfo[] {
+  const isOfCopy = (one: Snapshot): boolean =>
+    one.cluster === viewer?.cluster && !descendsFrom(viewer, one);
   const byId = new Map<string, Snapshot[]>();
   for (const one of snapshots.filter(isItem)) {
     // A backup that another operation interrupts may save an item again.
@@ -205,6 +210,7 @@ export function backupsOf(snapshots: readonly Snapshot[]): BackupInfo[] {
     time: own[0]!.time,
     clusterId: own[0]!.cluster,
     complete: isComplete(own),
+    ...(isOfCopy(own[0]!) && { ofCopy: true }),
     items: own.map((one) => ({
       type: one.item.split(":")[0] as BackupItemStatus["type"],
       name: one.volume ?? one.path ?? CLUSTER,
@@ -232,16 +238,14 @@ export function findBackup(snapshots: readonly Snapshot[], id: string): Snapshot
 }
 
 /**
- * Returns the newest snapshot of each item, as of a backup. Another lineage of the cluster supplies
- * only the items that the given one lacks, so a trial restore never hides the original's data.
+ * Returns the newest snapshot of each item, as of a backup. Another lineage in the cluster's history supplies
+ * only the items that the given one lacks.
  */
 export function newestByItem(
   snapshots: readonly Snapshot[],
-  { cluster, lineage, time }: Pick<Snapshot, "cluster" | "lineage" | "time">,
+  { lineage, time, ...maker }: Maker & Pick<Snapshot, "lineage" | "time">,
 ): Map<string, Snapshot> {
-  const known = snapshots.filter(
-    (one) => one.cluster === cluster && one.time <= time && isItem(one),
-  );
+  const known = historyOf(snapshots, maker).filter((one) => one.time <= time && isItem(one));
   const ordered = [...known, ...known.filter((one) => one.lineage === lineage)];
   return new Map(ordered.map((one) => [one.item, one]));
 }
