@@ -4,8 +4,12 @@ import type { Consequence, ConsequenceClass } from "./api/consequences.js";
 /** The class of every consequence, by its code, in alphabetical order. The manual describes each. */
 const CLASSES = {
   "ignored-restriction": "opens-access",
+  "not-restored": "leaves-undone",
+  "older-backup": "loses-data",
+  "partial-backup": "loses-data",
   "project-stays": "leaves-undone",
   "second-writer": "loses-data",
+  "shared-data": "loses-data",
   "shorter-retention": "loses-data",
   "unsigned-images": "opens-access",
 } as const;

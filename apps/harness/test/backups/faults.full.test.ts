@@ -159,7 +159,14 @@ describe.runIf(canBackUp)("backups of a worker's data", { timeout: 300_000 }, ()
       await failure(cluster.flotilla("backup", "restore", "app_plain", "--as", "copy")),
     ).toContain("exists already");
     expect(await on("plain", "cat /plain/file")).toBe("two\n");
-    await cluster.ok("backup", "restore", "--project", "app");
+    await cluster.ok(
+      "backup",
+      "restore",
+      "--project",
+      "app",
+      "--accept",
+      "not-restored:app_dumped",
+    );
     expect(await on("pooled", "cat /pooled/file")).toBe("one\n");
     expect(await on("plain", "cat /plain/file /host/file; stat -c '%u:%g %a' /plain")).toBe(
       "one\none\n70:71 750\n",

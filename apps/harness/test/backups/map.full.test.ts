@@ -92,7 +92,9 @@ describe.runIf(canBackUp)("data that is compared by place", { timeout: 600_000 }
 
   it("applies the backup setting of an inner path only to that path", async () => {
     const others = "data/db/table data/cache/entry data/logs/line";
-    await sh(`rm -f data/photo; echo two | tee ${others}; flotilla backup restore --project shop`);
+    await sh(
+      `rm -f data/photo; echo two | tee ${others}; flotilla backup restore --project shop --accept not-restored`,
+    );
     expect(await sh(`cat data/photo ${others}`)).toBe("one\ntwo\ntwo\none\n");
     expect(await sh("flotilla backup dump shop.bind.data")).toBe("rows\n");
   });
@@ -142,7 +144,7 @@ describe.runIf(canBackUp)("data that is compared by place", { timeout: 600_000 }
     const item = (start: string) => items.find(({ name }) => name.startsWith(start));
     expect(item("anon-cache")?.lastBackupAt).toBeDefined();
     expect(item("/etc/opt/app")?.lastBackupAt).toBeDefined();
-    expect(item("/etc/opt/other")).toMatchObject({ method: "none", reason: expect.any(String) });
+    expect(item("/etc/opt/other")?.lastBackupAt).toBeDefined();
   });
 
   it("keeps the containers of a deleted directory running through its restore", async () => {
@@ -231,6 +233,6 @@ describe.runIf(canBackUp)("data that is compared by place", { timeout: 600_000 }
     expect(machine.daemon.output()).toContain(
       "data/db has files on this machine, and is used as it is. Its backup is a dump",
     );
-    expect(machine.daemon.output()).toContain("/etc/opt/other is in no backup");
+    expect(machine.daemon.output()).toContain("Restoring /etc/opt/other from");
   });
 });

@@ -152,11 +152,15 @@ describe.runIf(canBackUp && hasPrograms)(
       await sqlite("'INSERT INTO t VALUES (0)' '.shell kill -9 $PPID'");
       expect((await project.run("flotilla backup run")).code).toBe(1);
 
-      const restored = await cluster.flotilla("backup", "restore", "/mnt/app.db");
-      expect(restored).toMatchObject({
-        code: 0,
-        stderr: expect.stringContaining("is partial; --backup"),
-      });
+      const refused = await cluster.flotilla("backup", "restore", "/mnt/app.db");
+      expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining("is partial") });
+      await cluster.ok(
+        "backup",
+        "restore",
+        "/mnt/app.db",
+        "--backup",
+        /--backup (\w+)/.exec(refused.stderr)[1],
+      );
       const count = () => sqlite("'SELECT count(*) FROM t'");
       await waitFor("the container to run", async () => (await count()).code === 0, SLOWLY);
       expect(

@@ -1,4 +1,7 @@
+import { once } from "node:events";
 import { rmSync } from "node:fs";
+import { mkdtempDisposable } from "node:fs/promises";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { shellProject } from "../compose/project.js";
@@ -10,13 +13,13 @@ import { canBackUp, passwordFile } from "./support.js";
 
 const FLAGS = ["--ingress=false"];
 
-const WRITE = `for place in /named /bound; do
+const WRITE = `for place in /named /bound /written; do
   mkdir $place/folder; head -c 100000 /dev/urandom >$place/folder/photo; echo 1 >$place/rows
   chown 70:71 $place/rows; chmod 640 $place/rows
 done`;
 const DAMAGE =
-  "for place in /named /bound; do rm -r $place/folder; echo 2 | tee $place/rows >$place/new; done";
-const DESCRIBE = `files=$(find /named /bound -type f | sort); sha256sum $files; stat -c '%n %u:%g %a' $files`;
+  "for place in /named /bound /written; do rm -r $place/folder; echo 2 | tee $place/rows >$place/new; done";
+const DESCRIBE = `files=$(find /named /bound /written -type f | sort); sha256sum $files; stat -c '%n %u:%g %a' $files`;
 
 it.runIf(canBackUp)(
   "a backup restores a project's files, in place and on a new machine",
@@ -24,7 +27,11 @@ it.runIf(canBackUp)(
   async () => {
     const cluster = untilFinished(await startNetworkCluster({ machines: 1, flags: FLAGS }));
     await cluster.loadBusybox();
-    const app = script("exec sleep 9999", { volumes: ["named:/named", "./bound:/bound"] });
+    const temporary = untilFinished(await mkdtempDisposable("/tmp/flotilla-backup-"));
+    const [written, socket] = ["written", "socket"].map((name) => join(temporary.path, name));
+    await once(untilFinished(createServer()).listen(socket), "listening");
+    const mounts = ["named:/named", "./bound:/bound", `${written}:/written`, `${socket}:/socket`];
+    const app = script("exec sleep 9999", { volumes: mounts });
     const project = shellProject(cluster, "shop", { services: { app }, volumes: { named: {} } });
     const inApp = (text: string, api = cluster.api) => untilRunIn(api, "shop-app@1", text);
     await project.ok("flotilla compose up");
@@ -51,11 +58,32 @@ it.runIf(canBackUp)(
     await cluster.api.backups.configure({ keep: { last: 2 } });
     expect((await configure("--keep=last=1", "--accept=shorter-retention:backups")).code).toBe(0);
 
+    // A path cannot go to another project, so that restore needs a decision.
+    const copy = ["backup", "restore", "--project", "shop", "--as", "copy"];
+    const volumes = async () => (await cluster.api.volumes.list()).map(({ name }) => name);
+    const undecided = await cluster.flotilla(...copy);
+    expect([undecided.code, await volumes()]).toEqual([
+      1,
+      expect.not.arrayContaining(["copy_named"]),
+    ]);
+    await cluster.ok(...copy, .../to do it anyway, add (.*)/.exec(undecided.stderr)[1].split(" "));
+    expect(await volumes()).toContain("copy_named");
+
     // All machines see the project's folder, so the test deletes it with its machine.
     await cluster.powerOff();
-    rmSync(project.directory, { recursive: true });
+    for (const path of [project.directory, written]) rmSync(path, { recursive: true });
     const replacement = await cluster.addMachine("n2", FLAGS);
     await replacement.init("--restore-from", ...repository);
     expect(await inApp(DESCRIBE, replacement.api)).toBe(saved);
+
+    // The restored cluster makes backups without being told to resume, and a second disaster finds them.
+    await inApp(DAMAGE, replacement.api);
+    const changed = await inApp(DESCRIBE, replacement.api);
+    await replacement.api.backups.run();
+    await replacement.powerOff();
+    for (const path of [project.directory, written]) rmSync(path, { recursive: true });
+    const third = await cluster.addMachine("n3", FLAGS);
+    await third.init("--restore-from", ...repository);
+    expect(await inApp(DESCRIBE, third.api)).toBe(changed);
   },
 );

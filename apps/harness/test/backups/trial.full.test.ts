@@ -124,7 +124,14 @@ describe.runIf(canBackUp).each(WITH_BACKUPS)(
         ...localPool(join(cluster.root, "pool"), ...PLAIN),
       );
       await inside("echo changed | tee /plain/file /pooled/file /path/file");
-      await trial.ok("backup", "restore", "--project", "shop");
+      await trial.ok(
+        "backup",
+        "restore",
+        "--project",
+        "shop",
+        "--accept",
+        "not-restored:shop_dumped",
+      );
       expect(await inside(read)).toBe("saved\nsaved\nsaved\n");
       expect(await trial.ok("backup", "dump", "shop_dumped")).toBe("rows\n");
     });

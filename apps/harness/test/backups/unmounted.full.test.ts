@@ -44,13 +44,17 @@ it.runIf(canBackUp)("takes no missing disk for an empty folder", { timeout: 900_
     ]);
   }
   async function expectRefusedRestore(...names: string[]) {
-    const { code, stderr } = await cluster.flotilla("backup", "restore", ...names);
+    const { code, stderr } = await cluster.flotilla(
+      "backup",
+      "restore",
+      "--accept=older-backup",
+      ...names,
+    );
     expect([code, stderr]).toEqual([1, expect.stringContaining("mount the disk")]);
     return stderr;
   }
   const allLost = PATHS.map((path) => [path, DISKS[path].point]).sort();
 
-  // Paths below /tmp do not count as data.
   await sh(n1, "mount -t tmpfs tmpfs /mnt; cd /mnt; mkdir -p 0 1/photos 2 3; ln -s usb link");
   await sh(n1, `mkdir -p ${POINTS.join(" ")}`);
   await mount();
@@ -109,7 +113,11 @@ it.runIf(canBackUp)("takes no missing disk for an empty folder", { timeout: 900_
   await cluster.machines.shift().powerOff();
   const fresh = await cluster.addMachine("fresh");
   await sh(fresh, "mount -t tmpfs tmpfs /mnt");
-  await fresh.init("--restore-from", ...repository);
+  expect(await fresh.setUp("init", "--restore-from", ...repository)).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/mounted at \/mnt\/nas.*--accept older-backup:/s),
+  });
+  await fresh.init("--restore-from", ...repository, "--accept", "older-backup");
   expect(await sh(fresh, `cat ${FILES.join(" ")}`)).toBe("bare\ntwo\ntwo\ntwo\n");
-  expect(fresh.daemon.output()).toContain("it lacks the disk that was mounted at /mnt/nas;");
+  expect(fresh.daemon.output()).toContain("it lacks the disk that was mounted at /mnt/nas.");
 });

@@ -145,6 +145,11 @@ function parseSetup(type: "init" | "join", argv: readonly string[]): Invocation 
         "with --restore-from: restore the readable files of a damaged backup, and name the others",
       )
       .option(
+        "--accept <name>",
+        "with --restore-from: accept a consequence, such as partial-backup; repeatable",
+        (name: string, earlier: string[] = []) => [...earlier, name],
+      )
+      .option(
         "--trial",
         "with --restore-from: hold back floating addresses, alerts, pools and schedules until `flotilla backup resume`",
         false,
@@ -207,6 +212,7 @@ function restoreFromOf(command: Command): { restoreFrom?: Omit<RestoreFrom, "env
     data,
     trial,
     skipDamaged,
+    accept,
   } = command.opts<{
     restoreFrom?: string;
     passwordFile?: string;
@@ -214,10 +220,11 @@ function restoreFromOf(command: Command): { restoreFrom?: Omit<RestoreFrom, "env
     data: boolean;
     trial: boolean;
     skipDamaged?: true;
+    accept?: string[];
   }>();
   if (
     repository === undefined &&
-    (passwordFile ?? backup ?? skipDamaged) === undefined &&
+    (passwordFile ?? backup ?? skipDamaged ?? accept) === undefined &&
     data &&
     !trial
   )
@@ -228,7 +235,9 @@ function restoreFromOf(command: Command): { restoreFrom?: Omit<RestoreFrom, "env
     );
   }
   const restoreFrom = { repository, passwordFile, backup, skipData: !data, isTrial: trial };
-  return { restoreFrom: skipDamaged ? { ...restoreFrom, skipDamaged } : restoreFrom };
+  return {
+    restoreFrom: { ...restoreFrom, ...(skipDamaged && { skipDamaged }), ...(accept && { accept }) },
+  };
 }
 
 /** Adds the daemon's options, parses, and returns those given. An option without help is hidden. */

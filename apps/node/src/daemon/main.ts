@@ -235,6 +235,8 @@ function showDev({ apiUrl, dns, socket }: FlotillaNode): void {
 /** Prints an error with its hint, and returns the exit code. */
 function failure(error: unknown, exitCode: number): number {
   process.stderr.write(`flotillad: ${messageOf(error)}\n`);
+  const details = NodeError.is(error) ? error.diagnostics : undefined;
+  for (const line of details ?? []) process.stderr.write(`  ${line}\n`);
   if (NodeError.is(error) && error.hint !== undefined) {
     process.stderr.write(`  hint: ${error.hint}\n`);
   }

@@ -133,7 +133,7 @@ export interface BackupInfo {
 }
 
 /** A request to restore one volume or path, or all data of a Compose project. */
-export interface PostBackupRestore {
+export interface PostBackupRestore extends Acceptance {
   /** A volume, the absolute path of a bind mount, or a path inside one of these, as in `VOLUME/SUBPATH`. */
   readonly volume?: string;
   readonly project?: string;
@@ -241,7 +241,10 @@ export interface BackupRoutes {
     gives: BackupEvent;
     stream: "application/x-ndjson";
   };
-  /** Restores data and restarts the units that use it. The data that it replaces is kept. */
+  /**
+   * Restores data and restarts the units that use it. The data that it replaces is kept. A restore with
+   * consequences that `accept` lacks ends with the error `not-accepted`, before any change.
+   */
   "POST /flotilla/v1/backups/restore": {
     role: "deploy";
     takes: PostBackupRestore;

@@ -1,3 +1,4 @@
+import { Consent } from "@flotilla/client/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { restore } from "./actions.js";
 
@@ -13,6 +14,7 @@ it("says after Ctrl-C that the cluster continues a restore", async () => {
   }
   const context = {
     api: { backups: { restore: interrupted } },
+    consent: new Consent(),
     output: { show: async () => {} },
     warn: (line: string) => warnings.push(line),
   };

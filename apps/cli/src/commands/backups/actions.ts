@@ -96,7 +96,7 @@ export async function list(
 
 /** `flotilla backup restore`. */
 export async function restore(
-  { api, output, warn }: Context,
+  { api, consent, output, warn }: Context,
   volume: string | undefined,
   options: PostBackupRestore & Quiet,
 ): Promise<void> {
@@ -105,13 +105,15 @@ export async function restore(
     const hint = "flotillad init --restore-from restores a whole cluster";
     throw new CliError("give either a volume or --project", { hint, exitCode: 2 });
   }
-  using progress = new TransferProgress(process.stderr, options);
-  using _interruption = onInterrupt(() => {
-    warn("Interrupted. The cluster continues the restore, and keeps the data that it replaces.");
-    warn("  hint: flotilla backup status shows it until it has ended");
-  });
   const request = { volume, project, backup, as, machine, skipDamaged } as PostBackupRestore;
-  const restored = await api.backups.restore(request, progress);
+  const restored = await consent.send(async (acceptance) => {
+    using progress = new TransferProgress(process.stderr, options);
+    using _interruption = onInterrupt(() => {
+      warn("Interrupted. The cluster continues the restore, and keeps the data that it replaces.");
+      warn("  hint: flotilla backup status shows it until it has ended");
+    });
+    return await api.backups.restore({ ...request, ...acceptance }, progress);
+  });
   await output.show(restored, restoredText);
   if (restored.some(({ missing }) => missing)) {
     throw new CliError("the restore is partial: it lacks the damaged files", {

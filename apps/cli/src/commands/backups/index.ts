@@ -105,8 +105,10 @@ export function addBackups(program: Command, context: ContextOf, environment: En
     "print the saved output of a volume's dump command",
     (actions, own, command) => actions.dump(own, command.args[0]!, command.opts()),
   ).option("--backup <id>", "the backup to read; default: the newest");
-  add("resume", "end a trial restore, and let a restored cluster's backups expire", (actions, own) =>
-    actions.resume(own),
+  add(
+    "resume",
+    "end a trial restore, and let a restored cluster's backups expire",
+    (actions, own) => actions.resume(own),
   ).addOption(formatOption());
   add(
     "disable",

@@ -44,7 +44,9 @@ export class Operations {
   async restore(): Promise<void> {
     if ((await this.#completeBackups()).length === 0) await this.backUp();
     const id = this.#pick(await this.#completeBackups());
-    await this.#server.flotilla(`backup restore --project photos --backup ${id}`);
+    await this.#server.flotilla(
+      `backup restore --project photos --backup ${id} --accept shared-data`,
+    );
     this.#expectInPlace(this.#backups.get(id), this.#server.ownPaths);
   }
 

@@ -94,5 +94,7 @@ export async function restoreProject(site: Site, dice: Dice): Promise<void> {
     services.flatMap(({ isOptional, volumes }) => (isOptional ? [] : volumes)),
   );
   const volumes = services.flatMap((service) => service.volumes).filter(isRestorable);
-  await restoreInPlace(site, `--project ${name}`, volumes);
+  // The project may have dumps, and optional services that the last backup lacks.
+  const accept = "--accept not-restored --accept older-backup";
+  await restoreInPlace(site, `--project ${name} ${accept}`, volumes);
 }

@@ -1,14 +1,19 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { backendVariables } from "@flotilla/client";
+import { type Acceptance, backendVariables } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { DataDirectory } from "../../config/data-directory.js";
 import { NodeError } from "../../errors.js";
-import { PAUSED_AFTER_RESTORE, PAUSED_IN_TRIAL, type Recovery, recover } from "../../features/backups/index.js";
+import {
+  PAUSED_AFTER_RESTORE,
+  PAUSED_IN_TRIAL,
+  type Recovery,
+  recover,
+} from "../../features/backups/index.js";
 import { say } from "./report.js";
 
 /** The options of `flotillad init --restore-from`. */
-export interface RestoreFrom {
+export interface RestoreFrom extends Acceptance {
   readonly repository: string;
   readonly passwordFile: string;
   readonly backup: string | undefined;
@@ -23,7 +28,7 @@ const PASSED_ON = /^((HTTPS?|NO)_PROXY|SSL_CERT_FILE|SSH_AUTH_SOCK)$/i;
 
 /** Restores a backup's data on this machine, and returns the files that the cluster starts from. */
 export async function restoreFrom(
-  { repository, passwordFile, backup, skipData, skipDamaged, isTrial, environment }: RestoreFrom,
+  { repository, passwordFile, environment, ...choices }: RestoreFrom,
   directory: DataDirectory,
   name: string,
 ): Promise<Recovery> {
@@ -40,17 +45,14 @@ export async function restoreFrom(
   const variables = { ...Object.fromEntries(passed), ...backendVariables(location, environment) };
   const recovery = await recover({
     repository: { location, password, environment: variables as Record<string, string> },
-    backup,
-    skipData,
-    skipDamaged,
-    isTrial,
+    ...choices,
     dataDirectory: resolve(directory.path),
     machine: { id: directory.machineId, directoryId: directory.directoryId, name },
     say,
   });
   for (const note of recovery.notes) say(`note: ${note}`);
   say(
-    isTrial
+    choices.isTrial
       ? `This is a trial: ${PAUSED_IN_TRIAL} are held back. If this cluster is to replace the original, resume them: flotilla backup resume`
       : `Backups continue on their schedule. The original cluster may still run, so ${PAUSED_AFTER_RESTORE} are paused. To resume them: flotilla backup resume`,
   );

@@ -78,8 +78,8 @@ export async function setUp(
   const daemon = await setUpAndStart(run, path);
 
   // In the foreground, the exit status is the daemon's.
-  const maySkip = command.type === "init" && command.restoreFrom?.skipDamaged;
-  if (maySkip && daemon === undefined) await requireWholeRecovery(dataDirectory);
+  const isRestore = command.type === "init" && command.restoreFrom !== undefined;
+  if (isRestore && daemon === undefined) await requireWholeRecovery(dataDirectory);
   return daemon;
 }
 

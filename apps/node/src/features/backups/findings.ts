@@ -7,7 +7,13 @@ import { CLUSTER, type Known, listItems } from "./items.js";
 import { ELSEWHERE_HINT, isOnMachine } from "./location.js";
 import { lostMountsHint } from "./lost-mounts.js";
 import { isOverdue, type Result, scheduledSince } from "./schedule.js";
-import { mayBeCopy, PAUSED_AFTER_RESTORE, PAUSED_IN_TRIAL, RESUME_HINT, settingsOf } from "./settings.js";
+import {
+  mayBeCopy,
+  PAUSED_AFTER_RESTORE,
+  PAUSED_IN_TRIAL,
+  RESUME_HINT,
+  settingsOf,
+} from "./settings.js";
 
 const RETRY_HINT = "fix the cause, then run flotilla backup run";
 

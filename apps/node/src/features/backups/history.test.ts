@@ -15,15 +15,37 @@ const MAKERS = {
 const repository = (...entries: string[]) =>
   entries.map((backup) => {
     const [maker, time, name = "cluster"] = backup.split(" ");
-    const data = name.startsWith("/") ? { item: `path:${maker}:${name}`, path: name } : { item: name };
+    const data = name.startsWith("/")
+      ? { item: `path:${maker}:${name}`, path: name }
+      : { item: name };
     return { ...MAKERS[maker], ...data, backup, time: Number(time) };
   });
 
 it.for([
   ["original", ["original 13 db", "original 1 /srv", "original 13 photos", "original 13 /www"]],
   ["sibling", ["original 13 db", "original 1 /srv", "original 13 photos", "original 13 /www"]],
-  ["copy", ["copy 11 db", "original 1 /srv", "copy 11 /srv", "copy 11 new", "copy 11 /www", "original 13 photos"]],
-  ["grandchild", ["copy 11 db", "original 1 /srv", "copy 11 /srv", "copy 11 new", "copy 11 /www", "original 13 photos"]],
+  [
+    "copy",
+    [
+      "copy 11 db",
+      "original 1 /srv",
+      "copy 11 /srv",
+      "copy 11 new",
+      "copy 11 /www",
+      "original 13 photos",
+    ],
+  ],
+  [
+    "grandchild",
+    [
+      "copy 11 db",
+      "original 1 /srv",
+      "copy 11 /srv",
+      "copy 11 new",
+      "copy 11 /www",
+      "original 13 photos",
+    ],
+  ],
 ])("restores only from the history of the %s", ([maker, expected]) => {
   const all = repository(
     ...["db", "/srv"].map((name) => `original 1 ${name}`),

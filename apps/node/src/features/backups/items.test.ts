@@ -45,10 +45,10 @@ const backUp = (cluster, time = NOW) =>
     }));
 
 function restore(cluster, snapshots, request) {
-  const { steps, warnings } = planRestore(cluster, listItems(cluster), snapshots, request);
+  const { steps, notices } = planRestore(cluster, listItems(cluster), snapshots, request);
   return {
     steps: steps.map(({ name, layers, spared, only }) => ({ name, layers, spared, only })),
-    warnings,
+    consequences: notices.consequences,
   };
 }
 
@@ -84,7 +84,7 @@ describe("the parts of a volume", () => {
 
   it("are restored with it if they have files, and are otherwise spared", async () => {
     const cluster = await withParts();
-    const { steps, warnings } = restore(cluster, backUp(cluster), { volume: "data" });
+    const { steps, consequences } = restore(cluster, backUp(cluster), { volume: "data" });
     const layers = [
       { id: "data", to: "" },
       { id: "data/cache/log", to: "cache/log" },
@@ -92,7 +92,9 @@ describe("the parts of a volume", () => {
     expect(steps).toEqual([
       { name: "data", layers, spared: ["db", "cache"], only: ["", "cache/log"] },
     ]);
-    expect(warnings.join("\n")).toContain("flotilla backup dump data/db prints it");
+    expect(consequences).toMatchObject([
+      { name: "not-restored:data/db", hint: "flotilla backup dump data/db prints it" },
+    ]);
   });
 
   it("come back with it after their setting, or the volume itself, was removed", async () => {
@@ -205,6 +207,7 @@ describe("a path inside another project's", () => {
     const restored = (project) => restore(cluster, backUp(cluster), { project }).steps;
     expect(restored("shop").map(({ name }) => name)).toEqual(["shop_data", "/srv/uploads"]);
     expect(restored("files")).toMatchObject([{ name: "/srv", spared: ["uploads", "shop/data"] }]);
+    expect(restore(cluster, backUp(cluster), { project: "files" }).consequences).toEqual([]);
     expect(() => restored("proxy")).toThrow("project proxy only reads proxy_www");
   });
 
@@ -236,7 +239,7 @@ describe("a path inside another project's", () => {
   });
 });
 
-it("saves anonymous volumes and paths with a method, and lists the rest with a reason", async () => {
+it("saves anonymous volumes and written paths, and lists the rest with a reason", async () => {
   const cluster = await start();
   const upload = "Volume=%C/flotilla-compose/%n.db-abcdef/content:/app/db.json";
   const lines = `Volume=/etc/app:/keys\nVolume=/etc/other:/b\n${upload}`;
@@ -251,10 +254,23 @@ it("saves anonymous volumes and paths with a method, and lists the rest with a r
   ).toEqual([
     ["anon-a", "stop"],
     ["/etc/app", "stop"],
+    ["/etc/other", "stop"],
     ["anon-b", "its container was removed"],
-    ["/etc/other", "it is a path for configuration or temporary files"],
     ["app:/app/db.json", "it is an upload, of which each container has its own copy"],
   ]);
+});
+
+it("saves the written paths below /etc and /tmp, apart from sockets and the system's own", async () => {
+  const cluster = await start();
+  const saved = ["/etc/letsencrypt", "/etc/ssl/shop", "/tmp/shop", "/var/tmp/shop"];
+  const system = ["/etc", "/etc/localtime", "/etc/passwd", "/etc/ssl/certs/ca.crt", "/tmp"];
+  const others = ["/tmp/.X11-unix/X0", "/tmp/db.sock", "/tmp/cache"];
+  const lines = [...saved, ...system, ...others].map((path, i) => `Volume=${path}:/${i}`);
+  await cluster.service("shop-app", lines.join("\n"), "VolumePolicy=/tmp/cache backup=none");
+  await cluster.put("dataPlaces", "m2", { links: {}, moved: [], specialFiles: ["/tmp/db.sock"] });
+  expect(plan(cluster)).toEqual(saved.map((path) => `${path} stop`));
+  const { steps, consequences } = restore(cluster, backUp(cluster), { project: "shop" });
+  expect([steps.map(({ name }) => name), consequences]).toEqual([saved, []]);
 });
 
 it("lists a read-only path with a reason, unless it is the system's or is saved", async () => {
@@ -344,8 +360,10 @@ describe("a local path in place", () => {
     await cluster.unit("other", "Volume=/srv/shop/data:/data", "", "m3");
     await cluster.remove("machine", "m2");
     const request = { project: "shop", machine: "m3" };
-    const { steps, warnings } = planRestore(cluster, listItems(cluster), snapshots, request);
+    const { steps, notices } = planRestore(cluster, listItems(cluster), snapshots, request);
     expect(steps.flatMap(({ link }) => link ?? [])).toEqual(["/srv/shop/conf"]);
-    expect(warnings).toEqual([expect.stringContaining("is restored into the volume shop_data")]);
+    expect(notices.warnings).toEqual([
+      expect.stringContaining("is restored into the volume shop_data"),
+    ]);
   });
 });

@@ -7,6 +7,7 @@
  * anonymous volume of a one-off container, is no item, and is listed as omitted.
  */
 
+import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { BackupMethod } from "@flotilla/client";
 import { isWithin } from "@flotilla/internal";
@@ -26,6 +27,7 @@ import {
   entriesOf,
   hasChoice,
   isFrozenForCopy,
+  isGuestPath,
   listUses,
   machineOfData,
   type Nested,
@@ -43,6 +45,8 @@ import { readOnlyPaths } from "./read-only-paths.js";
 
 /** The key of the cluster's own state among the items. */
 export const CLUSTER = "cluster";
+
+const EXCLUDED = "its unit excludes it";
 
 /** An entry of the data map as backups treat it, with the entries that have merged into it. */
 export interface Item
@@ -71,6 +75,8 @@ export interface Item
   readonly sharedBy?: readonly string[];
   /** Its project only reads it. */
   readonly isReadOnly?: boolean;
+  /** It lies directly in /etc, and no file has given it a method. A single file there may be the system's. */
+  readonly mayBeSystemFile?: boolean;
   /** It is a linked volume that nothing mounts or declares any more. */
   readonly isRetiredLink?: boolean;
   /** It is a local path that its machine mounts in place of an upload. */
@@ -164,7 +170,8 @@ function survey(known: Known, uses: readonly Use[]): { items: Item[]; omitted: O
   const map = new DataMap(known);
   const entries = entriesOf({ view, models, ownership: projects.ownership }, uses)
     .filter((entry) => !isEmptyAnonymousVolume(known, entry))
-    .map((entry) => markIfTransient(known, entry));
+    .map((entry) => markIfTransient(known, entry))
+    .map((entry) => keepIfWritten(known, entry));
   const nested = nest(entries, map, {
     merges: (outer, inner) => merges(known, outer, inner),
     takes: (_outer, inner) => isLeftOutOfOuter(inner),
@@ -211,6 +218,23 @@ function markIfTransient({ view, models }: Known, entry: Entry): Entry {
 }
 
 /**
+ * Makes an application's path below /etc or /tmp last, although the data layer takes it for transient. An
+ * excluded one stays transient, so that a restored cluster does not wait for it.
+ */
+function keepIfWritten({ view }: Known, entry: Entry): Entry {
+  const { reason: _reason, isTransient, ...lasting } = entry;
+  const { type, name, machine, isWritten, backup } = entry;
+  if (!isTransient || type !== "path" || machine === "" || !isWritten) return entry;
+  if (!isGuestPath(name)) return { ...entry, reason: "it belongs to the machine's system" };
+  if (backup.method === "none") return { ...entry, reason: EXCLUDED };
+
+  const { specialFiles = [] } = view.records.dataPlaces.get(machine)?.value ?? {};
+  return specialFiles.includes(name)
+    ? { ...entry, reason: "it is a socket, pipe or device" }
+    : lasting;
+}
+
+/**
  * Tells whether `inner` is saved in the item of `outer`. That requires its name to lie below the other's,
  * as with `data/www` and `data`, or `/srv/www` and `/srv`. So a whole volume never merges, nor does a path
  * that is inside only through a link: a restored cluster needs each under its own name.
@@ -253,7 +277,7 @@ function whyExcluded({ view, projects }: Known, entry: Entry): string | undefine
   const wasExcluded =
     entry.users.length === 0 && view.records.backupItem.get(keyOf(entry))?.value.excluded;
   const isExcluded = entry.backup.method === "none" || (wasExcluded && !entry.backup.method);
-  return entry.reason ?? (isExcluded ? "its unit excludes it" : undefined);
+  return entry.reason ?? (isExcluded ? EXCLUDED : undefined);
 }
 
 /** Returns the method that an entry's settings ask for. {@link toItem} adjusts it to the writers. */
@@ -302,6 +326,7 @@ function toItem(known: Known, map: DataMap, { entry, merged, excluded }: Nested<
     !!project &&
     !owner &&
     canFreeze(known.view, machine);
+  const mayBeSystemFile = posix.dirname(name) === "/etc" && !backup.method && !entry.isOverride;
   const reason = whyExcluded(known, entry);
   const dump = reason === undefined ? dumpOf(entry, users) : undefined;
 
@@ -324,6 +349,7 @@ function toItem(known: Known, map: DataMap, { entry, merged, excluded }: Nested<
     ...(project !== undefined && { project }),
     ...(project === undefined && projects.length > 0 && { sharedBy: projects }),
     ...(isReadOnly && { isReadOnly }),
+    ...(mayBeSystemFile && { mayBeSystemFile }),
     ...(path && entry.isRetired && { isRetiredLink: true }),
     ...(entry.isOverride && { isOverride: true }),
     ...(isPathDeclared(known, entry) && { isPathDeclared: true }),

@@ -1,8 +1,10 @@
 // A partial snapshot can be restored, but lacks some of its item's data, or may lack it.
+import type { Consequence, Warning } from "@flotilla/client";
+import { consequence, harmless, requested } from "@flotilla/client/internal";
 import { historyOf, type Maker } from "./history.js";
 import { CLUSTER } from "./items.js";
 import { lostMountsText } from "./lost-mounts.js";
-import { newestByItem, type Snapshot } from "./restic/snapshots.js";
+import { hasAllItems, newestByItem, type Snapshot } from "./restic/snapshots.js";
 import type { Judged } from "./restic/verdicts.js";
 
 /** By the value of the tag `partial`. */
@@ -48,45 +50,78 @@ export function newestComplete(
   return chosen;
 }
 
-/** Returns the warnings for restoring snapshots that may lack data, or that are not of one finished backup. */
-export function partialWarnings(snapshots: readonly Chosen[]): string[] {
-  return [...snapshots.flatMap(warningsOf), ...mixtureWarnings(snapshots)];
+/** The facts that decide whether the state of a snapshot needs a decision. */
+export interface RestoreFacts {
+  /** The snapshots of the repository that can be restored. */
+  readonly good: readonly Snapshot[];
+  readonly skipDamaged?: boolean | undefined;
+  /** Tells whether the last attempt to save an item has failed. */
+  readonly hasFailed?: (item: string) => boolean;
 }
 
-function warningsOf(snapshot: Chosen): string[] {
-  const { backup, began, partial, content, skipped } = snapshot;
-  const source = `${nameOf(snapshot)} is restored from backup ${backup} of ${began}`;
-  const warnings: string[] = [];
-  if (partial) warnings.push(`${source}, which is partial: ${riskOf(snapshot)}`);
-  if (content === "rewritten") {
-    warnings.push(
-      `${source}, which restic has rewritten or repaired, so it may lack files or parts of them`,
+/** Describes the restore of snapshots that may lack data, or that are not of one backup. */
+export function partialNotices(
+  snapshots: readonly Chosen[],
+  facts: RestoreFacts,
+): (Warning | Consequence)[] {
+  return [
+    ...snapshots.flatMap((one) => noticesOf(one, facts)),
+    ...mixtureNotices(snapshots, facts),
+  ];
+}
+
+function noticesOf(snapshot: Chosen, { skipDamaged }: RestoreFacts): (Warning | Consequence)[] {
+  const { backup, partial, content, skipped } = snapshot;
+  const name = nameOf(snapshot);
+  const source = sourceOf(snapshot);
+  const notices: (Warning | Consequence)[] = [];
+  if (partial) {
+    const text = `${source}, which is partial: ${riskOf(snapshot)}`;
+    // If the damage concerns these files, the restore finds it before any change.
+    notices.push(
+      partial === "damaged" ? harmless(text) : consequence("partial-backup", name, text),
     );
+  }
+  if (content === "rewritten") {
+    const text = `${source}, which restic has rewritten or repaired, so it may lack files or parts of them`;
+    notices.push(skipDamaged ? requested(text) : consequence("partial-backup", name, text));
   }
   if (skipped) {
-    const reason = skipped.lostMounts ? `: ${riskOf(skipped)}` : "";
-    warnings.push(
-      `${source}, because the newer one of ${skipped.began} is partial${reason}; --backup ${skipped.backup} restores that one`,
-    );
+    const text = `${source}, because the newer one of ${skipped.began} is partial: ${riskOf(skipped)}`;
+    const hint = `choose with --backup ${backup}, or --backup ${skipped.backup} --accept partial-backup`;
+    notices.push(consequence("older-backup", name, text, hint));
   }
-  return warnings;
+  return notices;
 }
 
-/** Says which data is from when, unless all is from one finished backup. */
-function mixtureWarnings(snapshots: readonly Chosen[]): string[] {
-  // The others have a warning of their own.
-  const newest = snapshots.filter(({ skipped }) => !skipped).sort((a, b) => b.time - a.time);
-  const backups = [...new Set(newest.map(({ backup }) => backup))];
-  const lastFinished = newest[0]?.lastFinished;
-  if (backups.length < 2 && lastFinished === undefined) return [];
+/**
+ * Names the data that is older than the rest. That needs no decision if no backup has missed it, as with a
+ * schedule of its own.
+ */
+function mixtureNotices(
+  snapshots: readonly Chosen[],
+  { good, hasFailed }: RestoreFacts,
+): (Warning | Consequence)[] {
+  // The others have a consequence of their own.
+  const [newest, ...others] = snapshots
+    .filter(({ skipped }) => !skipped)
+    .sort((a, b) => b.time - a.time);
+  if (newest === undefined) return [];
 
-  const sources = backups.map((backup) => {
-    const own = newest.filter((one) => one.backup === backup);
-    const remark = own[0]!.lastFinished ? ", which was not finished" : "";
-    return `${own.map(nameOf).join(", ")} from backup ${backup} of ${own[0]!.began}${remark}`;
-  });
-  const advice = lastFinished ? `; --backup ${lastFinished} restores the last finished one` : "";
-  return [`the data is not from one finished backup: ${sources.join("; ")}${advice}`];
+  const { backup, began, lastFinished } = newest;
+  const hasAll = hasAllItems(good.filter((one) => one.backup === backup));
+  const hint = lastFinished && `--backup ${lastFinished} restores the last finished backup`;
+  return others
+    .filter((one) => one.backup !== backup)
+    .map((one) => {
+      const text = `${sourceOf(one)}, and ${nameOf(newest)} from the later backup ${backup} of ${began}`;
+      const wasMissed = !hasAll || hasFailed?.(one.item);
+      return wasMissed ? consequence("older-backup", nameOf(one), text, hint) : harmless(text);
+    });
+}
+
+function sourceOf(snapshot: Snapshot): string {
+  return `${nameOf(snapshot)} comes from backup ${snapshot.backup} of ${snapshot.began}`;
 }
 
 function riskOf({ partial = "", lostMounts }: Snapshot): string {

@@ -6,8 +6,8 @@ import {
 } from "../../../test/support/backup-state.js";
 import { configure, disable } from "./controller/configure.js";
 import { resume } from "./controller/note-restore.js";
-import { startWhatIsDue } from "./controller/scheduler.js";
 import { Operations } from "./controller/operations.js";
+import { startWhatIsDue } from "./controller/scheduler.js";
 import { backupFindings } from "./findings.js";
 import { queuesOf } from "./groups.js";
 import { listItems } from "./items.js";
@@ -30,6 +30,7 @@ it("gives every volume and bind mount a consistent method, unless its unit choos
     "plain stop a.service",
     "pooled snapshot a.service",
     "/ none c.service",
+    "/etc/y stop c.service",
     "/srv/x stop c.service,d.service",
   ]);
 });

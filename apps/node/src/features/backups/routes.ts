@@ -55,6 +55,7 @@ const RestoreSchema = v.strictObject({
   as: optionalText,
   machine: optionalText,
   skipDamaged: v.exactOptional(v.boolean()),
+  accept: AcceptSchema,
 });
 
 const NDJSON = { "content-type": "application/x-ndjson" };

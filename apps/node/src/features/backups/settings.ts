@@ -27,6 +27,7 @@ export function hasNewRestore(view: ClusterView): boolean {
  */
 export function mayBeCopy(view: ClusterView): boolean {
   if (settingsOf(view) === undefined) return false;
+  if (view.isUnreadable("backupRestores", SETTINGS)) return true;
   const { isResumed = true } = view.records.backupRestores.get(SETTINGS)?.value ?? {};
   return !isResumed || hasNewRestore(view) || isTrial(view);
 }
@@ -50,7 +51,8 @@ export function requireSettings(view: ClusterView): Settings {
 export const PAUSED_IN_TRIAL = "floating addresses, alerts, pools, timers, ACME orders and backups";
 
 /** The things that any restored cluster does not do. */
-export const PAUSED_AFTER_RESTORE = "automatic image updates and the expiry and verification of backups";
+export const PAUSED_AFTER_RESTORE =
+  "automatic image updates and the expiry and verification of backups";
 
 /** The advice for a cluster that may be a copy. */
 export const RESUME_HINT = "if the original cluster no longer runs, run flotilla backup resume";

@@ -99,7 +99,7 @@ export { InPlace, type Source } from "./machine/in-place.js";
 export { EARLIER, NOT_DATA, requireWhole } from "./machine/marks.js";
 export { mountsWithin } from "./machine/mounts.js";
 export type { StoppedWriters } from "./machine/writer-stops.js";
-export { DataMap, type DataRef, isHostPath, machineOfData } from "./map.js";
+export { DataMap, type DataRef, isHostPath, machineOfData, type Overlap } from "./map.js";
 export { type Nested, nest } from "./nesting.js";
 export { below, type Place, type Relation, relationOf, subpathIn, whyNotData } from "./places.js";
 export {
@@ -113,6 +113,7 @@ export {
   type Target,
 } from "./records.js";
 export { grantCommand, isOwnDirectory, mountedBy, writersBesideCopy } from "./sharing.js";
+export { isGuestPath } from "./system-paths.js";
 export { replacedBy, restartedOthers, restartWarning } from "./targets.js";
 export { declaredPathOf, type Known, listUses, type Use, usesOfUnit } from "./uses.js";
 export type { Coordinator, WriterStops };

@@ -138,6 +138,8 @@ const dataPlaces = fields({
   moved: v.array(fields({ unit: v.string(), destination: v.string(), path: v.string() })),
   /** The single files that containers write to and that may be databases, as paths or `VOLUME/SUBPATH`. */
   databaseFiles: v.exactOptional(v.array(fields({ unit: v.string(), name: v.string() }))),
+  /** The mounted paths below /etc and /tmp that are sockets, pipes or devices. */
+  specialFiles: v.exactOptional(v.array(v.string())),
   /** The containers that have data in the memory of a Redis: see `RedisFacts`. */
   redis: v.exactOptional(
     v.array(fields({ unit: v.string(), mustStop: v.boolean(), keepsKeys: v.boolean() })),

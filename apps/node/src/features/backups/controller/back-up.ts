@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
+import { harmless } from "@flotilla/client/internal";
 import { isWithin } from "@flotilla/internal";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
@@ -244,7 +245,10 @@ async function prune(
     await record(PRUNE, { last: { at: startedAt } });
   } catch (error) {
     signal.throwIfAborted();
-    await report({ type: "warning", text: `cannot delete expired backups: ${errorText(error)}` });
+    await report({
+      type: "warning",
+      text: harmless(`cannot delete expired backups: ${errorText(error)}`),
+    });
     await record(PRUNE, { error: errorText(error) });
   }
   for (const key of [...view.records.backupResult.keys()]) {

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { BackupRepository, PutBackupSettings } from "@flotilla/client";
+import { harmless, requested } from "@flotilla/client/internal";
 import type { RequestOp } from "@flotilla/kv";
 import * as v from "valibot";
 import { refuseUnaccepted } from "../../../api/acceptance.js";
@@ -102,7 +103,7 @@ export async function configure(
         if (!isOnMachine(view, settings, one)) continue;
         const name = nameOfMachine(view, one);
         const text = `the repository is on ${name} itself, so the backups of its data would be lost with it`;
-        await operation.report({ type: "warning", text });
+        await operation.report({ type: "warning", text: requested(text) });
       }
       await operation.commit([
         putOp(keys.of("backupSettings", SETTINGS), encodeRecord("backupSettings", settings)),
@@ -211,7 +212,7 @@ async function probe(
   try {
     requireCapable(director, machine);
   } catch (error) {
-    return operation.report({ type: "warning", text: errorText(error) });
+    return operation.report({ type: "warning", text: harmless(errorText(error)) });
   }
   const seen = await director.runTask(machine, "probe", {}, operation).catch((cause: unknown) => {
     const { message, hint } = toJobError(cause);

@@ -3,6 +3,7 @@ import { NOW, SETTINGS, startBackupState } from "../../../../test/support/backup
 import { listItems } from "../items.js";
 import { editRecords } from "../recovery/rehome.js";
 import { planRestore, unitsOf } from "./plan-restore.js";
+import { restoreSnapshots } from "./restore.js";
 import { adviseRestore } from "./restore-advice.js";
 
 /** Returns the snapshots that a backup would make now, and records them. */
@@ -25,9 +26,10 @@ async function backUp(cluster) {
 }
 
 function plan(cluster, snapshots, request) {
-  const { steps, warnings } = planRestore(cluster, listItems(cluster), snapshots, request);
+  const { steps, notices } = planRestore(cluster, listItems(cluster), snapshots, request);
+  const consequences = notices.consequences.map(({ name }) => name);
   const places = steps.map(({ name, machine }) => `${name} ${machine}`).sort();
-  return { places, warnings, units: unitsOf(cluster, steps) };
+  return { places, warnings: notices.warnings, consequences, units: unitsOf(cluster, steps) };
 }
 
 describe("the restore of a project", () => {
@@ -94,8 +96,71 @@ describe("the restore of a project", () => {
     const own = { id: volume, item: volume, time: NOW, format: "2", volume, project: "shop" };
     expect(plan(cluster, [...snapshots, own], { project: "shop" })).toMatchObject({
       places: OWN,
-      warnings: [expect.stringContaining(`no unit mounts ${volume}; deploy its unit first`)],
+      consequences: [`not-restored:${volume}`],
     });
+  });
+
+  it("needs no decision for a complete backup, or about data that the project no longer has", async () => {
+    const cluster = await twoProjects();
+    const old = {
+      id: "old",
+      item: "path:m2:old",
+      time: NOW - 1,
+      path: "/srv/old",
+      project: "shop",
+    };
+    const snapshots = [old, ...(await backUp(cluster))];
+    expect(plan(cluster, snapshots, { project: "shop" })).toMatchObject({
+      places: OWN,
+      warnings: [expect.stringContaining("no unit mounts /srv/old")],
+      consequences: [],
+    });
+  });
+
+  it("needs a decision about a dump, and about data that another project cannot get", async () => {
+    const cluster = await twoProjects();
+    const mounts = "Volume=shop_data:/a\nVolume=custom:/b\nVolume=/srv/a:/c";
+    await cluster.unit("shop-web", mounts, "VolumePolicy=custom backup-command=true");
+    const snapshots = await backUp(cluster);
+    const needed = (request) => plan(cluster, snapshots, request).consequences;
+    expect(needed({ project: "shop" })).toEqual(["not-restored:custom"]);
+    expect(needed({ project: "shop", as: "new" })).toEqual([
+      "not-restored:custom",
+      "not-restored:/srv/a",
+    ]);
+    expect(needed({ volume: "shop_data" })).toEqual([]);
+  });
+
+  it("begins only once the request accepts the loss of another project's writes", async () => {
+    const cluster = await twoProjects();
+    const all = await backUp(cluster);
+    const director = { ...cluster, operations: { run: async () => "begun" } };
+    const restore = (request) =>
+      restoreSnapshots(director, undefined, all, all, request, async () => {});
+    await expect(restore({ project: "shop" })).rejects.toMatchObject({
+      code: "not-accepted",
+      consequences: [{ name: "shared-data:shop_db-db.service" }],
+    });
+    expect(await restore({ project: "shop", accept: ["shared-data"] })).toBe("begun");
+    expect(await restore({ volume: "/srv/both" })).toBe("begun");
+  });
+
+  it("replaces files that may be the system's only on request", async () => {
+    const cluster = await twoProjects();
+    await cluster.unit("shop-web", "Volume=/etc/shop:/a\nVolume=/etc/crontab:/b");
+    const snapshots = (await backUp(cluster)).map((one) =>
+      one.path === "/etc/crontab" ? { ...one, file: "yes" } : one,
+    );
+    expect(plan(cluster, snapshots, { project: "shop" })).toMatchObject({
+      places: ["/etc/shop m2", "custom m2", "shop_data m2"],
+      consequences: ["not-restored:/etc/crontab"],
+    });
+    expect(plan(cluster, snapshots, { volume: "/etc/crontab" }).places).toEqual([
+      "/etc/crontab m2",
+    ]);
+    await cluster.remove("machine", "m2");
+    const { consequences } = plan(cluster, snapshots, { project: "shop", machine: "m3" });
+    expect(consequences).toContain("shared-data:/etc/shop");
   });
 
   it("leaves alone the data that is excluded or has no backup, and says so", async () => {
@@ -105,10 +170,8 @@ describe("the restore of a project", () => {
     await cluster.unit("shop-web", mounts, "VolumePolicy=custom backup=none");
     expect(plan(cluster, snapshots, { project: "shop" })).toMatchObject({
       places: ["/srv/a m2"],
-      warnings: [
-        expect.stringContaining("custom is excluded from backups"),
-        expect.stringContaining("shop_data has no backup"),
-      ],
+      warnings: [expect.stringContaining("custom is excluded from backups")],
+      consequences: ["not-restored:shop_data"],
     });
     expect(plan(cluster, snapshots, { volume: "custom" }).places).toEqual(["custom m2"]);
   });
@@ -130,7 +193,10 @@ describe("the restore of a project", () => {
     expect((await planWith(readOnly, { volume: "/home/me/shop" })).steps).toHaveLength(1);
     expect(await planWith(`${readOnly}\nVolume=/srv/a:/a`)).toMatchObject({
       steps: [{ name: "/srv/a" }],
-      warnings: [expect.stringContaining("project shop only reads /home/me/shop;")],
+      notices: {
+        warnings: [expect.stringContaining("project shop only reads /home/me/shop;")],
+        consequences: [],
+      },
     });
     const inner = "Mount=type=volume,source=folder,target=/data,subpath=var/data";
     expect((await planWith(`${readOnly}\n${inner}`)).steps[0].only).toEqual(["var/data"]);
@@ -145,7 +211,7 @@ describe("the restore of a project", () => {
     await cluster.put("volumeCopy", "db@0123456789abcdef/m2", { path: "/home/me/app.db" });
     const snapshots = (await backUp(cluster)).map((one) => ({ ...one, file: "yes" }));
     const planned = planRestore(cluster, listItems(cluster), snapshots, { project: "shop" });
-    expect(planned.warnings).toEqual([]);
+    expect(planned.notices.warnings).toEqual([]);
     expect(planned.steps.map(({ name, only }) => [name, only])).toEqual([["db", undefined]]);
   });
 
@@ -164,9 +230,9 @@ describe("the restore of a project", () => {
     await cluster.remove("volumeCopy", "custom@0123456789abcdef/m2");
     await cluster.remove("owner", "volume/custom");
     await cluster.put("owner", "volume/shop_data", { project: "shop_db" });
-    const { places, warnings } = plan(cluster, snapshots, { project: "shop" });
+    const { places, consequences } = plan(cluster, snapshots, { project: "shop" });
     expect(places).toEqual(["/srv/a m2", "/srv/both m2", "custom m2"]);
-    expect(warnings).toEqual([expect.stringContaining("shop_data or its backup does not belong")]);
+    expect(consequences).toEqual(["not-restored:shop_data"]);
     expect(plan(cluster, snapshots, { project: "shop_db" }).places).toEqual([
       "/srv/both m2",
       "shop_db_data m2",

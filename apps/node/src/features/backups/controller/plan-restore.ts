@@ -1,4 +1,5 @@
-import type { PostBackupRestore } from "@flotilla/client";
+import type { Consequence, PostBackupRestore, Warning } from "@flotilla/client";
+import { consequence, harmless, requested } from "@flotilla/client/internal";
 import { isWithin } from "@flotilla/internal";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { isTrial } from "../../../state/membership/trial.js";
@@ -11,6 +12,8 @@ import { type Layer, layersOf, narrowed, type Source } from "../layers.js";
 import type { ExpectedDisks } from "../lost-mounts.js";
 import { hostPathOf } from "../machine/item-files.js";
 import { requireCapable } from "../machine/tasks.js";
+import { Notices } from "../notices.js";
+import { sparedNotices } from "./restore-gaps.js";
 import { withoutReadOnly } from "./restore-read-only.js";
 import { resolveName, type Selected, select } from "./select-restore.js";
 
@@ -45,12 +48,12 @@ export function planRestore<S extends Source>(
   items: readonly Item[],
   snapshots: readonly S[],
   request: PostBackupRestore,
-): { readonly steps: Step<S>[]; readonly warnings: string[] } {
+): { readonly steps: Step<S>[]; readonly notices: Notices } {
   const { view, machineId } = known;
   const isUp = (machine: string | undefined): boolean => view.machines.has(machine ?? "");
   const isLost = ({ home }: Selected<S>): boolean => home !== undefined && !isUp(home);
   const chosen = request.machine === undefined ? undefined : targetMachine(known, request.machine);
-  const warnings: string[] = [];
+  const notices = new Notices();
   // A restored cluster unloads a unit whose path was not restored.
   const unplaced = (chosen === undefined ? [] : unplacedPaths(known, chosen)).filter(
     ({ name }) => !items.some((one) => one.name === name),
@@ -61,7 +64,7 @@ export function planRestore<S extends Source>(
       ? undefined
       : resolveName(known, [...items, ...unplaced], request.volume);
   const asked = { ...request, ...(named && { volume: named.name }) };
-  const selected = select(known, [...items, ...unplaced], snapshots, asked, warnings);
+  const selected = select(known, [...items, ...unplaced], snapshots, asked, notices);
   // A path inside a volume is not in any of the volume's parts, or it would have been found there.
   const own = named?.only
     ? selected.filter(({ name, part }) => below(name, part) === named.name)
@@ -114,7 +117,7 @@ export function planRestore<S extends Source>(
   };
   let steps = places.map(stepOf);
   if (request.project !== undefined && request.as === undefined) {
-    steps = withoutReadOnly(known, steps, request, warnings);
+    steps = withoutReadOnly(known, steps, request, notices);
   }
   // A sticky unit that leaves a lost machine would start at once, without the rest of its data.
   const leaving = new Set(places.filter(isLost).flatMap(({ item }) => item?.users ?? []));
@@ -125,7 +128,7 @@ export function planRestore<S extends Source>(
       if (!isBound || steps.some((one) => one.item === item)) continue;
       const snapshot = snapshots.find((one) => one.item === item.key && one.method !== "dump");
       if (snapshot === undefined) {
-        warnings.push(`${unit} starts without ${item.name}, whose files have no backup`);
+        notices.add(startsWithout(unit, item));
         continue;
       }
       const { type, name, excluded = [] } = item;
@@ -140,9 +143,41 @@ export function planRestore<S extends Source>(
   const keyOf = (step: Step): string =>
     `${step.machine} ${isInPlace(step) ? map.placeOf(step).path : step.name}`;
   const unique = [...new Map(steps.map((one) => [keyOf(one), one])).values()];
-  warnings.push(...sparedWarnings(map, unique), ...lostLinkWarnings(map, unique));
+  const filled = unique.map((step) => ({
+    ...step,
+    item: sourceOf(step, items, request),
+    isInPlace: isInPlace(step),
+  }));
+  notices.add(...sparedNotices(map, items, filled), ...lostLinkWarnings(map, unique));
+  notices.add(...unique.flatMap((step) => systemFilesAt(known, step, named?.name) ?? []));
   unique.sort((a, b) => b.type.localeCompare(a.type));
-  return { steps: withLinks(known, items, unique, warnings), warnings };
+  return { steps: withLinks(known, items, unique, notices), notices };
+}
+
+/** Returns the present data that a step's snapshot is a copy of. */
+function sourceOf(
+  { item, snapshot }: Step,
+  items: readonly Item[],
+  { as }: PostBackupRestore,
+): Item | undefined {
+  return as === undefined ? item : items.find(({ key }) => key === snapshot.item);
+}
+
+/** A machine that takes over a path below /etc may have files of its own there. */
+function systemFilesAt(
+  { view }: BackupContext,
+  { name, machine, item }: Step,
+  named: string | undefined,
+): Consequence | undefined {
+  if (!isWithin(name, "/etc") || item?.machine === machine || name === named) return undefined;
+  const message = `any files that ${nameOfMachine(view, machine)} has at ${name} would be moved aside`;
+  return consequence("shared-data", name, message);
+}
+
+function startsWithout(unit: string, { name, method }: Item): Warning | Consequence {
+  if (method === "none") return requested(`${unit} starts without ${name}, which has no backups`);
+  const message = `${unit} would start without ${name}, whose files have no backup`;
+  return consequence("not-restored", name, message);
 }
 
 /** Returns the volumes that stood for paths of a lost machine to those paths. Warns of each that cannot be. */
@@ -150,7 +185,7 @@ function withLinks<S extends Source>(
   known: BackupContext,
   items: readonly Item[],
   steps: readonly Step<S>[],
-  warnings: string[],
+  notices: Notices,
 ): Step<S>[] {
   const occupants = [...items];
   return steps.map((step) => {
@@ -159,8 +194,10 @@ function withLinks<S extends Source>(
 
     const obstacle = obstacleToLink(known, item, machine, occupants);
     if (obstacle !== undefined) {
-      warnings.push(
-        `${item.path} is restored into the volume ${name}, because ${obstacle}; to use the path again, set it to in-place in x-flotilla.binds, or with Bind= in a folder's [X-Folder]`,
+      notices.add(
+        harmless(
+          `${item.path} is restored into the volume ${name}, because ${obstacle}; to use the path again, set it to in-place in x-flotilla.binds, or with Bind= in a folder's [X-Folder]`,
+        ),
       );
       return step;
     }
@@ -241,28 +278,15 @@ function withContent<S extends Source>(
   });
 }
 
-/** Names the paths that stay as they are, or that a new volume lacks, unless another step has them. */
-function sparedWarnings(map: DataMap, steps: readonly Step[]): string[] {
-  const placeOf = ({ name, machine }: Step): string => map.placeOf({ name, machine }).path;
-  const restored = new Set(steps.map(placeOf));
-  return steps.flatMap((step) =>
-    step.spared
-      .filter((one) => !restored.has(below(placeOf(step), one)))
-      .map((one) =>
-        isInPlace(step)
-          ? `${below(step.name, one)} stays as it is, because it is not a part of this backup`
-          : `${step.name} is restored without ${one}, which is not a part of this backup`,
-      ),
-  );
-}
-
 /** Names the targets of the symbolic links that a lost machine had. Their disks may have survived it. */
-function lostLinkWarnings(map: DataMap, steps: readonly Step[]): string[] {
+function lostLinkWarnings(map: DataMap, steps: readonly Step[]): Warning[] {
   return steps.flatMap(({ item, machine }) => {
     const path = item && hostPathOf(item);
     if (item === undefined || path === undefined || item.machine === machine) return [];
     const target = map.placeOf(item).path;
     if (target === path || target === map.placeOf({ name: path, machine }).path) return [];
-    return `on ${item.machineName}, ${path} led to ${target} through a symbolic link; if that disk has survived, it may have newer files than the backup`;
+    return harmless(
+      `on ${item.machineName}, ${path} led to ${target} through a symbolic link; if that disk has survived, it may have newer files than the backup`,
+    );
   });
 }

@@ -20,7 +20,7 @@ async function startShop() {
   const project = { createdAt: 0, grants: { ...grants, images: [] }, limits: {} };
   await cluster.put("project", "shop", project);
   await cluster.put("owner", "unit/shop-web", { project: "shop" });
-  const mounts = ["data", "cache", "/srv/photos", "/etc/shop"];
+  const mounts = ["data", "cache", "/srv/photos", "/etc/hosts"];
   await cluster.unit(
     "shop-web@1",
     mounts.map((one, index) => `Volume=${one}:/${index}`).join("\n"),

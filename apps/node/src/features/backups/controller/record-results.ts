@@ -1,3 +1,4 @@
+import { harmless } from "@flotilla/client/internal";
 import { withoutCheckout } from "@flotilla/internal/compose";
 import { deleteOp } from "../../../state/writes/registry.js";
 import { splitName } from "../../data/index.js";
@@ -109,7 +110,7 @@ function isOfOtherCheckout({ name, isRetiredLink }: Item, items: readonly Item[]
  */
 async function recordMissing(
   { view, keys }: Director,
-  { key, type, name, machineName }: Item,
+  { key, type, name, machineName, users }: Item,
   present: readonly Snapshot[],
   { commit, record, report }: Operation,
 ): Promise<void> {
@@ -120,8 +121,9 @@ async function recordMissing(
     const kinds = ["backupResult", ...(type === "path" ? (["backupItem"] as const) : [])] as const;
     await commit(kinds.map((kind) => deleteOp(keys.of(kind, key))));
   } else await record(key, { missing: true });
-  const cause = `${name} is missing or empty on ${machineName}, and no unit mounts it`;
+  const use = users.length === 0 ? "no unit mounts it" : "no running unit uses it";
+  const cause = `${name} is missing or empty on ${machineName}, and ${use}`;
   const effect = hasBackup ? "its earlier backups are kept" : "it has no backup";
   const advice = type === "volume" ? `; flotilla volume rm ${splitName(name)[0]} forgets it` : "";
-  await report({ type: "warning", text: `${cause}; ${effect}${advice}` });
+  await report({ type: "warning", text: harmless(`${cause}; ${effect}${advice}`) });
 }

@@ -1,6 +1,7 @@
 // Waits for the units that a restore has stopped to run on the restored data.
 
 import { type ContainerStatus, containerStatus } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { UnitReader } from "../../../api/unit-info.js";
 import { UnplacedReasons } from "../../../engine/placement/unplaced-reasons.js";
@@ -73,7 +74,7 @@ export async function awaitRestarts(
     if (isOneOf(status, ["running", "healthy", "stopped"])) continue;
     const { unit } = restarted;
     const text = `the data is restored, but the status of ${unit} is ${status}; flotilla explain ${unit} shows why`;
-    await report({ type: "warning", text });
+    await report({ type: "warning", text: harmless(text) });
   }
 }
 

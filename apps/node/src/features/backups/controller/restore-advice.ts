@@ -1,3 +1,4 @@
+import { acceptOptions } from "@flotilla/client/internal";
 import { shellWord } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import type { DataAdvice, Rescue } from "../../../state/data/data-advice.js";
@@ -47,7 +48,8 @@ export function adviseRestore(
     );
     if (NodeError.is(plan) || !plan.steps.some((step) => step.item === item)) continue;
     for (const step of plan.steps) restored.add(step.item);
-    commands.push(restoreCommand(item.name, name));
+    const options = acceptOptions(plan.notices.consequences);
+    commands.push(`${restoreCommand(item.name, name)} ${options}`.trimEnd());
   }
   const back = volumes.filter((one) => [...restored].some((item) => item?.name === one));
   return commands.length === 0 ? undefined : { commands, volumes: back, machine };

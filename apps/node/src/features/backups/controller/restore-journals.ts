@@ -1,7 +1,9 @@
 import { posix } from "node:path";
+import { harmless } from "@flotilla/client/internal";
 import { below } from "../../data/index.js";
 import { findDatabase } from "../journals.js";
 import type { Source } from "../layers.js";
+import type { Notices } from "../notices.js";
 import type { Restic } from "../restic/restic.js";
 import type { Step } from "./plan-restore.js";
 
@@ -12,7 +14,7 @@ import type { Step } from "./plan-restore.js";
 export async function withJournals<S extends Source>(
   restic: Restic,
   step: Step<S>,
-  warnings: string[],
+  notices: Notices,
   signal: AbortSignal,
 ): Promise<Step<S>> {
   const [layer] = step.layers;
@@ -25,8 +27,9 @@ export async function withJournals<S extends Source>(
   const saved = [database.name, ...database.saved.map(({ path }) => path)];
   const named = beside(to, database.name);
   if (named !== to) {
-    warnings.push(
-      `${below(step.name, to)} is a journal, so its database ${database.name} is restored with it`,
+    const journal = below(step.name, to);
+    notices.add(
+      harmless(`${journal} is a journal, so its database ${database.name} is restored with it`),
     );
   }
   return {

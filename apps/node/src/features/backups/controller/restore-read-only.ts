@@ -1,9 +1,11 @@
 import type { PostBackupRestore } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { isWithin, shellWord } from "@flotilla/internal";
 import { below, listUses, type Use } from "../../data/index.js";
 import { conflict } from "../../volumes/index.js";
 import type { Known } from "../items.js";
 import type { Source } from "../layers.js";
+import type { Notices } from "../notices.js";
 import type { Step } from "./plan-restore.js";
 
 /**
@@ -15,7 +17,7 @@ export function withoutReadOnly<S extends Source>(
   { view, models, projects }: Known,
   steps: readonly Step<S>[],
   { project, backup }: PostBackupRestore,
-  warnings: string[],
+  notices: Notices,
 ): Step<S>[] {
   const uses = listUses({ view, models, ownership: projects.ownership });
   const option = backup === undefined ? "" : ` --backup ${shellWord(backup)}`;
@@ -40,7 +42,7 @@ export function withoutReadOnly<S extends Source>(
     else skipped.push(path);
     const others = only.map((subpath) => below(path, subpath)).join(" and ");
     const what = others === "" ? path : `${path}, apart from ${others}`;
-    warnings.push(`not restored: project ${project} only reads ${what}; ${hintFor(path)}`);
+    notices.add(harmless(`not restored: project ${project} only reads ${what}; ${hintFor(path)}`));
   }
 
   const [first] = skipped;

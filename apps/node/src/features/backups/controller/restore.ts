@@ -1,6 +1,14 @@
-import type { MissingFiles, PostBackupRestore, RestoredData } from "@flotilla/client";
+import type {
+  Consequence,
+  MissingFiles,
+  PostBackupRestore,
+  RestoredData,
+  Warning,
+} from "@flotilla/client";
+import { consequence, harmless, requested } from "@flotilla/client/internal";
 import { anySignal } from "@flotilla/internal";
 import type { RequestOp } from "@flotilla/kv";
+import { refuseUnaccepted } from "../../../api/acceptance.js";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
@@ -13,6 +21,7 @@ import { putOp } from "../../../state/writes/registry.js";
 import {
   below,
   DataMap,
+  type Overlap,
   type Part,
   replacedBy,
   restartedOthers,
@@ -26,7 +35,7 @@ import type { BackupContext } from "../context.js";
 import { openRestic } from "../credentials.js";
 import { listItems, pathKey } from "../items.js";
 import { enclosedSource } from "../layers.js";
-import { type Chosen, newestComplete, partialWarnings } from "../partial.js";
+import { type Chosen, newestComplete, partialNotices } from "../partial.js";
 import { findFile } from "../restic/files.js";
 import type { Restic } from "../restic/restic.js";
 import {
@@ -138,7 +147,7 @@ export async function restoreSnapshots(
   const steps = await Promise.all(
     plan.steps
       .map((step) => ({ ...step, disks: disksOf(step, items, all, lineage) }))
-      .map((step) => withJournals(restic, step, plan.warnings, director.closing)),
+      .map((step) => withJournals(restic, step, plan.notices, director.closing)),
   );
 
   const map = new DataMap(director);
@@ -151,14 +160,19 @@ export async function restoreSnapshots(
     );
   });
   const used = new Set(steps.flatMap(({ layers }) => layers.map(({ id }) => id)));
-  const warnings = [
-    ...plan.warnings,
-    ...partialWarnings(snapshots.filter(({ id }) => used.has(id))),
-    ...others.map(restartWarning),
-  ];
-  for (const text of new Set(warnings)) {
-    await report({ type: "warning", text });
-  }
+  const facts = {
+    good: withoutIncomplete(all, incompleteSnapshots(view)),
+    skipDamaged: request.skipDamaged,
+    hasFailed: (key: string): boolean =>
+      request.backup === undefined && view.records.backupResult.get(key)?.value.error !== undefined,
+  };
+  const sources = snapshots.filter(({ id }) => used.has(id));
+  const { notices } = plan;
+  notices.add(...partialNotices(sources, facts));
+  notices.add(...others.map((mount) => bystanderNotice(mount, request)));
+  refuseUnaccepted(notices.consequences, request);
+  const accepted = notices.consequences.map(({ message }) => requested(`accepted: ${message}`));
+  for (const text of [...notices.warnings, ...accepted]) await report({ type: "warning", text });
 
   const resources = [
     ...resourcesOfItems(steps.map(({ type, name, item }) => item ?? { type, name, users: [] })),
@@ -189,7 +203,7 @@ export async function restoreSnapshots(
       const isFolder = isFolderProject(project, projects);
       const next = isFolder ? `deploy of folder ${project}` : `up of project ${project}`;
       const text = `the restored data may lack the work of job ${service}; the next ${next} runs it again`;
-      await report({ type: "warning", text });
+      await report({ type: "warning", text: harmless(text) });
     }
     const restored = steps.map((step) => {
       const kept = earlier.get(`${step.machine}/${step.link ?? step.name}`);
@@ -199,6 +213,17 @@ export async function restoreSnapshots(
     });
     return { restored, restarted };
   });
+}
+
+/**
+ * Describes the restart of a unit outside the request. A request that names the data asks for the end of all
+ * writes to it. A unit that mounts a directory around the data, such as a file manager, does not own it.
+ */
+function bystanderNotice(mount: Overlap, { project }: PostBackupRestore): Warning | Consequence {
+  const text = restartWarning(mount);
+  if (!mount.writable) return harmless(text);
+  if (project === undefined || mount.relation === "around") return requested(text);
+  return consequence("shared-data", mount.unit, text, "restore the other data by its names");
 }
 
 /** Lists the units that stop for a step, or that follow its data to another machine. */

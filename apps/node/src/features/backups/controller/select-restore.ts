@@ -9,6 +9,8 @@ import { conflict, findVolume } from "../../volumes/index.js";
 import type { BackupContext } from "../context.js";
 import type { Item } from "../items.js";
 import type { Source } from "../layers.js";
+import type { Notices } from "../notices.js";
+import { type Skipped, skipNotices, unsavedNotices } from "./restore-gaps.js";
 
 /** A snapshot that a request names, and the data that it replaces. */
 export interface Selected<S> extends Pick<Item, "type" | "name"> {
@@ -77,11 +79,11 @@ export function select<S extends Source>(
   items: readonly Item[],
   snapshots: readonly S[],
   request: PostBackupRestore,
-  warnings: string[],
+  notices: Notices,
 ): Selected<S>[] {
   const { volume, project, as } = request;
   const selected: Selected<S>[] = [];
-  const refusals: NodeError[] = [];
+  const skipped: Skipped[] = [];
   for (const snapshot of snapshots) {
     const original = snapshot.volume ?? snapshot.path;
     if (original === undefined || (project === undefined && !isNamed(original, volume))) continue;
@@ -105,14 +107,17 @@ export function select<S extends Source>(
     const refusal =
       original === volume
         ? undefined
-        : (whyLeftAlone(original, present, owners, request) ??
+        : (whyLeftAlone(snapshot, present, owners, request) ??
           whyNotCopied(present, target, request));
-    if (refusal !== undefined) refusals.push(refusal);
+    const skip = (error: NodeError): void =>
+      void skipped.push({ name: original, time: snapshot.time, item: present, error });
+    if (refusal !== undefined) skip(refusal);
     else if (snapshot.method === "dump") {
-      const hint = `flotilla backup dump ${shellWord(original)} prints it`;
-      refusals.push(new NodeError("bad-request", `the backup of ${original} is a dump`, { hint }));
+      const option = request.backup === undefined ? "" : ` --backup ${shellWord(request.backup)}`;
+      const hint = `flotilla backup dump ${shellWord(original)}${option} prints it`;
+      skip(new NodeError("bad-request", `the backup of ${original} is a dump`, { hint }));
     } else if (as !== undefined && (type === "path" || suffix === undefined)) {
-      refusals.push(new NodeError("bad-request", `${original} cannot get another name`));
+      skip(new NodeError("bad-request", `${original} cannot get another name`));
     } else if (type === "volume" && !isVolumeName(name)) {
       throw new NodeError("bad-request", `invalid volume name ${JSON.stringify(name)}`);
     } else if (as !== undefined && !isTarget && findVolume(known, name) !== undefined) {
@@ -121,37 +126,34 @@ export function select<S extends Source>(
     } else if (as === undefined && !item && (type === "path" || name.startsWith("anon-"))) {
       // The repository is no authority for paths, because workers write to it.
       const hint = "deploy its unit first; if that unit has no machine, give one with --machine";
-      refusals.push(new NodeError("not-found", `no unit mounts ${name}`, { hint }));
+      skip(new NodeError("not-found", `no unit mounts ${name}`, { hint }));
     } else {
       const home = item?.machine ?? known.view.records.volume.get(name)?.value.machine;
       selected.push({ snapshot, type, name, item, home, part, excluded: present?.excluded ?? [] });
     }
   }
   if (selected.length > 0) {
-    for (const { message, hint } of refusals) {
-      warnings.push(`not restored: ${message}${hint === undefined ? "" : `; ${hint}`}`);
-    }
+    const newest = Math.max(...selected.map(({ snapshot }) => snapshot.time));
     const own = items.filter((one) => isOfProject(one, project));
-    for (const { name, method } of as === undefined ? own : []) {
-      if (method === "none" || snapshots.some(({ volume, path }) => (volume ?? path) === name))
-        continue;
-      warnings.push(`not restored: ${name} has no backup, and keeps its present data`);
-    }
+    notices.add(...skipNotices(known, skipped, newest), ...unsavedNotices(known, own, snapshots));
     return selected;
   }
   const what = project === undefined ? volume : `project ${project}`;
   const hint = "flotilla backup ls --fields id,time,items lists what the backups have";
   const subject = project === undefined && !volume?.startsWith("/") ? `volume ${what}` : what;
-  throw refusals[0] ?? new NodeError("not-found", `there is no backup of ${subject}`, { hint });
+  throw (
+    skipped[0]?.error ?? new NodeError("not-found", `there is no backup of ${subject}`, { hint })
+  );
 }
 
 /** Returns why data is restored only if the request names it, and not with its project or its volume. */
 function whyLeftAlone(
-  name: string,
+  { volume, path = "", file }: Source,
   present: Item | undefined,
   owners: readonly (string | undefined)[],
   { project, as }: PostBackupRestore,
 ): NodeError | undefined {
+  const name = volume ?? path;
   const instead = project === undefined ? "name it" : "name it in place of --project";
   // Only its unit gives an anonymous volume an owner. One without a unit is refused later.
   const isUnmounted = as === undefined && !present && name.startsWith("anon-");
@@ -166,6 +168,10 @@ function whyLeftAlone(
       `${name} is excluded from backups`,
       `to restore its last backup anyway, ${instead}`,
     );
+  }
+  if (present.mayBeSystemFile && file !== undefined) {
+    const message = `${name} may belong to the machine's system`;
+    return conflict(message, `to restore it anyway, ${instead}`);
   }
   const isWritten = present.writers.length > 0 || present.outerWriters !== undefined;
   if (project === undefined || !present.isReadOnly || !present.path || !isWritten) return undefined;

@@ -1,3 +1,4 @@
+import { harmless } from "@flotilla/client/internal";
 import { shellWord } from "@flotilla/internal";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { KEEP_TAG, type Snapshot } from "../restic/snapshots.js";
@@ -54,7 +55,10 @@ export async function reportUnknown(
   const unknown = ids.slice(0, NAMED_MAX).map((id) => id.slice(0, SHORT_ID_DIGITS));
   const subject = ids.length === 1 ? "1 snapshot is" : `${ids.length} snapshots are`;
   const error = `${subject} neither restored nor deleted, because the tags or the confirmation that would show it to be complete are gone`;
-  await report({ type: "warning", text: `${error}; ${unknownHint(repository, unknown)}` });
+  await report({
+    type: "warning",
+    text: harmless(`${error}; ${unknownHint(repository, unknown)}`),
+  });
   await record(UNKNOWN, { error, unknown });
 }
 

@@ -1,4 +1,5 @@
 import { mkdir, statfs } from "node:fs/promises";
+import { harmless } from "@flotilla/client/internal";
 import type { LostAttribute } from "@flotilla/internal/tree-copy";
 import { type Copy, erase } from "../../data/index.js";
 import { LiveCopy } from "../../volumes/index.js";
@@ -145,7 +146,7 @@ export class IncrementalCopy implements Copy {
       await skeletons.label(item.key, { source, snapshot, usedAt: Date.now() });
     } catch (error) {
       const text = `the next backup of ${item.name} copies all of its files: ${errorText(error)}`;
-      await report({ type: "warning", text });
+      await report({ type: "warning", text: harmless(text) });
     }
   }
 }

@@ -1,4 +1,6 @@
+import { harmless } from "@flotilla/client/internal";
 import { NodeError } from "../../../errors.js";
+import { isTemporaryPath } from "../../../state/data/local-data.js";
 import { Capture, findCoveredMounts, findHiddenJournal } from "../../data/index.js";
 import { errorText, type Job } from "../context.js";
 import { groupsOf } from "../groups.js";
@@ -78,7 +80,7 @@ export class Saver {
     await new Skeletons(this.#machine.directory.path).sweep(Date.now()).catch((error: unknown) =>
       this.#job.report({
         type: "warning",
-        text: `cannot delete unused skeletons: ${errorText(error)}`,
+        text: harmless(`cannot delete unused skeletons: ${errorText(error)}`),
       }),
     );
     return this.#withMountPoints([...vanished, ...this.#uploader.outcomes.values()]);
@@ -100,8 +102,12 @@ export class Saver {
   async #hasVanished(item: Item): Promise<boolean> {
     const path = hostPathOf(item);
     if (path === undefined) return false;
-    // If the path of an override is missing, its units mount the upload instead.
-    if (await isMissing(path)) return item.users.length === 0 || item.isOverride === true;
+    if (await isMissing(path)) {
+      // The system cleans /tmp, and the next start of a container creates the path again.
+      const isCleaned = isTemporaryPath(path) && runningWriters(this.#machine, [item]).length === 0;
+      // If the path of an override is missing, its units mount the upload instead.
+      return item.users.length === 0 || item.isOverride === true || isCleaned;
+    }
 
     const hadFiles = this.#task.hadFiles?.includes(item.key) ?? false;
     return item.users.length === 0 && hadFiles && (await isEmpty(path));
@@ -185,7 +191,7 @@ export class Saver {
       onFailure: (item, error) => uploader.fail(item, error),
       onCleanupFailure({ name }, error) {
         const text = `cannot delete the temporary copy of ${name}: ${errorText(error)}`;
-        void report({ type: "warning", text });
+        void report({ type: "warning", text: harmless(text) });
       },
       onJournal: ({ key }, error) =>
         void uploader.problems.set(key, { text: errorText(error), partial: "yes" }),

@@ -1,3 +1,4 @@
+import { harmless } from "@flotilla/client/internal";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { unitStatus } from "../../../agent/host/unit-status.js";
 import { DataMap, type StoppedWriters } from "../../data/index.js";
@@ -40,7 +41,7 @@ export async function awaitReturn(
     void report(
       conditionOf(machine, unit) === "serving"
         ? { type: "status", text: `${unit} is back after ${seconds} s` }
-        : { type: "warning", text: `${unit} is not back after ${seconds} s` },
+        : { type: "warning", text: harmless(`${unit} is not back after ${seconds} s`) },
     );
   }
 }

@@ -12,7 +12,7 @@ import type { RecoveryOptions } from "./options.js";
 
 const HERE = "this machine";
 
-/** Collects the data that damage keeps from a recovery. Without `--skip-damaged`, any of it is an error. */
+/** Collects the data that a recovery lacks. Without `--skip-damaged`, a loss through damage is an error. */
 export class Losses {
   readonly #options: RecoveryOptions;
   readonly #notes: string[];
@@ -57,6 +57,11 @@ export class Losses {
     this.#notes.push(`${name} was not restored: its backup is damaged. ${advice}`);
   }
 
+  /** Records data that the command should have restored. The caller has a note for it. */
+  add(...names: readonly string[]): void {
+    this.#names.push(...names);
+  }
+
   /** Stores the outcome for {@link requireWholeRecovery}. */
   async save(): Promise<void> {
     const file = lossesFile(this.#options.dataDirectory);
@@ -78,13 +83,13 @@ export async function acceptMissing(
   if (missing && !skipDamaged) throw damageError(missing, HERE);
 }
 
-/** Throws if the recovery that has set a machine up has skipped damaged data. */
+/** Throws if the recovery that has set a machine up has left out data that it should have restored. */
 export async function requireWholeRecovery(dataDirectory: string): Promise<void> {
   const names = await readFile(lossesFile(dataDirectory), "utf8").catch(ifMissing(""));
   if (names === "") return;
-  const message = `this machine is set up, but the restore is partial: it lacks damaged data of ${names}`;
+  const message = `this machine is set up, but the restore is partial: it lacks data of ${names}`;
   throw new NodeError("failed", message, {
-    hint: "look for the missing files in another backup, with flotilla backup cat --backup ID",
+    hint: "follow the notes of the restore; flotilla backup cat --backup ID finds files in another backup",
   });
 }
 

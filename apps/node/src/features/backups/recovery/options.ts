@@ -1,10 +1,10 @@
-import type { BackupRepository } from "@flotilla/client";
+import type { Acceptance, BackupRepository } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import type { NewMachine } from "./rehome.js";
 
 /** The inputs of `flotillad init --restore-from`. */
-export interface RecoveryOptions {
+export interface RecoveryOptions extends Acceptance {
   readonly repository: BackupRepository;
   /** The ID of a backup. Default: the newest. */
   readonly backup: string | undefined;

@@ -1,5 +1,6 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { refuseUnaccepted } from "../../../api/acceptance.js";
 import { NodeError } from "../../../errors.js";
 import { loadImageArchive } from "../../images/index.js";
 import { type Manifest, STORE_FILE, unsealState } from "../cluster-state.js";
@@ -7,7 +8,8 @@ import { IMAGE_FILE } from "../controller/save-cluster.js";
 import { workDirectory } from "../credentials.js";
 import { lastStates, restoredAt } from "../history.js";
 import { CLUSTER } from "../items.js";
-import { newestComplete, partialWarnings } from "../partial.js";
+import { Notices } from "../notices.js";
+import { newestComplete, partialNotices } from "../partial.js";
 import { isStreamDamaged } from "../restic/check.js";
 import { redact } from "../restic/errors.js";
 import { Restic } from "../restic/restic.js";
@@ -54,9 +56,6 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     const manifest = await unsealState(directory, repository.password);
 
     const good = withoutIncomplete(all, manifest.incomplete);
-    const notes: string[] = [];
-    const losses = new Losses(options, notes);
-    const images = await restoreImages(restic, manifest, all, options, notes, losses);
     const newest =
       options.backup === undefined ? newestComplete(good, state) : newestByItem(good, state);
 
@@ -66,7 +65,14 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     const ignored = [...staleLinks, ...unsaved.filter((item) => item.isOverride)];
     const items = manifest.items.filter((item) => !ignored.includes(item));
     const used = skipData ? [] : items.flatMap(({ key }) => newest.get(key) ?? []);
-    notes.push(...partialWarnings(used).map((warning) => `${warning}.`));
+    const notices = new Notices();
+    notices.add(...partialNotices(used, { good, skipDamaged: options.skipDamaged }));
+    refuseUnaccepted(notices.consequences, options);
+
+    const texts = [...notices.warnings, ...notices.consequences.map(({ message }) => message)];
+    const notes = texts.map((text) => `${text}.`);
+    const losses = new Losses(options, notes);
+    const images = await restoreImages(restic, manifest, all, options, notes, losses);
 
     const store = join(directory, "restored.db");
     await editSnapshot(join(directory, STORE_FILE), store, dataDirectory, async (savedStore) => {
@@ -151,6 +157,7 @@ async function restoreImages(
     const snapshot = all.findLast(({ item, images }) => item === "image" && images === digest);
     if (snapshot === undefined) {
       notes.push(`The backup lacks ${name}. Build or load it again.`);
+      losses.add(name);
       continue;
     }
     say(`Restoring ${name}`);

@@ -60,6 +60,7 @@ export async function restoreItems(
     };
     await losses.watch(item.name, restore).catch(rethrowFor(item.name));
   }
+  losses.add(...restorer.gaps);
   return restorer;
 }
 
@@ -73,6 +74,8 @@ function outermostFirst(a: Item, b: Item): number {
 class ItemRestorer implements RestoredItems {
   readonly copies = new Map<string, NewCopy>();
   readonly notes: string[] = [];
+  /** The names of the data that is missing, although neither its settings nor an option leave it out. */
+  readonly gaps: string[] = [];
   /** The layers that each item was filled from, in this attempt or an earlier one, by its key. */
   readonly downloads = new Map<string, readonly Layer[]>();
   readonly #restic: Restic;
@@ -196,6 +199,7 @@ class ItemRestorer implements RestoredItems {
     this.downloads.set(item.key, layers);
     for (const inner of lacking) {
       this.notes.push(`${item.name} was restored without ${inner}, whose files are in no backup.`);
+      this.gaps.push(item.name);
     }
     const { signal } = new AbortController();
     return async (directory) => {
@@ -219,6 +223,7 @@ class ItemRestorer implements RestoredItems {
       : "To start without its data";
     const advice = isWholeVolume ? ` ${purpose}: ${command}` : "";
     this.notes.push(`${name} was not restored: ${reason}.${advice}`);
+    if (method !== "none" && !this.#options.skipData) this.gaps.push(name);
   }
 
   #noteLostPart({ name }: Item): void {
@@ -226,10 +231,12 @@ class ItemRestorer implements RestoredItems {
     this.notes.push(
       `${name} was not restored: only the folder around it has survived. To restore it: ${command}`,
     );
+    if (!this.#options.skipData) this.gaps.push(name);
   }
 
   #notePostponed({ name }: Item, reason: string): void {
     const command = restoreCommand(splitName(name)[0], this.#options.machine.name);
     this.notes.push(`${name} was not restored: ${reason}. To restore it: ${command}`);
+    if (!this.#options.skipData) this.gaps.push(name);
   }
 }

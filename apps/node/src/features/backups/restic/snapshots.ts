@@ -64,7 +64,10 @@ export interface Tags {
 }
 
 /** The tags that all snapshots of one backup share. */
-export type BackupTags = Pick<Tags, "cluster" | "lineage" | "restores" | "backup" | "began" | "items">;
+export type BackupTags = Pick<
+  Tags,
+  "cluster" | "lineage" | "restores" | "backup" | "began" | "items"
+>;
 
 /** A restic snapshot that Flotilla made. `time` is when its backup began. */
 export interface Snapshot extends Tags {
@@ -209,7 +212,7 @@ export function backupsOf(snapshots: readonly Snapshot[], viewer?: Maker): Backu
     id,
     time: own[0]!.time,
     clusterId: own[0]!.cluster,
-    complete: isComplete(own),
+    complete: hasAllItems(own) && !own.some(({ partial }) => partial),
     ...(isOfCopy(own[0]!) && { ofCopy: true }),
     items: own.map((one) => ({
       type: one.item.split(":")[0] as BackupItemStatus["type"],
@@ -220,11 +223,12 @@ export function backupsOf(snapshots: readonly Snapshot[], viewer?: Maker): Backu
   }));
 }
 
-function isComplete(snapshots: readonly Snapshot[]): boolean {
+/** Tells whether the snapshots of one backup have every item that it was meant to have. */
+export function hasAllItems(snapshots: readonly Snapshot[]): boolean {
   // The cluster's state is saved last, so its count leaves out the items that were removed or are missing.
   const state = snapshots.find(({ item }) => item === CLUSTER);
-  if (state === undefined) return false;
-  return snapshots.length >= Number(state.items) && !snapshots.some(({ partial }) => partial);
+  const items = new Set(snapshots.filter(isItem).map(({ item }) => item));
+  return state !== undefined && items.size >= Number(state.items);
 }
 
 /** Returns a snapshot of the backup with this ID. Throws `not-found`. */

@@ -1,3 +1,4 @@
+import { stat } from "node:fs/promises";
 import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { LocalSupervisor } from "@flotilla/supervisor";
@@ -8,6 +9,7 @@ import type { FeatureContext } from "../../feature.js";
 import { keptCopies, type MountTable, readMountTable } from "../../volumes/index.js";
 import { DataMap, type DeclaredMount, isHostPath } from "../map.js";
 import { below, hasFiles } from "../places.js";
+import { isGuestPath } from "../system-paths.js";
 import type { Flusher } from "./capture/flusher.js";
 import { resolvePath } from "./files.js";
 import { findDatabaseFiles, type MountFinder } from "./find-database-files.js";
@@ -32,7 +34,13 @@ interface Container {
 /** How many links stay in the report after their last container has gone. */
 const UNMOUNTED_LINKS_MAX = 200;
 /** The report of a machine that has no record. */
-const NOTHING: Required<Report> = { links: {}, moved: [], databaseFiles: [], redis: [] };
+const NOTHING: Required<Report> = {
+  links: {},
+  moved: [],
+  databaseFiles: [],
+  specialFiles: [],
+  redis: [],
+};
 
 /** Tells the cluster where this machine's paths really are, if they differ, and which data is in memory. */
 export class PlaceReporter {
@@ -82,6 +90,7 @@ export class PlaceReporter {
     const report = {
       ...(await this.#observe(containers)),
       databaseFiles: await findDatabaseFiles(this.#context, containers),
+      specialFiles: await findSpecialFiles(containers),
       redis: await this.#findRedis(containers),
     };
 
@@ -173,4 +182,20 @@ export class PlaceReporter {
       return model ? { unit: name, mainPid, mounts: map.declaredMounts(model) } : [];
     });
   }
+}
+
+/** Lists the writable mounts below /etc and /tmp that have no content to save, such as sockets. */
+async function findSpecialFiles(containers: readonly Container[]): Promise<string[]> {
+  const paths = containers
+    .flatMap(({ mounts }) => mounts)
+    .filter(({ source, writable }) => writable && source.startsWith("/"))
+    .map(({ source }) => posix.resolve(source))
+    .filter(isGuestPath);
+
+  const found: string[] = [];
+  for (const path of new Set(paths)) {
+    const stats = await stat(path).catch(() => undefined);
+    if (stats !== undefined && !stats.isDirectory() && !stats.isFile()) found.push(path);
+  }
+  return found.sort();
 }
