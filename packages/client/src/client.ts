@@ -1,6 +1,7 @@
 import { AlertClient } from "./alerts.js";
 import type { AuditEntry, AuditQuery } from "./api/audit.js";
 import type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
+import type { Acceptance } from "./api/consequences.js";
 import type { Diagnosis } from "./api/doctor.js";
 import type { ClusterEvent, EventsQuery } from "./api/events.js";
 import { EXEC_SILENCE_MS, type ExecInput, type ExecOutput, type PostExec } from "./api/exec.js";
@@ -227,8 +228,12 @@ export class Client {
   }
 
   /** Removes a unit from the cluster. */
-  async destroy(name: string, options?: CallOptions): Promise<void> {
-    await this.#call("DELETE /flotilla/v1/units/:name", { ...options, parameters: { name } });
+  async destroy(
+    name: string,
+    { accept, ...options }: CallOptions & Acceptance = {},
+  ): Promise<void> {
+    const input = { ...options, parameters: { name }, query: { accept } };
+    await this.#call("DELETE /flotilla/v1/units/:name", input);
   }
 
   /** Runs a unit's `ExecReload=`. Each machine's result is `done` if it has succeeded. */

@@ -7,10 +7,14 @@ const CLASSES = {
   "not-restored": "leaves-undone",
   "older-backup": "loses-data",
   "partial-backup": "loses-data",
+  "partial-checkpoint": "leaves-undone",
   "project-stays": "leaves-undone",
+  "route-moves": "opens-access",
   "second-writer": "loses-data",
   "shared-data": "loses-data",
   "shorter-retention": "loses-data",
+  "unprotected-data": "loses-data",
+  "unprotected-route": "opens-access",
   "unsigned-images": "opens-access",
 } as const;
 

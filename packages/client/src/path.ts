@@ -1,7 +1,9 @@
 import type { Route } from "./api/routes.js";
 
 /** Query parameters. Undefined values are omitted. */
-export type Query = Readonly<Record<string, string | number | boolean | undefined>>;
+export type Query = Readonly<
+  Record<string, string | number | boolean | readonly string[] | undefined>
+>;
 
 /** Builds a route's path from its `:name` parameters, with a query string of the defined values. */
 export function pathOf(
@@ -15,7 +17,7 @@ export function pathOf(
   );
   const given = new URLSearchParams();
   for (const [name, value] of Object.entries(query)) {
-    if (value !== undefined) given.set(name, String(value));
+    for (const each of [value ?? []].flat()) given.append(name, String(each));
   }
   return given.size === 0 ? path : `${path}?${given}`;
 }

@@ -11,7 +11,7 @@ export type DeployWarningCode =
   | "cluster"
   /** A local path or a volume may not have the data that the user expects. */
   | "data"
-  /** An external network does not exist. */
+  /** The project that defines an external network is down. */
   | "unknown-network"
   /** Deployed services are no longer in the files, and are kept. */
   | "orphans"

@@ -38,7 +38,8 @@ interface DeployOptions extends GivenWaitOptions {
   readonly checkpoint?: boolean;
 }
 
-type Strategy = Required<Omit<PutRollout, "content" | "surge">> & Pick<PutRollout, "surge">;
+type Strategy = Required<Omit<PutRollout, "content" | "surge" | "accept">> &
+  Pick<PutRollout, "surge">;
 
 interface RollbackOptions extends GivenWaitOptions {
   readonly to?: string;
@@ -211,7 +212,9 @@ async function rollOut(
   request: PutRollout,
   options: DeployOptions,
 ): Promise<void> {
-  const rollout = await context.api.putRollout(name, request);
+  const rollout = await context.consent.send((acceptance) =>
+    context.api.putRollout(name, { ...request, ...acceptance }),
+  );
   for (const warning of rollout.warnings ?? []) context.warn(warning);
   const { block, ...wait } = waitOptions(options);
   if (block) await follow(context, rollout, { backwards: false, ...wait });

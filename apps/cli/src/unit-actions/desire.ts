@@ -1,4 +1,4 @@
-import type { DesiredState, PutUnit, UnitDetail, UnitInfo } from "@flotilla/client";
+import type { DesiredState, PutUnit, PutUnitResult, UnitDetail, UnitInfo } from "@flotilla/client";
 import { attemptAll } from "../cluster-units/attempt-all.js";
 import {
   attempt,
@@ -154,9 +154,20 @@ async function put(
   // Without a file, a second request for `loaded` stops a unit that a socket or a dependency has started.
   const staysLoaded =
     known?.desired === "loaded" && body.desired === "loaded" && body.content === undefined;
-  const result = staysLoaded ? { unit: known, warnings: [] } : await context.api.put(name, body);
+  const result = staysLoaded
+    ? { unit: known, warnings: [] }
+    : await putAccepted(context, name, body);
   options.files.push(...singleDrafts(unit, body.content ?? known?.content ?? ""));
   return printWarnings(context, result);
+}
+
+/** Writes a unit, once the consequences of its file are accepted. */
+function putAccepted(
+  { api, consent }: UnitContext,
+  name: string,
+  body: PutUnit,
+): Promise<PutUnitResult> {
+  return consent.send((acceptance) => api.put(name, { ...body, ...acceptance }));
 }
 
 /** Tells whether a unit is a batch job whose success the cluster has recorded. */
@@ -172,7 +183,7 @@ async function putFirstInstance(
 ): Promise<UnitInfo> {
   const { body } = await putRequest(context, template, "inactive", options);
   const { name, prefix } = template.name;
-  await context.api.put(name, body);
+  await putAccepted(context, name, body);
   context.warn(
     `${name} is a template: starting ${prefix}@1; flotilla scale ${prefix}@ N runs more`,
   );

@@ -40,7 +40,7 @@ export async function reportRemovals(
 /** Destroys a unit. Returns its name, or undefined if it did not exist. */
 async function remove(context: UnitContext, name: string): Promise<string | undefined> {
   try {
-    await context.api.destroy(name);
+    await context.consent.send((acceptance) => context.api.destroy(name, acceptance));
     return name;
   } catch (error) {
     if (!ClientError.is(error) || error.code !== "unknown-unit") throw error;

@@ -87,7 +87,7 @@ describe.skipIf(!canRunNetworkCluster)("the addresses of a cluster's only machin
     expect(n1.daemon.output()).not.toContain("cannot restart the relay");
   });
 
-  it("are not hidden by a subnet, and an unknown external network gets a warning", async () => {
+  it("are not hidden by a subnet, and an unknown external network is refused", async () => {
     const other = shellProject(cluster, "other", {
       services: { a: server },
       networks: subnet("10.77.0.128/25"),

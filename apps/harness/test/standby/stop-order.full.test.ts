@@ -65,12 +65,13 @@ describe.runIf(canRunStandby)(
       project.write({ services: { ...SERVICES, tool }, volumes: { uploads: {} } });
       expect(await project.run("flotilla compose run --rm -T tool")).toMatchObject({
         code: 1,
-        stderr: expect.stringContaining(`${volume} would lose its standby`),
+        stderr: expect.stringContaining(`${volume} loses its standby`),
       });
-      const { code, stdout, stderr } = await project.run("flotilla compose up -d");
+      const { code, stdout, stderr } = await project.run(
+        "flotilla compose up -d --accept unprotected-data",
+      );
       expect(code, stdout + stderr).toBe(0);
       expect(stdout).toMatch(new RegExp(`standby +${volume} +removed`));
-      expect(stderr).toContain(`warning: volume ${volume} loses its standby`);
       const isGone = async () => {
         const copies = (await cluster.api.volumes.list()).filter(({ name }) => name === volume);
         expect(copies).toMatchObject([{ state: "ready", machineName: "n1" }]);

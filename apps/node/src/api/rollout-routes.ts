@@ -1,4 +1,5 @@
 import type { RolloutInfo, RolloutRevision, Warning } from "@flotilla/client";
+import { requested } from "@flotilla/client/internal";
 import * as v from "valibot";
 import { NodeError } from "../errors.js";
 import { JobError } from "../job-error.js";
@@ -11,6 +12,7 @@ import { revisionsOf } from "../state/rollouts/rollout-history.js";
 import { surgeOf } from "../state/rollouts/surge.js";
 import { checkPodChange } from "../state/units/pods.js";
 import {
+  consequencesOf,
   fenceFor,
   type NamedFile,
   resolveUnit,
@@ -18,6 +20,7 @@ import {
 } from "../state/units/unit-resolver.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
 import type { Registry } from "../state/writes/registry.js";
+import { AcceptSchema, refuseUnaccepted } from "./acceptance.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { flagOption } from "./query.js";
@@ -33,6 +36,7 @@ const PutSchema = v.strictObject({
   canaries: v.optional(count(0), 0),
   revert: v.optional(v.boolean(), true),
   surge: v.exactOptional(v.boolean()),
+  accept: AcceptSchema,
 });
 
 export interface RolloutRoutesOptions {
@@ -97,7 +101,7 @@ async function revert(call: Call, options: RolloutRoutesOptions): Promise<Warnin
   const known = find(name, options);
   const rollback = { ...known, ...newRollback(name, known, view) };
   const files = filesBefore(rollback).filter((file) => view.units.has(file.name));
-  if (keepsProtection) refuseChangedProtection(name, files, resolvers);
+  warnings.push(...reviewRestored(name, files, keepsProtection, resolvers));
   const fencing = fenceFor(resolvers, files, { project: call.caller.project });
   await registry.putRollout(name, rollback, fencing);
   return warnings;
@@ -121,15 +125,21 @@ async function checkRollback(name: string, options: RolloutRoutesOptions): Promi
   return [...warnings];
 }
 
-function refuseChangedProtection(
+/** Throws if restored files change a protection that must stay. Otherwise warns of all that they open. */
+function reviewRestored(
   name: string,
   files: readonly NamedFile[],
+  keepsProtection: boolean,
   resolvers: readonly UnitResolver[],
-): void {
-  const changes = resolvers.flatMap((resolver) => resolver.changedProtection?.(files) ?? []);
-  if (changes.length === 0) return;
+): Warning[] {
+  const opened = consequencesOf(resolvers, files, { isRestored: true }).map((one) => one.message);
+  if (!keepsProtection) return opened.map((message) => requested(`warning: ${message}`));
+
+  const changed = resolvers.flatMap((resolver) => resolver.changedProtection?.(files) ?? []);
+  const diagnostics = [...new Set([...changed, ...opened])];
+  if (diagnostics.length === 0) return [];
   throw new NodeError("unit-differs", `cannot roll back ${name} with its present protection`, {
-    diagnostics: changes,
+    diagnostics,
     hint: "nothing was changed; add --revert-protection to restore the earlier protection too",
   });
 }
@@ -146,7 +156,11 @@ function find(name: string, { view }: RolloutRoutesOptions): RolloutRecord {
 async function begin(call: Call, options: RolloutRoutesOptions): Promise<Warning[]> {
   const { view, registry, resolvers = [] } = options;
   const name = unitName(call.parameters);
-  const { content: source, ...strategy } = checked(PutSchema, await readJson(call.request));
+  const {
+    content: source,
+    accept = [],
+    ...strategy
+  } = checked(PutSchema, await readJson(call.request));
   checkUnit(name, source);
   checkPodChange(name.name, source, view);
   const warnings = new Set<Warning>();
@@ -155,8 +169,11 @@ async function begin(call: Call, options: RolloutRoutesOptions): Promise<Warning
   const content = await resolveUnit(resolvers, name.name, source, warn, { project });
   const rollout = newRollout(name, content, strategy, view);
   const files = filesAfter(name.name, rollout);
-  if (flagOption(call.query, "keepProtection"))
-    refuseChangedProtection(name.name, files, resolvers);
+  // Only a rollback to a chosen revision has this option.
+  if (call.query.has("keepProtection")) {
+    const keepsProtection = flagOption(call.query, "keepProtection");
+    for (const line of reviewRestored(name.name, files, keepsProtection, resolvers)) warn(line);
+  } else refuseUnaccepted(consequencesOf(resolvers, files), { accept });
   await registry.putRollout(name.name, rollout, fenceFor(resolvers, files, { project }));
   return [...warnings];
 }

@@ -23,9 +23,15 @@ import { departuresOf } from "../state/placement/departures.js";
 import { staysPut, whyItStays } from "../state/placement/ties.js";
 import { refuseDashboardUnit } from "../state/units/reserved-units.js";
 import { parseUnit, type UnitModels } from "../state/units/unit-models.js";
-import { fenceFor, resolveUnit, type UnitResolver } from "../state/units/unit-resolver.js";
+import {
+  consequencesOf,
+  fenceFor,
+  resolveUnit,
+  type UnitResolver,
+} from "../state/units/unit-resolver.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
 import { type Registry, unknownUnit } from "../state/writes/registry.js";
+import { AcceptSchema, refuseUnaccepted } from "./acceptance.js";
 import { stopIfActivated } from "./activated-units.js";
 import { checked } from "./checked.js";
 import { awaitedBy, explainState } from "./explain-state.js";
@@ -39,6 +45,7 @@ const PutUnitSchema = v.strictObject({
   content: v.optional(v.string()),
   desired: v.picklist(["inactive", "loaded", "launched"]),
   replace: v.optional(v.boolean(), false),
+  accept: AcceptSchema,
 });
 
 export interface UnitRoutesOptions {
@@ -68,8 +75,11 @@ export function unitRoutes(router: Router, options: UnitRoutesOptions): void {
     })
     .on("GET /flotilla/v1/units/:name", (call) => getUnit(call, options))
     .on("PUT /flotilla/v1/units/:name", (call) => putUnit(call, options))
-    .on("DELETE /flotilla/v1/units/:name", async ({ response, parameters }) => {
-      await options.registry.destroy(unitName(parameters).name);
+    .on("DELETE /flotilla/v1/units/:name", async ({ response, parameters, query }) => {
+      const { name } = unitName(parameters);
+      const consequences = consequencesOf(options.resolvers ?? [], [{ name, content: "" }]);
+      refuseUnaccepted(consequences, { accept: query.getAll("accept") });
+      await options.registry.destroy(name);
       response.writeHead(204).end();
     })
     .on("GET /flotilla/v1/units/:name/explain", (call) => explainUnit(call, options));
@@ -125,7 +135,12 @@ async function putUnit(
     const warn = (line: Warning): void => void warnings.push(line);
     const { project } = call.caller;
     const pinned = await resolveUnit(resolvers, name.name, content, warn, { project });
-    const fencing = fenceFor(resolvers, [{ name: name.name, content: pinned }], { project });
+    const files = [{ name: name.name, content: pinned }];
+    // Without `replace`, the write itself refuses a file that differs.
+    if (replace || !view.units.has(name.name)) {
+      refuseUnaccepted(consequencesOf(resolvers, files), body);
+    }
+    const fencing = fenceFor(resolvers, files, { project });
     ({ created } = await registry.putUnit(name.name, pinned, desired, { replace, fencing }));
   }
   for (const one of extensions) await one.afterWrite?.(name.name);

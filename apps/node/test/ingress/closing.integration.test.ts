@@ -20,7 +20,7 @@ import { proxyPaths } from "../../src/features/ingress/proxy/caddy-unit.js";
 import { MachineProxy } from "../../src/features/ingress/proxy/machine-proxy.js";
 import { ingressResolver } from "../../src/features/ingress/resolver.js";
 import { ingressInfo } from "../../src/features/ingress/status.js";
-import { resolveUnit } from "../../src/state/units/unit-resolver.js";
+import { consequencesOf, resolveUnit } from "../../src/state/units/unit-resolver.js";
 import { startImageState } from "../support/image-state.js";
 import { HTPASSWD } from "./caddy.js";
 
@@ -160,20 +160,20 @@ it("refuses an uploaded file of users that would close its route", async () => {
   await submit("bad");
 });
 
-it("warns if a unit's next file opens a protected path", async () => {
+it("names the protected paths that a unit's next file or its removal opens", async () => {
   const { view, routes, put } = await cluster();
   await put("unit", "site.service", { content: file("a.test 1"), hash: "site" });
   await put("unit", "a.service", { content: file("a.test/admin 1 allow=::1"), hash: "a" });
-  const warningsOf = async (...rules: string[]) => {
-    const lines = [];
-    const warn = (line: string) => lines.push(line);
-    await resolveUnit([ingressResolver(view, routes)], "a.service", file(...rules), warn);
-    return lines;
-  };
-  const lost = ["warning: a.test/admin loses its protection (allow)"];
-  expect(await warningsOf("a.test/admin 1")).toEqual(lost);
-  expect(await warningsOf()).toEqual(lost);
-  expect(await warningsOf("a.test/admin 2 allow=::1")).toEqual([]);
+  const resolvers = [ingressResolver(view, routes)];
+  const opened = (content: string, name = "a.service") =>
+    consequencesOf(resolvers, [{ name, content }]).map(({ message }) => message);
+  const lost = ["a.test/admin loses its protection (allow)"];
+  expect(opened(file("a.test/admin 1"))).toEqual(lost);
+  expect(opened(file())).toEqual(lost);
+  expect(opened("")).toEqual(lost);
+  expect(opened(file("a.test/admin 2 allow=::1"))).toEqual([]);
+  expect(opened(file("b.test 1"))).toContainEqual(expect.stringMatching(/^b.test would serve/));
+  expect(opened("", "site.service")).toEqual([]);
 });
 
 /** Starts a machine's proxy with a Caddy that accepts every configuration. */

@@ -208,7 +208,8 @@ export async function startCheckpointWorld() {
     tick,
     finish,
     deploy,
-    up: (services, more = {}) => deploy({ action: "up", services, ...more }),
+    up: (services, { accept, ...more } = {}) =>
+      deploy({ action: "up", services, ...more }, { accept }),
     isPreparing: () => preparing > 0,
     isBlocked: (unit: string, machine: string) =>
       machines[machine].isBlocked(`shop-${unit}@1.service`),

@@ -251,7 +251,8 @@ export async function startWorld() {
     deploy,
     leadership: () => leadership,
     controller: () => controllers.at(-1),
-    up: (services, more = {}) => deploy({ action: "up", services, ...more }),
+    up: (services, { accept, ...more } = {}) =>
+      deploy({ action: "up", services, ...more }, { accept }),
     plan: (request, caller = ADMIN) => deployer.plan("shop", request, caller),
     files: () =>
       Object.fromEntries([...view.units].map(([name, one]) => [name, one.value.content])),

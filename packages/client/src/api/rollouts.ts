@@ -1,10 +1,11 @@
+import type { Acceptance } from "./consequences.js";
 import type { Warning } from "./warnings.js";
 
 /**
  * A rolling update of a unit, or of all instances of a template. A global unit is updated machine
  * by machine.
  */
-export interface PutRollout {
+export interface PutRollout extends Acceptance {
   readonly content: string;
   /** The maximum number of units to update concurrently. Default: 1. */
   readonly atOnce?: number;

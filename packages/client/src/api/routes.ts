@@ -4,6 +4,7 @@ import type { AutoUpdateRoutes } from "./auto-update.js";
 import type { BackupRoutes } from "./backups.js";
 import type { CaRotationRoutes } from "./ca-rotation.js";
 import type { ClusterInfo, Health, ServiceInfo } from "./cluster.js";
+import type { Acceptance } from "./consequences.js";
 import type { ContainerRoutes } from "./containers.js";
 import type { DashboardRoutes } from "./dashboard.js";
 import type { DeploymentRoutes } from "./deployments/routes.js";
@@ -77,8 +78,8 @@ export interface JournalSearchQuery {
 /** Options for a rolling update or its rollback. */
 export interface RolloutQuery {
   /**
-   * Refuse a file that leaves a protected route with less protection. The default is `true` for a
-   * rollback, and `false` for an update.
+   * Refuse a file that changes a route's protection, or with `false` allow it. The default is `true` for
+   * a rollback. Without it, an update must accept each protection that it ends.
    */
   readonly keepProtection?: boolean;
 }
@@ -191,7 +192,7 @@ export interface Routes
    */
   "PUT /flotilla/v1/units/:name": { role: "deploy"; takes: PutUnit; gives: PutUnitResult };
   /** Removes a unit from the cluster; its machine stops it. */
-  "DELETE /flotilla/v1/units/:name": { role: "deploy"; gives: null };
+  "DELETE /flotilla/v1/units/:name": { role: "deploy"; query: Acceptance; gives: null };
   /**
    * Runs an active unit's `ExecReload=`, and returns each machine's result. A global unit reloads on
    * one machine at a time, up to the first result other than `done`.

@@ -1,3 +1,4 @@
+import type { Acceptance } from "./consequences.js";
 import type { Departure } from "./machines.js";
 import type { UnitRun } from "./runs.js";
 import type { StandbyInfo } from "./volumes.js";
@@ -156,7 +157,7 @@ export interface ContainerHistory {
 }
 
 /** A unit file and its desired state. */
-export interface PutUnit {
+export interface PutUnit extends Acceptance {
   /** If absent, only the desired state changes; 404 if neither the unit nor its template exists. */
   readonly content?: string;
   readonly desired: DesiredState;

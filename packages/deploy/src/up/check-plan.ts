@@ -4,7 +4,6 @@ import type { DeployContext, UpContext } from "../context.js";
 import { digestOf } from "../images/plan-images.js";
 import { type Deployment, deploymentsOf } from "../project/pods.js";
 import { hasMoved } from "../project/remembered.js";
-import { warnOfUnknownNetworks } from "./networks.js";
 import type { PlannedUp } from "./plan.js";
 import { checkCluster } from "./preflight.js";
 import type { ProjectPlan } from "./project-plan.js";
@@ -41,7 +40,6 @@ export async function checkPlan(
   if (!hasMoved(context.environment ?? {}, project)) await data.warnOfDockerVolumes(services);
   await data.warnOfSplitPaths(services);
   data.warnOfUnsentPaths(plan.binds);
-  await warnOfUnknownNetworks(context, read);
   if (plan.orphans.length > 0 && !settings.removeOrphans) {
     const list = plan.orphans.map(({ service }) => service).join(", ");
     const message = `not in the Compose file: ${list}; --remove-orphans removes them`;

@@ -1,31 +1,48 @@
 import { recordedNetworks } from "@flotilla/client/docker";
 import { harmless } from "@flotilla/client/internal";
+import { formatLocation } from "@flotilla/compose";
+import { shellWord } from "@flotilla/internal";
 import type { DeployContext } from "../context.js";
+import { DeployError } from "../errors.js";
 import type { ReadProject } from "./read-project.js";
 
 /** Every cluster has these. */
 const PREDEFINED = ["bridge", "default", "host", "none"];
 
-/** Warns of the external networks of these services that nobody has created. Docker would refuse them. */
-export async function warnOfUnknownNetworks(
+/**
+ * Throws if nobody has created an external network of these services, as Docker does. A limited caller
+ * cannot see that, and may use only the networks that it was granted.
+ */
+export async function requireExternalNetworks(
   { api, warn }: Pick<DeployContext, "api" | "warn">,
   { project, services, stored }: Pick<ReadProject, "project" | "services" | "stored">,
 ): Promise<void> {
-  const created = recordedNetworks(stored.names("config"));
-  const external = services
-    .flatMap(({ service }) => Object.keys(project.services[service]?.networks ?? {}))
-    .flatMap((key) => (project.networks[key]?.external ? project.networks[key].name : []))
-    .filter((name) => !PREDEFINED.includes(name) && !created.includes(name));
+  const existing = [...PREDEFINED, ...recordedNetworks(stored.names("config"))];
+  const keys = services.flatMap(({ service }) =>
+    Object.keys(project.services[service]?.networks ?? {}),
+  );
+  const external = [...new Set(keys)].flatMap((key) => {
+    const network = project.networks[key];
+    return network?.external && !existing.includes(network.name) ? { key, name: network.name } : [];
+  });
   if (external.length === 0) return;
-  const { networks = [] } = await api.network();
-  for (const name of new Set(external)) {
-    const known = networks.find((network) => network.name === name);
-    if (known && !known.down) continue;
 
-    const restrictions = known
-      ? "it keeps the restrictions of the project that defines it"
-      : "if it was internal or had IPv6, first deploy a project that defines it";
-    const message = `the external network ${name} does not exist, and becomes an overlay network; if it had a subnet or was a macvlan, first run flotilla docker network create with those options; ${restrictions}`;
-    warn({ code: "unknown-network", message: harmless(message) });
+  const { networks = [] } = await api.network();
+  const details: string[] = [];
+  for (const { key, name } of external) {
+    const known = networks.find((network) => network.name === name);
+    if (known === undefined) {
+      details.push(
+        `${formatLocation(project.locate(["networks", key]))}: the external network ${name} does not exist`,
+        `  hint: deploy the project that defines it, or run flotilla docker network create ${shellWord(name)}`,
+      );
+    } else if (known.down) {
+      const message = `the external network ${name} keeps the restrictions of the project that defines it, which is down`;
+      warn({ code: "unknown-network", message: harmless(message) });
+    }
   }
+  if (details.length === 0) return;
+  throw new DeployError("cannot-run", `cannot run project ${project.name} on this cluster`, {
+    details,
+  });
 }

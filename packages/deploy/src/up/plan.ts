@@ -58,7 +58,6 @@ export async function planUp(
     isLimited = access.value;
   }
 
-  if (settings.keepsProtection) checkProtectionKept(changes);
   for (const message of changes.warnings) context.warn({ code: "cluster", message });
   const plan = projectPlan(read, changes, settings);
   return { read, request, plan, isSettled: changes.settled, isLimited };
@@ -113,20 +112,6 @@ function withoutFiles({ files: _files, ...rest }: CopyPlan): CopyPlan {
 /** Throws if the caller may not run the services. Returns whether it is limited to the project. */
 function checkAccess(api: Client, { project, data, services }: ReadProject): Promise<boolean> {
   return checkConfinement(api, project, data.conversion, deploymentsOf(services));
-}
-
-/** Throws if a plan removes a standby, snapshots or a backup, as that of an outdated checkout does. */
-function checkProtectionKept({ protection = [] }: DeploymentPlan): void {
-  const removed = protection.filter(({ action }) => action === "remove");
-  if (removed.length === 0) return;
-  throw new DeployError(
-    "data-conflict",
-    "the dependencies are deployed with protection that this Compose file lacks",
-    {
-      details: removed.map(({ data, setting }) => `${data} would lose its ${setting}`),
-      hint: "update the file, or add --no-deps; flotilla compose up applies the file as it is",
-    },
-  );
 }
 
 /** Attributes a refused request to `replicas`, whose count may be outside an autoscaler's bounds. */

@@ -14,6 +14,7 @@ import type { Selection } from "../project/selection.js";
 import { readSnapshot } from "../project/snapshot.js";
 import { warnOfOmittedFiles } from "../source/read-source.js";
 import { checkPlan } from "./check-plan.js";
+import { requireExternalNetworks } from "./networks.js";
 import { type PlannedUp, planUp, projectPlan } from "./plan.js";
 import { type ProjectPlan, withEstimate } from "./project-plan.js";
 import { type ReadProject, readProject } from "./read-project.js";
@@ -112,6 +113,7 @@ async function makePlan(
   observer?.onRead?.(read);
 
   const unchecked = await planUp(context, read, settings);
+  if (!unchecked.isLimited) await requireExternalNetworks(context, unchecked.read);
   const consequences = await checkPlan(context, unchecked, settings);
   const plan = { ...unchecked.plan, ...(consequences.length > 0 && { consequences }) };
   const planned = { ...unchecked, plan };

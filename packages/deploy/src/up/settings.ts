@@ -16,8 +16,6 @@ export interface UpSettings extends ImageOptions {
   readonly start?: boolean;
   /** The services that must become healthy or complete. Others need only start. Default: all. */
   readonly awaited?: ReadonlySet<string>;
-  /** It starts the dependencies of a one-off command, which must not remove a standby or a backup. */
-  readonly keepsProtection?: boolean;
   /** The services whose exit is the result. They run even if they have before, and are not rolled back. */
   readonly watched?: readonly string[];
   readonly forceRecreate?: boolean;

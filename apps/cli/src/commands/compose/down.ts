@@ -6,7 +6,7 @@ import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { shownName } from "../../projects/deployed.js";
-import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
+import { acceptPlan, fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { deploy } from "../../projects/deployment/submit.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 import { loadComposeProject } from "../../projects/load-project.js";
@@ -50,6 +50,7 @@ export async function down(
   for (const volume of volumesKeptAs("foreign", plan)) {
     context.warn(`warning: volume ${volume} is kept: project ${project} does not own it`);
   }
+  await acceptPlan(context, plan, options);
   if (options.dryRun) {
     printWarnings(context, plan);
     return output.show(planned, () => dryRunText(planned, plan));

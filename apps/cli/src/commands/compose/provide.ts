@@ -15,6 +15,7 @@ import {
   type ImageOptions,
   ProjectData,
   planImages,
+  requireExternalNetworks,
   requireUpdated,
   resourcesOf,
   StoredFiles,
@@ -77,7 +78,8 @@ export async function provideService(
   const service = services.find((one) => one.service === name)!;
   // It adds a container to those of the service.
   const oneOff = { ...service, unit };
-  await checkConfinement(api, project, data.conversion, [oneOff]);
+  const isLimited = await checkConfinement(api, project, data.conversion, [oneOff]);
+  if (!isLimited) await requireExternalNetworks(steps, { project, services: [service], stored });
   const needsHome =
     service.facts.sticky === true && !deployedServices(units, project.name).has(name);
   checkCluster(project, [service], [], {

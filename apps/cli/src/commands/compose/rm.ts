@@ -2,7 +2,7 @@ import type { RemoveRequest } from "@flotilla/client";
 import { confirm } from "../../input/confirm.js";
 import { printable } from "../../output/printable.js";
 import { shownName } from "../../projects/deployed.js";
-import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
+import { acceptPlan, fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { removePlanned } from "../../projects/deployment/remove-planned.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 import { track, warnOfUnconfirmed } from "../../projects/unreachable.js";
@@ -40,7 +40,8 @@ export async function rm(
 
   const shown = [...new Set(containers.map((container) => printable(shownName(container))))];
   await output.say(`Going to remove ${shown.join(", ")}\n`);
-  if (!options.force && !(await confirm())) return;
+  const hasAnswered = await acceptPlan(context, plan);
+  if (!options.force && !hasAnswered && !(await confirm())) return;
 
   await removePlanned(context, project, request, plan);
   for (const name of shown) await output.say(`  ${name}: removed\n`);

@@ -14,7 +14,7 @@ import { printable } from "../../output/printable.js";
 import { shortTime } from "../../output/times.js";
 import { nameOf, offersText, omittedRow } from "../../projects/checkpoints.js";
 import { follow } from "../../projects/deployment/follow.js";
-import { printConsequences, printWarnings } from "../../projects/deployment/plan.js";
+import { acceptPlan, printConsequences, printWarnings } from "../../projects/deployment/plan.js";
 import { submitInTurn } from "../../projects/deployment/submit.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 import { changesText, containersText } from "../../projects/up/plan-text.js";
@@ -130,7 +130,8 @@ async function rollbackData(
   else process.stderr.write(text);
   // `follow` prints the warnings, but only after the question, and not with --detach.
   if (!yes || detach) printWarnings(context, plan);
-  if (!yes && !(await confirm())) {
+  const hasAnswered = await acceptPlan(context, plan);
+  if (!yes && !hasAnswered && !(await confirm())) {
     throw new CliError("the rollback was not confirmed; nothing was changed", {
       code: "cancelled",
       hint: "answer y, or add --yes",

@@ -61,7 +61,6 @@ export async function runInService(
     await up(invocation, dependencies, {
       ...images,
       deps: true,
-      keepsProtection: true,
       awaited: awaitedBy(project, selected),
       ...(removeOrphans && { removeOrphans }),
     });

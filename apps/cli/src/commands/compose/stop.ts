@@ -1,5 +1,5 @@
 import { follow } from "../../projects/deployment/follow.js";
-import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
+import { acceptPlan, fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { submitInTurn } from "../../projects/deployment/submit.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 import { stopTimeoutOf } from "../../projects/timeout-option.js";
@@ -39,6 +39,7 @@ export async function requestStop(
     return track(context.api, plan.reaches)();
   }
 
+  await acceptPlan(context, plan);
   const submitted = await submitInTurn(context, project, request);
   const findUnconfirmed = track(context.api, submitted.plan.reaches);
   await follow(context, { ...submitted, findUnconfirmed });

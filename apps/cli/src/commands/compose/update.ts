@@ -12,7 +12,7 @@ import { credentialsFor } from "../../images/credentials.js";
 import { printable } from "../../output/printable.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
 import { checkpointText, dataRows, pauseWarning } from "../../projects/checkpoints.js";
-import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
+import { acceptPlan, fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { deploy } from "../../projects/deployment/submit.js";
 import { earlierUndoText, undoCommand } from "../../projects/deployment/undo-command.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
@@ -57,6 +57,7 @@ export async function update(
   printWarnings(context, plan);
   const pause = pauseWarning(plan);
   if (pause !== undefined) context.warn(pause);
+  await acceptPlan(context, plan, options);
   if (options.dryRun) return output.show({ project, images, plan }, () => "");
 
   for (const [reference, digest] of newer) await pull(invocation, reference, digest);

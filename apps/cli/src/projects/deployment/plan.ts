@@ -35,3 +35,21 @@ export function printConsequences(
     if (!isAccepted && each.hint) context.warn(printable(`  hint: ${each.hint}`));
   }
 }
+
+/**
+ * Has the user accept a plan's consequences before anything is sent. A dry run only lists them. Resolves
+ * to true if the user has answered a question, and so needs no second one.
+ */
+export async function acceptPlan(
+  context: Context,
+  { consequences }: DeploymentPlan,
+  { dryRun = false }: { readonly dryRun?: boolean } = {},
+): Promise<boolean> {
+  if (dryRun) {
+    printConsequences(context, consequences);
+    return false;
+  }
+  const asks = context.consent.missing(consequences).length > 0;
+  await context.consent.require(consequences);
+  return asks;
+}

@@ -1,7 +1,7 @@
 /** `start` and `deploy` of a folder. They submit it as a project, and the cluster deploys that. */
 import { isActiveDeployment, type SubmittedDeployment, type UpRequest } from "@flotilla/client";
 import { isOvertaken, type QueueTicket } from "@flotilla/client/internal";
-import { queueTicket, reserve } from "@flotilla/deploy/internal";
+import { queueTicket, reportFailure, reserve } from "@flotilla/deploy/internal";
 import type { UnitContext } from "../../cluster-units/outcome.js";
 import { withTheirContainers } from "../../cluster-units/pod-arguments.js";
 import { limitOf } from "../../cluster-units/wait.js";
@@ -11,7 +11,7 @@ import { type PreparedFolder, prepareFolder } from "../../folder-plan/prepare.js
 import { interruptibly } from "../../local-process/on-interrupt.js";
 import { deployContext } from "../../projects/deploy-context.js";
 import { follow } from "../../projects/deployment/follow.js";
-import { printWarnings } from "../../projects/deployment/plan.js";
+import { acceptPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { muted } from "../../projects/muted.js";
 import { type DesireOptions, report } from "../desire.js";
 import { refuseEdits, refuseStranded, requireFolderProjects } from "./checks.js";
@@ -103,6 +103,13 @@ async function attempt(
   const request = requestOf(prepared);
   await refuseStranded(api, directory, prepared);
   await output.say(pathsText(prepared));
+  try {
+    await acceptPlan(context, await api.deployments.plan(prepared.name, request));
+  } catch (error) {
+    const failed = { findProject: () => prepared.name, services: [], error };
+    await reportFailure({ api, callerSignal: signal }, failed);
+    throw error;
+  }
 
   // Reserve the project, so that no other deployment deletes what is sent.
   const preparation = { after: deployments.at(-1)?.id ?? "", folder: true };

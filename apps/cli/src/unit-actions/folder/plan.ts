@@ -1,6 +1,7 @@
 import type { PlanRequest, PlanResult } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { prepareFolder } from "../../folder-plan/prepare.js";
+import { printConsequences } from "../../projects/deployment/plan.js";
 import { placementRequest, refuseEdits, requireFolderProjects } from "./checks.js";
 import { folderPlanText, pathsText } from "./plan-text.js";
 import { DEPLOY, deployRequest, startRequest } from "./request.js";
@@ -42,6 +43,7 @@ async function requestOf(
     const up = verb === "start" ? startRequest(prepared) : deployRequest(prepared, DEPLOY);
     const plan = await context.api.deployments.plan(prepared.name, up);
     await context.output.say(pathsText(prepared) + folderPlanText(prepared.name, plan));
+    printConsequences(context, plan.consequences);
     return placementRequest(prepared);
   }
 

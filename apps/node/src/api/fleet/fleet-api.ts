@@ -1,9 +1,15 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { splitPins } from "@flotilla/client";
 import * as v from "valibot";
-import { fenceFor, resolveUnit, type UnitResolver } from "../../state/units/unit-resolver.js";
+import {
+  consequencesOf,
+  fenceFor,
+  resolveUnit,
+  type UnitResolver,
+} from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { type Registry, unitHash } from "../../state/writes/registry.js";
+import { refuseUnaccepted } from "../acceptance.js";
 import { stopIfActivated } from "../activated-units.js";
 import type { Access } from "../auth/authenticator.js";
 import { visibleContent } from "../auth/credentials.js";
@@ -222,6 +228,7 @@ class FleetCall {
 
   async #deleteUnit(name: string): Promise<void> {
     this.#unit(name);
+    refuseUnaccepted(consequencesOf(this.#options.resolvers ?? [], [{ name, content: "" }]), {});
     await this.#options.registry.destroy(name);
     this.#send(204);
   }
@@ -261,7 +268,9 @@ class FleetCall {
     if (isNew) {
       checkUnit(unit, content);
       const pinned = await resolveUnit(resolvers, item, content);
-      const fencing = fenceFor(resolvers, [{ name: item, content: pinned }]);
+      const files = [{ name: item, content: pinned }];
+      refuseUnaccepted(consequencesOf(resolvers, files), {});
+      const fencing = fenceFor(resolvers, files);
       await registry.putUnit(item, pinned, desired, { replace: true, fencing });
     } else {
       if (options.length === 0) await stopIfActivated(item, desired, this.#options);

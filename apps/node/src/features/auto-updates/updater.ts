@@ -184,7 +184,7 @@ export class Updater {
       signal.throwIfAborted();
       await view.refresh();
       if (deploymentsOf(project).some((deployment) => deployment.id === id)) return;
-      await this.#finish(record, attempt, { type: "unchanged", cause: messageOf(error) });
+      await this.#finish(record, attempt, { type: "unchanged", cause: causeOf(error) });
     }
   }
 
@@ -216,7 +216,7 @@ export class Updater {
       if (!NodeError.is(error) || error.code === "store-unavailable") throw error;
       await view.refresh();
       if (judge(attempt, deploymentsOf(this.#project), recourse).type !== "restore") return;
-      const why = `its rollback was refused: ${error.message}`;
+      const why = `its rollback was refused: ${causeOf(error)}`;
       return this.#finish(record, attempt, { type: "kept", cause: verdict.cause, why });
     }
   }
@@ -294,4 +294,11 @@ export class Updater {
 
 function digestsOf(images: readonly NewImage[]): TagDigests {
   return Object.fromEntries(images.map(({ reference, digest }) => [reference, digest]));
+}
+
+/** Describes why a submission was refused. The cluster accepts no consequence, so it names each. */
+function causeOf(error: unknown): string {
+  const consequences = NodeError.is(error) ? error.consequences : undefined;
+  if (consequences === undefined) return messageOf(error);
+  return consequences.flatMap(({ message, hint }) => [message, hint ?? []].flat()).join("; ");
 }

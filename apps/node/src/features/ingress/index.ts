@@ -48,13 +48,20 @@ import { unitFence } from "./route-fence.js";
 import { ingressRoutes } from "./routes.js";
 import { areRoutesTakenOver } from "./served-routes.js";
 
+export { type FileChange, newBypasses, publishedPortWarnings } from "./bypasses.js";
 export { type Claim, claimsIn, type IngressLine, ingressLines, ownersOf } from "./claims.js";
 export { dashboardUnit, isDashboardUnit } from "./dashboard-route.js";
 export { withoutSuperseded } from "./idle-templates.js";
 export type { PortObstacle } from "./ports/cluster-check.js";
 export { hostsOverlap, isProtected, protectionOf, stricter } from "./protection.js";
 export { proxyPaths } from "./proxy/caddy-unit.js";
-export { compareRoutes, newProtectedRules, riskyChanges, rulesToHold } from "./route-changes.js";
+export {
+  compareRoutes,
+  newProtectedRules,
+  riskyChanges,
+  rulesToHold,
+  type Transition,
+} from "./route-changes.js";
 export { newClaims, routeFence } from "./route-fence.js";
 export {
   buildRoutes,

@@ -1,3 +1,5 @@
+import type { Consequence } from "@flotilla/client";
+import { consequence } from "@flotilla/client/internal";
 import type { IngressRule } from "@flotilla/units";
 import type { NamedFile } from "../../state/units/unit-resolver.js";
 import { type Claim, claimsIn, unitsOf } from "./claims.js";
@@ -6,9 +8,12 @@ import { hostsOverlap, isProtected, lostProtection } from "./protection.js";
 import { type Transition, transitionsOf } from "./route-changes.js";
 import { buildRoutes, exposes, type Route, routeName } from "./route-table.js";
 
-/** Describes each path that has less protection once some units have these files. */
-export function openedPaths(routes: ClusterRoutes, files: readonly NamedFile[]): string[] {
-  return transitions(routes, files).flatMap((one) => openedText(one) ?? []);
+/** Returns each path that has less protection once some units have these files. */
+export function openedPaths(routes: ClusterRoutes, files: readonly NamedFile[]): Consequence[] {
+  return transitions(routes, files).flatMap((transition) => {
+    const text = openedText(transition);
+    return text ? consequence("unprotected-route", routeName(transition.place), text) : [];
+  });
 }
 
 /** Like {@link openedPaths}, but other users or another authentication service count too. */

@@ -1,5 +1,5 @@
-import { composeServiceOf, INGRESS_UNIT, type Pins } from "@flotilla/client";
-import { harmless, requested } from "@flotilla/client/internal";
+import { type Consequence, composeServiceOf, INGRESS_UNIT, type Pins } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import type { IngressRule, UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
@@ -8,8 +8,9 @@ import { parseUnit } from "../../state/units/unit-models.js";
 import type { NamedFile, ResolveRequest, UnitResolver } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { currentVersion, referenceOf } from "../secrets/index.js";
+import { newBypasses } from "./bypasses.js";
 import { currentValueId } from "./certificates/wanted.js";
-import { claimsOf, serviceNamed } from "./claims.js";
+import { claimsOf, serviceNamed, unitsOf } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { readHtpasswd } from "./htpasswd.js";
 import { olderMachines, requireCurrentManagers, UPGRADE_HINT } from "./older-machines.js";
@@ -32,8 +33,6 @@ export function ingressResolver(
   read?: ReadValue,
 ): UnitResolver {
   const resolve: UnitResolver = async (request) => {
-    // A deployment's plan compares the routes of all its files.
-    if (request.alongside === undefined) warnOfOpenedPaths(view, routes, request);
     checkPublishedPorts(view, routes, request);
     const { name, model, copyOf, alongside = new Map<string, undefined>() } = request;
     const rules = model.flotilla.ingress;
@@ -81,19 +80,39 @@ export function ingressResolver(
   };
   return Object.assign(resolve, {
     changedProtection: (files: readonly NamedFile[]) => changedProtection(routes, files),
+    consequences: (files: readonly NamedFile[], isRestored: boolean) =>
+      openings(view, routes, files, isRestored),
   });
 }
 
-function warnOfOpenedPaths(
+/** Returns all that these files would serve with less protection than now. */
+function openings(
   view: ClusterView,
   routes: ClusterRoutes,
-  { name, content, warn }: ResolveRequest,
-): void {
-  if (warn === undefined) return;
-  // A template's routes may differ among its instances.
-  const units = [name, ...(name.includes("@.") ? instancesOf(name, view) : [])];
-  const files = units.map((unit) => ({ name: unit, content }));
-  for (const line of openedPaths(routes, files)) warn(requested(`warning: ${line}`));
+  files: readonly NamedFile[],
+  isRestored: boolean,
+): Consequence[] {
+  const bypasses = files.flatMap((file) => {
+    const replaces = view.units.get(file.name)?.value.content;
+    return newBypasses({ ...file, replaces, isRestored }, routes.claims());
+  });
+  const affected = files.flatMap((file) => affectedUnits(view, file));
+  // A unit that the caller lists has the file that it gives.
+  const byName = new Map([...affected, ...files].map((file) => [file.name, file]));
+  return [...openedPaths(routes, [...byName.values()]), ...bypasses];
+}
+
+/** Returns the files that a template's instances or a removed pod's containers have after a change. */
+function affectedUnits(view: ClusterView, { name, content }: NamedFile): NamedFile[] {
+  const stored = (unit: string): NamedFile => ({
+    name: unit,
+    content: view.units.get(unit)?.value.content ?? "",
+  });
+  // A template's routes may differ among its instances, which outlast it.
+  const instances = name.includes("@.") ? instancesOf(name, view) : [];
+  if (content !== "") return instances.map((unit) => ({ name: unit, content }));
+  const members = [...unitsOf([stored(name)])].map((unit) => ({ name: unit, content }));
+  return [...members, ...instances.map(stored)];
 }
 
 /** Returns the secrets of `basic-auth` that Compose has uploaded. */

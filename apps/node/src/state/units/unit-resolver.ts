@@ -1,4 +1,11 @@
-import { type Pins, type RevokedUse, splitPins, type Warning, withPins } from "@flotilla/client";
+import {
+  type Consequence,
+  type Pins,
+  type RevokedUse,
+  splitPins,
+  type Warning,
+  withPins,
+} from "@flotilla/client";
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import { needsQuadletKeys } from "../capabilities/quadlet-keys.js";
@@ -52,6 +59,8 @@ export interface UnitResolver {
   readonly rewrite?: (name: string, content: string, submitter: Submitter) => string;
   /** Describes each protection that would end or be replaced if units had these files. */
   readonly changedProtection?: (files: readonly NamedFile[]) => string[];
+  /** See {@link consequencesOf}. */
+  readonly consequences?: (files: readonly NamedFile[], isRestored: boolean) => Consequence[];
   /** See {@link fenceFor}. All resolvers return the same fence, if any, so one stands for all. */
   readonly fence?: (files: readonly NamedFile[], submitter: Submitter) => Fence | undefined;
   /** The one with `admit` has it. See {@link revokedIn}. */
@@ -65,6 +74,19 @@ export function revokedIn(
   content: string,
 ): Pick<RevokedUse, "kind" | "name">[] {
   return resolvers.flatMap((resolver) => resolver.revokedIn?.(name, content) ?? []);
+}
+
+/**
+ * Returns the consequences of writing these files outside a deployment. An empty file stands for a
+ * unit's removal. With `isRestored`, they come from an earlier revision.
+ */
+export function consequencesOf(
+  resolvers: readonly UnitResolver[],
+  files: readonly NamedFile[],
+  { isRestored = false }: { readonly isRestored?: boolean } = {},
+): Consequence[] {
+  const all = resolvers.flatMap((resolver) => resolver.consequences?.(files, isRestored) ?? []);
+  return [...new Map(all.map((each) => [each.name, each])).values()];
 }
 
 /** Returns the check that keeps the write of these files from taking what another unit has or is about to get. */

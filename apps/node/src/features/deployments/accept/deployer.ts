@@ -159,6 +159,10 @@ export class Deployer {
       }
     }
 
+    // A refused `down` leaves no failed deployment behind.
+    const isIdle = !deployments.list(project).some(({ record }) => isActiveDeployment(record));
+    if (request.action === "down" && isIdle) await planAsExpected();
+
     // A download can outlast a reservation, so it comes first. A refused update downloads nothing.
     if (request.action === "update") {
       await planAsExpected();

@@ -92,6 +92,8 @@ describe("a folder that another project writes to", () => {
     expect(plan.checkpoint.omitted).toEqual(omitted ? [{ name: omitted, reason }] : []);
     const kept = ["shop_db", "shop_uploads", "/srv/notes"].filter((name) => name !== omitted);
     expect(namesIn(plan.checkpoint.data)).toEqual(kept);
+    const names = plan.consequences?.map(({ name }) => name);
+    expect(names).toEqual(mount === "/srv:/a" ? ["partial-checkpoint:/srv/notes"] : undefined);
   });
 
   it("is kept, with a warning, if the other mount is around the project's own folder", async () => {
@@ -107,7 +109,7 @@ describe("a folder that another project writes to", () => {
     );
   });
 
-  it("is kept with checkpoint: true, also by later deployments, and its undo warns", async () => {
+  it("is kept with checkpoint: true, also by later deployments, and its undo asks", async () => {
     const world = await startPlayer();
     await addDownloads(world, "/srv/notes:/media");
     await inDownloads(world, { action: "down" });
@@ -115,9 +117,11 @@ describe("a folder that another project writes to", () => {
     await world.up([service("other")], { partial: true, checkpointPolicy: { exclude: [] } });
     await world.up(player(2), { checkpoint: true });
     world.write("two");
-    const { plan } = await world.deploy(ROLLBACK);
+    await expect(world.deploy(ROLLBACK)).rejects.toMatchObject({
+      consequences: [{ name: "shared-data:/srv/notes", hint: "--leave-out /srv/notes spares it" }],
+    });
+    await world.deploy(ROLLBACK, { accept: ["shared-data"] });
     expect(world.data().slice(1)).toEqual(["one", "one"]);
-    expect(plan.warnings).toEqual([expect.stringMatching(/project downloads .* replaced too/)]);
   });
 
   it("is kept if it lies inside a mount with checkpoint: true", async () => {
@@ -138,7 +142,8 @@ describe("a folder that another project writes to", () => {
     world.write("two");
     const { restoresData, warnings } = await world.plan(ROLLBACK);
     expect(warnings).toEqual([expect.stringMatching(/project downloads .* replaced too/)]);
-    await world.deploy({ ...ROLLBACK, leaveOut: accepts ? namesIn(restoresData.offers) : [] });
+    if (accepts) await world.deploy({ ...ROLLBACK, leaveOut: namesIn(restoresData.offers) });
+    else await world.deploy(ROLLBACK, { accept: ["shared-data"] });
     expect(world.data().slice(1)).toEqual(["one", notes]);
   });
 });

@@ -25,6 +25,7 @@ import { holdController } from "./holds.js";
 import { reservedRoutes } from "./reserve-routes.js";
 
 const ADMIN_PATH = "a.test/admin 80 basic-auth=users";
+const OPENING = { accept: ["unprotected-route"] };
 
 const serving = (name: string, rules: string[], more = {}) =>
   service(name, {
@@ -60,17 +61,22 @@ async function start() {
     return route.closed ? "closed" : [route.claims[0].owner, ...protectionOf(route.rule)].join(" ");
   }
   /** Runs a deployment, and returns the answers for an address after each write. */
-  async function watch(address: string, request) {
+  async function watch(address: string, request, options = {}) {
     const answers = new Set([answer(address)]);
     const stop = view.onChange(() => answers.add(answer(address)));
-    const result = await world.deploy(request);
+    const result = await world.deploy(request, options);
     await world.tick();
     stop();
     return { ...result, answers: [...answers] };
   }
-  async function deployIn(project: string, services, more = {}) {
+  async function deployIn(project: string, services, { accept, ...more } = {}) {
     const request = { action: "up", services: inProject(project, services), ...more };
-    const { program } = await world.deployer.submit(project, randomUUID(), { request }, ADMIN);
+    const { program } = await world.deployer.submit(
+      project,
+      randomUUID(),
+      { request, accept },
+      ADMIN,
+    );
     const isBusy = () => world.deployments.list(project).some((d) => isActiveDeployment(d.record));
     for (let ticks = 0; ticks < 100 && isBusy(); ticks++) await world.tick();
     return program.plan;
@@ -164,7 +170,7 @@ describe("a protected path", () => {
     expect((await world.up([web, db, office], { remove: ["admin"] })).phase).toBe("failed");
     await world.tick();
     expect(world.answer("a.test/admin")).toBe("closed");
-    const { plan } = await world.up([web], { remove: ["db"] });
+    const { plan } = await world.up([web], { remove: ["db"], ...OPENING });
     expect(plan.routes).toMatchObject([{ path: "/admin", loses: ["basic-auth"] }]);
     expect(world.answer("a.test/admin")).toBe("shop-web@.service");
   });
@@ -183,7 +189,9 @@ describe("a protected path", () => {
 
     const whole = { action: "up", services: [web], remove: ["db"] };
     expect((await world.plan(whole)).settled).toBe(false);
-    expect((await world.watch("a.test/admin", whole)).answers.at(-1)).toBe("shop-web@.service");
+    expect((await world.watch("a.test/admin", whole, OPENING)).answers.at(-1)).toBe(
+      "shop-web@.service",
+    );
   });
 
   it("is closed before its service is updated, if another service gets the host name first", async () => {
@@ -214,7 +222,7 @@ describe("a protected path", () => {
       ["shop-web@.service", "shop-web@.service basic-auth"],
       "shop-web@.service basic-auth",
     ]);
-    expect((await world.up([web])).plan.routes).toMatchObject([{ loses: ["basic-auth"] }]);
+    expect((await world.up([web], OPENING)).plan.routes).toMatchObject([{ loses: ["basic-auth"] }]);
     expect(world.answer("a.test")).toBe("shop-web@.service");
   });
 
@@ -400,7 +408,7 @@ describe("a route that goes to another service", () => {
         seen.add(backend?.unit.replace(/^shop-|@.*/g, "") ?? "nobody");
       };
       const stop = world.view.onChange(look);
-      await world.watch("a.test/api", request);
+      await world.watch("a.test/api", request, OPENING);
       stop();
       look();
       return [...seen];
@@ -513,9 +521,9 @@ describe.each([
     await world.watch("a.test", upOf({ ...failing, recreate: "never" }));
     expect(world.users()).toBe("next");
 
-    const { plan } = await world.watch("a.test", upOf(site()));
+    const { plan } = await world.watch("a.test", upOf(site()), OPENING);
     expect([plan.settled, world.users()]).toEqual([false, oldUsers]);
-    expect(plan.warnings).toHaveLength(oldUsers ? 0 : 1);
+    expect(plan.consequences ?? []).toHaveLength(oldUsers ? 0 : 1);
   });
 });
 
@@ -523,11 +531,15 @@ describe("a plan", () => {
   it("names the path that the removal of a service opens", async () => {
     const world = await start();
     await world.up([web, admin]);
-    const { plan, warnings } = await world.deploy({ action: "down", services: ["admin"] });
+    const request = { action: "down", services: ["admin"] };
+    await expect(world.deploy(request)).rejects.toMatchObject({
+      diagnostics: ["a.test/admin loses its protection (basic-auth)"],
+    });
+    expect(world.deployments.list("shop")).toHaveLength(1);
+    const { plan } = await world.deploy(request, { accept: ["unprotected-route:a.test/admin"] });
     expect(plan.routes).toEqual([
       { host: "a.test", path: "/admin", loses: ["basic-auth"], changesProject: false },
     ]);
-    expect(warnings).toEqual(["warning: a.test/admin loses its protection (basic-auth)"]);
   });
 
   it.each([
@@ -556,12 +568,12 @@ describe("a plan", () => {
     const world = await start();
     await world.up([guarded, serving("api", ["a.test/api 80"])]);
     for (const request of requests) await world.deploy(request);
-    expect((await world.plan({ action: "up", services: [guarded] })).warnings).toEqual([]);
-    expect((await world.up([web])).plan.warnings).toEqual([
-      "warning: a.test loses its protection (basic-auth)",
+    expect((await world.plan({ action: "up", services: [guarded] })).consequences).toBeUndefined();
+    expect((await world.up([web], OPENING)).plan.consequences).toMatchObject([
+      { message: "a.test loses its protection (basic-auth)" },
     ]);
     expect(world.answer("a.test")).toBe("shop-web@.service");
-    expect((await world.up([web])).plan.warnings).toEqual([]);
+    expect((await world.up([web])).phase).toBe("done");
   });
 
   it("names a password that only a failed update had before rm", async () => {
@@ -570,7 +582,7 @@ describe("a plan", () => {
     await world.up([serving("web", ["a.test 80 basic-auth=users"], { act: "fail" })]);
     await world.deploy({ action: "stop" });
     await world.deploy({ action: "rm" });
-    expect((await world.up([web])).plan.routes).toMatchObject([{ loses: ["basic-auth"] }]);
+    expect((await world.up([web], OPENING)).plan.routes).toMatchObject([{ loses: ["basic-auth"] }]);
   });
 
   it("names a path that goes to another project", async () => {
@@ -578,6 +590,27 @@ describe("a plan", () => {
     await world.up([web]);
     const { warnings } = await world.deployIn("blog", [serving("web", ["a.test/blog 80"])]);
     expect(warnings).toEqual(["warning: a.test/blog goes to another project"]);
+  });
+
+  it("refuses an up that leaves a route to another project, but no down", async () => {
+    const world = await start();
+    await world.deployIn("blog", [web]);
+    await world.up([serving("web", ["a.test/shop 80"])]);
+    await expect(world.up([serving("web", ["b.test 80"])])).rejects.toMatchObject({
+      consequences: [{ name: "route-moves:a.test/shop" }],
+    });
+    expect((await world.deploy({ action: "down" })).phase).toBe("done");
+  });
+
+  it("lets a protected copy go, although another project's wildcard gets its name", async () => {
+    const world = await start();
+    await world.deployIn("blog", [serving("web", ["*.b.test 80"])]);
+    const guarded = serving("web", ["a.test 80 allow=::1"]);
+    await world.up([guarded]);
+    const next = serving("web", ["try.b.test 80 allow=::1"]);
+    await world.deployIn("try", [next], { copy: { from: "shop" } });
+    const plan = await world.deployer.plan("try", { action: "down" }, ADMIN);
+    expect([plan.routes, plan.consequences]).toMatchObject([[{ loses: ["allow"] }], undefined]);
   });
 
   it("warns if a protected service publishes its port", async () => {
@@ -625,11 +658,13 @@ describe("a plan", () => {
     async (own, other, result) => {
       const world = await start();
       await world.up([{ ...serving("web", [own]), instances: [] }]);
-      const { warnings, message } = await world
-        .deployIn("blog", [serving("web", [other])])
+      const { consequences, message } = await world
+        .deployIn("blog", [serving("web", [other])], { accept: ["route-moves"] })
         .catch((error) => error);
       expect(world.answer("a.test")).toBe(result);
-      expect(`${warnings ?? message}`).toMatch(/goes to another project|already served/);
+      expect(consequences?.[0].message ?? message).toMatch(
+        /goes to another project|already served/,
+      );
       expect(world.routes.table().conflicts).toEqual([]);
     },
   );
@@ -861,7 +896,7 @@ describe("a rollback", () => {
     const api = serving("web", ["a.test/api 80 strip=yes"]);
     await world.up([api]);
     await world.up([api, serving("admin", ["a.test/api/admin 80 allow=::1"])]);
-    await expect(world.plan({ action: "rollback" })).rejects.toMatchObject({
+    await expect(world.deploy({ action: "rollback" })).rejects.toMatchObject({
       diagnostics: ["a.test/api/admin loses its protection (allow)"],
     });
   });

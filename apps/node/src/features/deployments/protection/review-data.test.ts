@@ -2,7 +2,17 @@ import { describe, expect, it } from "vitest";
 import { service, startWorld, TENANT } from "../../../../test/support/deployment-world.js";
 
 const data = "shop_data";
-const LOSES_STANDBY = "warning: volume shop_data loses its standby, and will not fail over";
+const BACKUP_SETTINGS = {
+  repository: "/backups",
+  repositoryId: "r",
+  credentials: "1",
+  lineage: "l",
+  schedule: "daily",
+  verifySchedule: "weekly",
+  keep: {},
+  since: 0,
+};
+const LOSES_STANDBY = [{ name: "unprotected-data:standby:shop_data", class: "loses-data" }];
 
 /** A service that mounts the volume, with these options in its VolumePolicy=. */
 function mounting(name: string, options = "", more = {}) {
@@ -39,24 +49,22 @@ describe("a standby", () => {
     });
   });
 
-  it("is removed with the same plan and warning by an up and a rollback", async () => {
+  it("is removed only by an up that accepts it", async () => {
     const world = await withStandby();
-    const expected = {
-      protection: [
-        { data, setting: "standby", action: "remove" },
-        { data, setting: "snapshots", action: "remove" },
-      ],
-      warnings: [LOSES_STANDBY],
-    };
-    expect(await planUp(world, [db()])).toMatchObject(expected);
-    expect(await world.plan({ action: "rollback" })).toMatchObject(expected);
-    expect((await world.deploy({ action: "rollback" })).warnings).toEqual([LOSES_STANDBY]);
+    const before = world.files();
+    await expect(world.up([db()])).rejects.toMatchObject({ consequences: LOSES_STANDBY });
+    expect(world.files()).toEqual(before);
+    const { plan } = await world.up([db()], { accept: ["unprotected-data"] });
+    expect(plan.protection).toEqual([
+      { data, setting: "standby", action: "remove" },
+      { data, setting: "snapshots", action: "remove" },
+    ]);
   });
 
-  it("outlasts down, so the next up warns", async () => {
+  it("outlasts down, so the next up must accept its removal", async () => {
     const world = await withStandby();
     await world.deploy({ action: "down" });
-    expect((await planUp(world, [db()])).warnings).toEqual([LOSES_STANDBY]);
+    expect((await planUp(world, [db()])).consequences).toMatchObject(LOSES_STANDBY);
   });
 
   it("stays while no service mounts its volume", async () => {
@@ -68,14 +76,16 @@ describe("a standby", () => {
     const world = await withStandby(mounting("web"));
     const web = mounting("web", "", { version: 2 });
     expect((await planUp(world, [web], { partial: true })).protection).toBeUndefined();
-    expect((await planUp(world, [web], { remove: ["db"] })).warnings).toEqual([LOSES_STANDBY]);
+    expect((await planUp(world, [web], { remove: ["db"] })).consequences).toMatchObject(
+      LOSES_STANDBY,
+    );
   });
 
   it("of a volume that a limited caller may not use is not revealed", async () => {
     const world = await startWorld();
     await giveStandby(world);
     const request = { action: "up", services: [db()] };
-    expect((await world.plan(request)).warnings).toEqual([LOSES_STANDBY]);
+    expect((await world.plan(request)).consequences).toMatchObject(LOSES_STANDBY);
     expect((await world.plan(request, TENANT)).protection).toBeUndefined();
   });
 });
@@ -93,16 +103,20 @@ describe("backup settings", () => {
   it.each([
     ["the unit's file", db("backup=none")],
     ["the service's settings", db("", backups({ method: "none" }))],
-  ])("in %s warn if a rollback turns backups off", async (_, excluded) => {
-    const world = await startAsOwner();
-    await world.up([excluded, service("web")]);
-    const { plan } = await world.up([db(), service("web", { version: 2 })]);
-    expect(plan.protection).toEqual([{ data, setting: "backup", action: "add" }]);
-    expect(await world.plan({ action: "rollback" })).toMatchObject({
-      protection: [{ data, setting: "backup", action: "remove" }],
-      warnings: ["warning: shop_data will be left out of backups"],
-    });
-  });
+  ])(
+    "in %s are turned off only if that is accepted, or the cluster has none",
+    async (_, excluded) => {
+      const world = await startAsOwner();
+      await world.up([excluded, service("web")]);
+      const { plan } = await world.up([db(), service("web", { version: 2 })]);
+      expect(plan.protection).toEqual([{ data, setting: "backup", action: "add" }]);
+      expect((await planUp(world, [excluded])).consequences).toBeUndefined();
+      await world.put("backupSettings", "cluster", BACKUP_SETTINGS);
+      await expect(world.up([excluded])).rejects.toMatchObject({
+        consequences: [{ name: "unprotected-data:backup:shop_data" }],
+      });
+    },
+  );
 
   it("are named without their values, also if no service changes", async () => {
     const world = await startAsOwner();

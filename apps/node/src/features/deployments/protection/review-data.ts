@@ -2,8 +2,8 @@
 
 import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import type { ProtectionChange, Warning } from "@flotilla/client";
-import { requested } from "@flotilla/client/internal";
+import type { Consequence, ProtectionChange } from "@flotilla/client";
+import { consequence } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
 import { volumesOf } from "../../../state/placement/ties.js";
 import type { ParsedUnit } from "../../../state/units/unit-models.js";
@@ -21,13 +21,14 @@ import {
 } from "../../projects/index.js";
 import { allModels, policiesOf } from "../../volumes/index.js";
 import { destroyedUnits } from "../plan/program.js";
+import { withConsequences } from "../plan/with-consequences.js";
 import type { Planned } from "./candidate.js";
 
 interface Source
   extends Pick<FeatureContext, "view" | "models">,
     Pick<Projects, "ownership" | "revisions"> {}
 
-/** Adds the changes to a finished plan, and a warning for each standby or backup that it removes. */
+/** Adds the changes to a finished plan, and a consequence for each standby or backup that it removes. */
 export async function reviewData(planned: Planned, source: Source): Promise<Planned> {
   const { program, statement, state } = planned;
   if (statement === undefined) return planned;
@@ -55,8 +56,8 @@ export async function reviewData(planned: Planned, source: Source): Promise<Plan
   ];
   if (protection.length === 0) return planned;
 
-  const warnings = [...program.plan.warnings, ...protection.flatMap(warningsOf)];
-  return { ...planned, program: { ...program, plan: { ...program.plan, protection, warnings } } };
+  const described = { ...program, plan: { ...program.plan, protection } };
+  return { ...planned, program: withConsequences(described, lossesOf(protection, source)) };
 }
 
 /** Compares the cluster's standbys with those that units ask for once the project has these files. */
@@ -137,15 +138,16 @@ function backupKeys({ method, dump, schedule, before = [] }: Settings): Record<s
   return { method, command: dump?.command, schedule, before: before.map(({ command }) => command) };
 }
 
-function warningsOf({ data, setting, action }: ProtectionChange): Warning[] {
-  if (action !== "remove") return [];
-  switch (setting) {
-    case "standby":
-      return [requested(`warning: volume ${data} loses its standby, and will not fail over`)];
-    case "backup":
-      return [requested(`warning: ${data} will be left out of backups`)];
-    // The volume stays on btrfs, and keeps the snapshots that it has.
-    case "snapshots":
-      return [];
-  }
+/** The removal of snapshots is no loss: the volume stays on btrfs, and keeps those that it has. */
+function lossesOf(changes: readonly ProtectionChange[], { view }: Source): Consequence[] {
+  const hasBackups = view.records.backupSettings.size > 0;
+  return changes.flatMap(({ data, setting, action }) => {
+    if (action !== "remove") return [];
+    if (setting === "standby") {
+      const message = `volume ${data} loses its standby, and will not fail over`;
+      return consequence("unprotected-data", `standby:${data}`, message);
+    }
+    if (setting !== "backup" || !hasBackups) return [];
+    return consequence("unprotected-data", `backup:${data}`, `${data} will be left out of backups`);
+  });
 }

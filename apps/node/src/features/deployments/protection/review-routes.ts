@@ -1,4 +1,5 @@
-import type { RouteChange } from "@flotilla/client";
+import type { Consequence, RouteChange } from "@flotilla/client";
+import { consequence } from "@flotilla/client/internal";
 import type { IngressRule } from "@flotilla/units";
 import { withContainers } from "../../../state/units/pods.js";
 import {
@@ -16,6 +17,7 @@ import {
   routeFor,
   routeName,
   rulesToHold,
+  type Transition,
   withoutSuperseded,
 } from "../../ingress/index.js";
 import type { PlanRequest } from "../plan/index.js";
@@ -41,6 +43,10 @@ export interface PresentRoutes {
 export interface RouteReview {
   /** The paths that lose a protection, or go to another project. */
   readonly changes: readonly RouteChange[];
+  /** Those of the changes that the request must accept. */
+  readonly consequences: readonly Consequence[];
+  /** The texts of the others. */
+  readonly notes: readonly string[];
   readonly held: HeldRules;
 }
 
@@ -133,7 +139,8 @@ export function reviewRoutes(
   };
 
   const before = [...present.former, ...present.routes].sort(byMatchingOrder);
-  return { changes: riskyChanges(compareRoutes(project, before, after)), held };
+  const transitions = compareRoutes(project, before, after);
+  return { changes: riskyChanges(transitions), ...classify(transitions, project, action), held };
 }
 
 /** Tells whether a route has all protections of a rule, with the same users. */
@@ -162,10 +169,34 @@ function distinct(rules: readonly IngressRule[]): IngressRule[] {
   return rules.filter((rule, index) => texts.lastIndexOf(JSON.stringify(rule)) === index);
 }
 
-/** Describes a change. It does not name the other project, which a limited caller must not learn. */
-export function changeText({ loses, changesProject, ...place }: RouteChange): string {
-  const effects: string[] = [];
-  if (loses.length > 0) effects.push(`loses its protection (${loses.join(", ")})`);
-  if (changesProject) effects.push("goes to another project");
-  return `${routeName(place)} ${effects.join(" and ")}`;
+/** Classes the risky transitions. No text names the other project, which a limited caller must not learn. */
+function classify(
+  transitions: readonly Transition[],
+  project: string,
+  action: RequestFacts["action"],
+): Pick<RouteReview, "consequences" | "notes"> {
+  const consequences: Consequence[] = [];
+  const notes: string[] = [];
+  for (const transition of transitions) {
+    const [change] = riskyChanges([transition]);
+    const { from, to } = transition;
+    if (change === undefined || to === undefined) continue;
+    const address = routeName(change);
+
+    // A copy only borrows its addresses, and must be able to expire.
+    const leavesCopy = change.changesProject && from.claims.some(({ copyOf }) => !!copyOf);
+    if (change.loses.length > 0 && !leavesCopy) {
+      const message = `${address} loses its protection (${change.loses.join(", ")})`;
+      consequences.push(consequence("unprotected-route", address, message));
+    }
+    if (!change.changesProject) continue;
+
+    // A file asks for the narrower route that it adds, and `down` for the end of the project's routes.
+    const isNarrower = to.project === project && routeName(to.rule) !== routeName(from.rule);
+    const isRemoval = action !== "up" && action !== "rollback";
+    const message = `${address} goes to another project`;
+    if (leavesCopy || isNarrower || isRemoval) notes.push(message);
+    else consequences.push(consequence("route-moves", address, message));
+  }
+  return { consequences, notes };
 }

@@ -1,4 +1,4 @@
-import type { Warning } from "@flotilla/client";
+import type { Consequence, Warning } from "@flotilla/client";
 import { harmless, requested } from "@flotilla/client/internal";
 import type { IngressRule } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
@@ -8,8 +8,11 @@ import {
   ClusterRoutes,
   claimsIn,
   exposes,
+  type FileChange,
   type Hold,
+  newBypasses,
   protectionOf,
+  publishedPortWarnings,
   type Route,
   routeFor,
   routeName,
@@ -17,17 +20,13 @@ import {
 import { loadDeclaration, type Projects, routesOf } from "../../projects/index.js";
 import type { PlanRequest } from "../plan/index.js";
 import type { Target } from "../plan/plan-up.js";
+import { withConsequences } from "../plan/with-consequences.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
-import {
-  droppedRouteWarnings,
-  otherAddressWarnings,
-  publishedPortWarnings,
-} from "./bypass-warnings.js";
 import type { Planned } from "./candidate.js";
 import { activeHolds, activeNewRoutes } from "./holds.js";
 import { formerRoutes, keepProtection, keptRoutes, routesIn } from "./keep-protection.js";
 import { type RouteReservation, reservationFor } from "./reserve-routes.js";
-import { changeText, claimsOfFiles, reviewRoutes } from "./review-routes.js";
+import { claimsOfFiles, reviewRoutes } from "./review-routes.js";
 
 /** The parts of the daemon that {@link RouteGuard} uses. */
 type RouteGuardOptions = Pick<FeatureContext, "keys" | "view" | "models"> &
@@ -42,7 +41,7 @@ interface KeptProtection {
 const REVERT = "--revert-protection";
 
 /**
- * Keeps deployments from opening a protected path without saying so. `keep` runs before a rollback is
+ * Keeps deployments from opening a protected path unasked. `keep` runs before a rollback is
  * planned, unless that has `--revert-protection`. `review` and `reservation` take a finished plan.
  *
  * - A *claim* is one `Ingress=` line of a unit. The present routes are built from the claims.
@@ -105,7 +104,7 @@ export class RouteGuard {
     return { ...target, services, keptProtection: kept.map(keptText) };
   }
 
-  /** Adds the effects on routes to a finished plan. Throws NodeError if a rollback would open a path. */
+  /** Adds the effects on routes to a finished plan. */
   async review(planned: Planned): Promise<Planned> {
     const { request, state, program, copy } = planned;
     const { project } = state;
@@ -128,29 +127,26 @@ export class RouteGuard {
     const { routes } = this.#routes.table();
     const present = { claims, routes, former, holds, replacedHolds, unstatedNewRoutes };
 
-    const { changes, held } = reviewRoutes(program, state, present, {
+    const { changes, consequences, notes, held } = reviewRoutes(program, state, present, {
       action: request.action,
       statesNoRoutes: statesNoRoutes(request),
       copyOf,
     });
 
-    // An `up` may open a path with a warning. A rollback needs `--revert-protection` for that.
-    const kept =
-      request.action === "rollback" ? (request as KeptProtection).keptProtection : undefined;
-    const opened = changes.filter(({ loses }) => loses.length > 0);
-    const mustKeepProtection = kept !== undefined;
-    if (mustKeepProtection && opened.length > 0) {
-      throw cannotKeep(project, program.plan.restores, opened.map(changeText));
-    }
-
-    const files = request.action === "up" || request.action === "rollback" ? request.services : [];
+    // `--revert-protection` names all that a rollback opens.
+    const isRollback = request.action === "rollback";
+    const kept = isRollback ? (request as KeptProtection).keptProtection : undefined;
+    const files = this.#filesOf(request);
+    const written = files.filter(({ name }) => Object.hasOwn(program.files, name));
+    const harms = [...consequences, ...(await this.#bypasses(project, written))];
+    const isNamed = ({ code }: Consequence): boolean =>
+      isRollback && kept === undefined && code === "unprotected-route";
+    const named = new Set(harms.filter(isNamed).map(({ message }) => message));
     const warnings = [
       ...program.plan.warnings,
       ...(kept ?? []),
-      ...changes.map((change) => requested(`warning: ${changeText(change)}`)),
-      ...files.flatMap(({ unit, content }) => publishedPortWarnings(unit, content)),
-      ...files.flatMap(({ unit, content }) => otherAddressWarnings(unit, content, claims)),
-      ...files.flatMap(({ unit, content }) => droppedRouteWarnings(unit, content, claims)),
+      ...[...named, ...notes].map((text) => requested(`warning: ${text}`)),
+      ...files.flatMap(publishedPortWarnings),
     ];
 
     // A plan that ends a hold must be submitted, even if no service changes.
@@ -164,7 +160,8 @@ export class RouteGuard {
       settled,
       ...(changes.length > 0 && { routes: changes }),
     };
-    const reviewed = { ...planned, program: { ...program, plan } };
+    const unnamed = harms.filter((harm) => !isNamed(harm));
+    const reviewed = { ...planned, program: withConsequences({ ...program, plan }, unnamed) };
 
     // An unreadable hold may protect any path, so only a request that states all routes replaces it.
     if (isHoldUnreadable && !coversProject(request)) return reviewed;
@@ -186,6 +183,34 @@ export class RouteGuard {
   async #formerRoutes(project: string, present: readonly Route[]): Promise<readonly Route[]> {
     const { declaration } = await loadDeclaration(project, this.#options);
     return formerRoutes(project, present, routesOf(declaration), this.#holdsOf(project));
+  }
+
+  /** Returns the new bypasses in some files. A service that is down counts with the routes that it had last. */
+  async #bypasses(project: string, files: readonly FileChange[]): Promise<Consequence[]> {
+    if (files.length === 0) return [];
+    const { declaration } = await loadDeclaration(project, this.#options);
+    const declared = routesOf(declaration)
+      .filter(({ state }) => state === "declared")
+      .map(({ service, rule }) => ({
+        unit: service,
+        owner: service,
+        rule,
+        compose: { project, service },
+      }));
+    const claims = this.#routes.claims();
+    return files.flatMap((file) =>
+      newBypasses(file, file.replaces === undefined ? [...claims, ...declared] : claims),
+    );
+  }
+
+  /** Returns the files that a request deploys. With `--no-recreate`, a deployed service keeps its own. */
+  #filesOf(request: PlanRequest): FileChange[] {
+    if (request.action !== "up" && request.action !== "rollback") return [];
+    return request.services.flatMap(({ unit: name, content, recreate }) => {
+      const replaces = this.#options.view.units.get(name)?.value.content;
+      if (recreate === "never" && replaces !== undefined) return [];
+      return { name, content, replaces, isRestored: request.action === "rollback" };
+    });
   }
 
   #holdsOf(project: string): Hold[] {

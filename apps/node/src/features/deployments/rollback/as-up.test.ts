@@ -81,20 +81,38 @@ it("goes at the pace that the revision has declared", async () => {
   expect(world.view.rollouts.get("shop-web@.service").value.strategy.atOnce).toBe(2);
 });
 
-describe("warns as an up does", () => {
+describe("needs --revert-protection", () => {
   const routed = (rule: string, lines = "") =>
     web(1, { lines: `${lines}\n[X-Flotilla]\nIngress=${rule}\n` });
 
   it.each([
-    ["a port", routed("a.test 80", "PublishPort=8080:80"), "web publishes port 80, which bypasses"],
-    ["a host name", routed("old.test 80"), "old.test serves without protection what a.test"],
-    ["a port without a route", web(1, { lines: "PublishPort=8080:80" }), "port 80 of service web"],
-  ])("of %s that bypasses the password", async (_, open, warning) => {
+    ["a port", routed("a.test 80", "PublishPort=8080:80"), "web:80"],
+    ["a host name", routed("old.test 80"), "old.test"],
+    ["a port without a route", web(1, { lines: "PublishPort=8080:80" }), "web:80"],
+  ])("for %s that bypasses the password", async (_, open, subject) => {
     const world = await startWorld();
+    await world.put("secret", "users", { versions: ["1"], createdAt: 0, updatedAt: 0 });
     await world.up([open]);
     await world.up([routed("a.test 80 basic-auth=users")]);
-    const { warnings } = await world.plan({ action: "rollback" });
-    expect(warnings).toContainEqual(expect.stringContaining(warning));
+    const before = world.files();
+    const refusal = { consequences: [{ name: `unprotected-route:${subject}` }] };
+    await expect(world.deploy({ action: "rollback" })).rejects.toMatchObject(refusal);
+    expect(world.files()).toEqual(before);
+
+    await world.deploy({ action: "down" });
+    const request = { action: "rollback", revision: 1 };
+    await expect(world.deploy(request)).rejects.toMatchObject(refusal);
+    const { phase, warnings } = await world.deploy({ ...request, revertProtection: true });
+    expect([phase, `${warnings}`]).toEqual(["done", expect.stringContaining("without protection")]);
+  });
+
+  it("but not for a port that is open already, which an up may publish", async () => {
+    const world = await startWorld();
+    const guarded = (lines: string) => routed("a.test 80 basic-auth=users", lines);
+    await world.up([guarded("")]);
+    await world.up([guarded("PublishPort=8080:80")]);
+    await world.up([guarded("PublishPort=8081:80")]);
+    expect((await world.deploy({ action: "rollback" })).phase).toBe("done");
   });
 
   it.each(["", "PublishPort=127.0.0.1:8080:80", "PublishPort=8080:81"])(

@@ -53,14 +53,11 @@ it("accepts the port in a deployment that removes the last route, and from its o
   await submit(container("PublishPort=80:8080"));
 });
 
-it("refuses only if the unit may run on no machine without ingress", async () => {
+it("refuses only if the unit may run on a machine with ingress", async () => {
   const { submit, warnings } = await startIngress(M1, M2);
   await submit(container("PublishPort=80:80", onMachine(M2)));
   expect(warnings).toEqual([]);
-  await submit(container("PublishPort=80:80"));
-  expect(warnings).toEqual([
-    `warning: proxy.service cannot start on ${M1}, where ingress has port 80`,
-  ]);
+  await expect(submit(container("PublishPort=80:80"))).rejects.toThrow(`uses it on ${M1}`);
   await expect(submit(container("PublishPort=80:80", onMachine(M1)))).rejects.toThrow("uses it");
 });
 

@@ -1,5 +1,4 @@
 import { composeServiceOf } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
 import { type PortClaim, Scheduler } from "@flotilla/scheduler";
 import { parseUnitName } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
@@ -15,16 +14,13 @@ import { claimsAddress, splitAddress } from "./listen-address.js";
 /** The options by which a file chooses its machines. */
 const PLACEMENT_RULES: readonly string[] = ["MachineID", "MachineMetadata"];
 
-/**
- * Refuses a unit that publishes a port which ingress has on every machine that the unit may run on.
- * If ingress has it on only some of them, the caller gets a warning.
- */
+/** Refuses a unit that publishes a port which ingress has on a machine that the unit may run on. */
 export function checkPublishedPorts(
   view: ClusterView,
   routes: ClusterRoutes,
   request: ResolveRequest,
 ): void {
-  const { name, model, content, warn } = request;
+  const { name, model, content } = request;
   const ports = declaredPorts(view, model);
   if (ports.length === 0) return;
   const taken = takenAddresses(view, routes, request, ports);
@@ -38,10 +34,10 @@ export function checkPublishedPorts(
   const subject = service ? `service ${service}` : name;
   const { port } = splitAddress(taken.get(first.id) ?? "");
   if (blocked.length < allowed.length) {
-    warn?.(
-      harmless(`warning: ${subject} cannot start on ${first.name}, where ingress has port ${port}`),
-    );
-    return;
+    const message = `${subject}: cannot publish port ${port}: ingress uses it on ${first.name}`;
+    throw new NodeError("bad-unit", message, {
+      hint: "give it a route or another port, or place it only on machines without ingress",
+    });
   }
   throw new NodeError("bad-unit", `${subject}: cannot publish port ${port}: ingress uses it`, {
     hint:

@@ -204,11 +204,11 @@ describe("with earlier releases", () => {
     const key = world.keys.of("declaration", "shop");
     await world.view.reaches((await world.store.put(key, '{"format":2}')).revision);
     const open = service("web", { lines: "[X-Flotilla]\nIngress=a.test 80" });
-    const { phase, plan } = await world.up([open]);
+    const { phase, plan } = await world.up([open], { accept: ["unprotected-route"] });
     await pass(world);
-    expect([phase, plan.warnings]).toEqual([
+    expect([phase, plan.consequences]).toMatchObject([
       "done",
-      ["warning: a.test/admin loses its protection (allow)"],
+      [{ message: "a.test/admin loses its protection (allow)" }],
     ]);
     expect(world.view.lookup("declaration", "shop").record.text).toBe('{"format":2}');
   });

@@ -1,5 +1,5 @@
-import type { OmittedData, Warning } from "@flotilla/client";
-import { harmless, requested } from "@flotilla/client/internal";
+import type { Consequence, OmittedData, Warning } from "@flotilla/client";
+import { consequence, harmless } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../../errors.js";
 import { workersAmong } from "../../../../state/ordering/stop-order.js";
@@ -13,6 +13,7 @@ import { afterStopping, stoppedFirst, type UnattendedUp } from "../../plan/reque
 import { deploysNewVersion } from "../../plan/service-change.js";
 import type { UpdateStop } from "../../plan/update-stop.js";
 import { readWanted } from "../../plan/wanted.js";
+import { withConsequences } from "../../plan/with-consequences.js";
 import { rollbackTarget } from "../../rollback/rollback-target.js";
 import { removalOfNew, withDataFirst, withDrops, withFacts } from "./extend-program.js";
 import { requireKnown } from "./leave-out.js";
@@ -75,8 +76,10 @@ export async function withCheckpoint(
   }
   const verb = `take a checkpoint of project ${project}`;
   requireKnown(leaveOut, [...parts, ...selection.omitted], map);
-  if (request.isUnattended) refuseDoubtful(selection, verb);
-  const warned = withWarnings(program, surroundingWarnings(selection));
+  const warned = withConsequences(
+    withWarnings(program, sweepingWarnings(selection)),
+    doubtfulOmissions(selection),
+  );
   if (parts.length === 0) return withSkipReason(warned, "the project has no data to keep", omitted);
 
   // Refuse a checkpoint that could not be taken, or not be restored.
@@ -113,31 +116,25 @@ export async function withCheckpoint(
 }
 
 /** Warns of the mounts around a project's data. They do not show whether their units really write to it. */
-function surroundingWarnings({ parts, omitted, writers }: Selection): Warning[] {
-  const ofKept = parts
+function sweepingWarnings({ parts, writers }: Selection): Warning[] {
+  const warnings = parts
     .flatMap((part) => writers.of(part).filter((writer) => writer.isSweeping))
     .map(({ shown, folder }) =>
-      requested(
+      harmless(
         `warning: ${shown} mounts a folder around ${folder}; the checkpoint has ${folder}, so a rollback undoes all writes to it`,
       ),
     );
-  const ofOmitted = omitted.flatMap(({ sharedWith }) =>
-    sharedWith?.relation === "around"
-      ? harmless(
-          `warning: ${sharedWith.shown} mounts a folder around ${sharedWith.folder}, so the checkpoint lacks it\n  hint: ${SETTLE}`,
-        )
-      : [],
-  );
-  return [...new Set([...ofKept, ...ofOmitted])];
+  return [...new Set(warnings)];
 }
 
-/** Throws NodeError if data is left out for a mount around it. It may be a database, and nobody reads the warning. */
-function refuseDoubtful({ omitted }: Selection, verb: string): void {
-  const { sharedWith } = omitted.find((data) => data.sharedWith?.relation === "around") ?? {};
-  if (sharedWith === undefined) return;
-  const { shown, folder } = sharedWith;
-  const cause = `${shown} mounts a folder around ${folder}, whose mount has neither checkpoint: true nor checkpoint: false`;
-  throw new NodeError("project-conflict", `cannot ${verb}: ${cause}`, { hint: SETTLE });
+/** Returns the data that is left out only for a mount around it. It may be a database. */
+function doubtfulOmissions({ omitted }: Selection): Consequence[] {
+  return omitted.flatMap(({ sharedWith }) => {
+    if (sharedWith?.relation !== "around") return [];
+    const { shown, folder } = sharedWith;
+    const message = `${shown} mounts a folder around ${folder}, so the checkpoint lacks it`;
+    return consequence("partial-checkpoint", folder, message, SETTLE);
+  });
 }
 
 function withWarnings(program: Program, added: readonly Warning[]): Program {

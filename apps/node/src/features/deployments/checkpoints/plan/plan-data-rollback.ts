@@ -1,11 +1,13 @@
 import type {
+  Consequence,
   DeploymentPlan,
   LeaveOutOffer,
   OmittedData,
   ServicePlan,
   Warning,
 } from "@flotilla/client";
-import { requested } from "@flotilla/client/internal";
+import { consequence, requested } from "@flotilla/client/internal";
+import { shellWord } from "@flotilla/internal";
 import { NodeError } from "../../../../errors.js";
 import { volumesOf } from "../../../../state/placement/ties.js";
 import { timedRunOf } from "../../../../state/runs/launch.js";
@@ -33,6 +35,7 @@ import type { DataJob, Program, Step, Task, WriteStep } from "../../plan/program
 import { digestOfChanges } from "../../plan/program-builder.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
 import { isDown, isLive, type ProjectState } from "../../plan/project-state.js";
+import { withConsequences } from "../../plan/with-consequences.js";
 import { withDataFirst, withFacts } from "./extend-program.js";
 import { isLeftOut, LEFT_OUT, partsWithout, requireKnown } from "./leave-out.js";
 import { matchParts } from "./match-parts.js";
@@ -138,7 +141,7 @@ export async function planDataRollback(
   const gone = incoming
     .flatMap(({ members }) => members.flatMap(({ model }) => volumesOf(model)))
     .filter((name) => !view.records.volume.has(name) && !isRestored({ name }));
-  return withFacts(program, {
+  return withFacts(withConsequences(program, offers.map(replacedWrites)), {
     checkpoint: {
       ...(parts.length > 0 ? { revision } : { reason: "the project has no data to keep" }),
       data: describeParts(parts, state.units, options),
@@ -174,9 +177,14 @@ function offersFor(writers: readonly OtherWriter[]): LeaveOutOffer[] {
   return [...new Map(offers.map((offer) => [offer.name, offer])).values()];
 }
 
+function replacedWrites({ name, reason }: LeaveOutOffer): Consequence {
+  const message = `${name} is replaced, although ${reason}`;
+  return consequence("shared-data", name, message, `--leave-out ${shellWord(name)} spares it`);
+}
+
 /**
- * Names the units outside the project that restart, and the `writers` that are down. A limited caller
- * cannot restart any.
+ * Names the units outside the project that restart, and the sweeping `writers` that are down. A limited
+ * caller cannot restart any.
  */
 function othersWarnings(
   targets: readonly DataTarget[],
@@ -194,7 +202,7 @@ function othersWarnings(
         writable && (project === undefined ? unit === writer.unit : project === writer.project),
     );
   const ofDown = writers
-    .filter((writer) => !isNamed(writer))
+    .filter((writer) => writer.isSweeping && !isNamed(writer))
     .map(
       ({ shown, folder }) =>
         `${shown} can write to ${folder}, and its writes there are replaced too`,
