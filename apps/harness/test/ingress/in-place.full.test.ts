@@ -41,9 +41,9 @@ async function startShop(options: object) {
   return {
     cluster,
     compose,
-    up(project: object) {
+    up(project: object, ...options: string[]) {
       writeFileSync(file, JSON.stringify({ name: "shop", ...project }));
-      return compose("up");
+      return compose("up", ...options);
     },
     async get(name: string, ...flags: string[]) {
       const target = ["--connect-to", `::${cluster.machines[0].ip}:`, `${name}.test`];
@@ -78,26 +78,31 @@ it.runIf(canRun)("changes routes without restarting", { timeout: 900_000 }, asyn
   const [machine] = cluster.machines;
   const users = join(cluster.root, "users");
   writeFileSync(users, ANN);
-  const deploy = (routesOf, backup = "stop") =>
-    up({
-      services: {
-        migrate: {
-          ...container("echo ran >>/data/runs"),
-          volumes: [{ type: "volume", source: "data", target: "/data", "x-flotilla": { backup } }],
+  const deploy = (routesOf, backup = "stop", ...options) =>
+    up(
+      {
+        services: {
+          migrate: {
+            ...container("echo ran >>/data/runs"),
+            volumes: [
+              { type: "volume", source: "data", target: "/data", "x-flotilla": { backup } },
+            ],
+          },
+          web: {
+            ...server(routesOf("web")),
+            volumes: ["data:/data"],
+            depends_on: { migrate: { condition: "service_completed_successfully" } },
+            deploy: { update_config: { monitor: backup === "stop" ? "1s" : "3s" } },
+          },
+          everywhere: { ...server(routesOf("everywhere")), deploy: { mode: "global" } },
+          vpn: container("exec sleep 10000"),
+          inpod: { ...server(routesOf("inpod")), network_mode: "service:vpn" },
         },
-        web: {
-          ...server(routesOf("web")),
-          volumes: ["data:/data"],
-          depends_on: { migrate: { condition: "service_completed_successfully" } },
-          deploy: { update_config: { monitor: backup === "stop" ? "1s" : "3s" } },
-        },
-        everywhere: { ...server(routesOf("everywhere")), deploy: { mode: "global" } },
-        vpn: container("exec sleep 10000"),
-        inpod: { ...server(routesOf("inpod")), network_mode: "service:vpn" },
+        volumes: { data: {} },
+        secrets: { users: { file: users } },
       },
-      volumes: { data: {} },
-      secrets: { users: { file: users } },
-    });
+      ...options,
+    );
   const statuses = (...flags: string[]) =>
     Promise.all(SERVERS.map(async (name) => (await get(name, ...flags)).status));
   const anonymous = async () => Math.min(...(await statuses()));
@@ -136,7 +141,7 @@ it.runIf(canRun)("changes routes without restarting", { timeout: 900_000 }, asyn
       anonymous,
     ),
   ).not.toContain(200);
-  await deploy((name) => [route(name)]);
+  await deploy((name) => [route(name)], "stop", "--accept=unprotected-route");
   expect(await processes()).toEqual(before);
 
   // After a reboot, it is still the same container, with its files.
@@ -156,9 +161,9 @@ it.runIf(canRun && hasRelease)(
     symlinkSync(join(await releasedBuild("4d61a1c0"), "bin"), bin);
     const old = await cluster.addMachine("n2", [], bin);
     await old.join((await cluster.api.membership.createJoinToken({ role: "worker" })).token);
-    const deploy = (more) => {
+    const deploy = (more, ...options) => {
       const extension = { ingress: [route("web", more)], machine: "n2" };
-      return up({ services: { web: { ...server([]), "x-flotilla": extension } } });
+      return up({ services: { web: { ...server([]), "x-flotilla": extension } } }, ...options);
     };
     const status = async () => {
       const curl = ["curl", "-so/dev/null", "-w%{http_code}", "-HHost:web.test", old.ip];
@@ -175,7 +180,7 @@ it.runIf(canRun && hasRelease)(
     symlinkSync(dirname(FLOTILLA), bin);
     await old.restartDaemon();
     expect(await compose("up")).toContain("is up to date");
-    expect(await deploy({})).toContain("in place");
+    expect(await deploy({}, "--accept=unprotected-route")).toContain("in place");
     expect(await status()).toBe("200");
     expect(await processes()).toEqual(before);
   },
@@ -184,7 +189,8 @@ it.runIf(canRun && hasRelease)(
 it.runIf(canRunStandby)("changes a standby without restarting", { timeout: 900_000 }, async () => {
   const { cluster, up, processes } = await startShop({ machines: 2, flags: ["--ingress=false"] });
   const db = { ...container("exec sleep 10000"), volumes: ["data:/data"] };
-  const deploy = (policy) => up({ services: { db }, volumes: { data: { "x-flotilla": policy } } });
+  const deploy = (policy, ...options) =>
+    up({ services: { db }, volumes: { data: { "x-flotilla": policy } } }, ...options);
   const limit = async () => (await cluster.api.volumes.list())[0].standby?.maxLossMs;
   await deploy({ snapshots: true });
   const before = await processes();
@@ -193,7 +199,7 @@ it.runIf(canRunStandby)("changes a standby without restarting", { timeout: 900_0
   await settled(cluster, "shop_data");
   await deploy({ "max-loss": "30s" });
   await expect.poll(limit, { timeout: 60_000 }).toBe(30_000);
-  await deploy({});
+  await deploy({}, "--accept=unprotected-data");
   await expect.poll(limit, { timeout: 60_000 }).toBeUndefined();
   await deploy({ standby: true });
   await settled(cluster, "shop_data");

@@ -55,6 +55,27 @@ export const ROUTE_SITUATIONS: Record<string, Scenario> = {
     { web: server([guarded]), admin: server([admin]) },
     [edit("admin", { routes: [] }), up, command("shop", "rollback shop-admin@.service", refused)],
   ),
+  "a rollback and an up would serve a protected site at another name": situation(
+    { web: server([blog]) },
+    [
+      edit("web", { routes: [guarded] }),
+      up,
+      command("shop", "compose rollback", refused),
+      command("shop", "rollback shop-web@.service", refused),
+      edit("web", { routes: [blog] }),
+      command("shop", "compose up", refused),
+      command("shop", "compose up --dry-run"),
+      command("shop", "compose up --accept unprotected-route"),
+    ],
+  ),
+  "down and destroy would leave a protected path to a wider route": situation(
+    { web: server([site]), admin: server([{ ...admin, hasPassword: true }]) },
+    [
+      command("shop", "compose down admin", refused),
+      command("shop", "destroy shop-admin@1.service"),
+      command("shop", "destroy shop-admin@.service", refused),
+    ],
+  ),
   "a unit's rollback restores a host name that another project has taken": situation(
     { web: server([blog]) },
     [

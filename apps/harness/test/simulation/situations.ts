@@ -388,7 +388,7 @@ export const SITUATIONS: Record<string, Scenario> = {
   ),
   "a protected service is removed, and comes back without its password": situation(
     { web: server({ routes: [{ ...site, hasPassword: true }] }) },
-    [run("compose rm -f -s"), edit("web", { routes: [site] }), run("compose up")],
+    [run("compose rm -f -s"), edit("web", { routes: [site] }), fail("compose up")],
   ),
   "a protected site becomes a redirect, and is rolled back": situation(
     { web: server({ routes: [site] }) },

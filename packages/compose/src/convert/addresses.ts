@@ -40,12 +40,20 @@ export function checkPools({ networks }: Project, report: Report): void {
     const { ipam } = network;
     const path = ["networks", key];
     if ((ipam.driver ?? "default") !== "default") {
-      report.warn([...path, "ipam", "driver"], "ignored: the cluster assigns the addresses");
+      report.warn(
+        [...path, "ipam", "driver"],
+        "ignored: the cluster assigns the addresses",
+        "harmless",
+      );
     }
     const used = ipam.config?.find((one) => one.subnet && !isIpv6Pool(one));
     for (const [index, pool] of (ipam.config ?? []).entries()) {
       if (pool === used) continue;
-      report.warn([...path, "ipam", "config", index], "ignored: a network has one subnet, of IPv4");
+      report.warn(
+        [...path, "ipam", "config", index],
+        "ignored: a network has one subnet, of IPv4",
+        "harmless",
+      );
     }
     const fault = faultOf(network);
     if (fault !== undefined) report.refuse(path, fault.message, fault.hint);
@@ -98,7 +106,7 @@ export function addressOptions(context: ServiceContext, key: string): string[] {
   const isNeeded = hasUplink(network) || Object.values(project.services).some(hasFixedAddress);
   const { subnets = "supported" } = options;
   const isOmitted = pool !== "" && subnets !== "supported" && !isNeeded;
-  if (isOmitted) report.warn(["networks", key, "ipam"], IGNORED[subnets]);
+  if (isOmitted) report.warn(["networks", key, "ipam"], IGNORED[subnets], "harmless");
   // The releases without subnets refused macvlan and ipvlan.
   const hasPool =
     pool !== "" && !isOmitted && (hasUplink(network) || useAddition(context, "subnets"));

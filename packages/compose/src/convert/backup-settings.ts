@@ -64,7 +64,7 @@ function captureSetting(
     const hint = "set them in the project that owns it";
     report.refuse(path, "an external volume takes neither the method freeze nor before", hint);
   } else if (backupSettings === "unsupported") {
-    report.warn(path, UNSUPPORTED);
+    report.warn(path, UNSUPPORTED, "harmless");
     return {};
   }
   return { ...(freezes && { method: "freeze" }), ...(before && { before }) };

@@ -30,7 +30,7 @@ export function writeEnvironment(context: ServiceContext): void {
     } else hidden.push([name, value]);
   }
   if (isExposed && context.options.privateVariables === "unsupported") {
-    unit.warn(["environment"], EXPOSED);
+    unit.warn(["environment"], EXPOSED, "harmless");
   }
   if (hidden.length === 0) return;
   const value = Buffer.from(JSON.stringify(Object.fromEntries(hidden)));

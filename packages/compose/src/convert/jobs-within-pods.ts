@@ -33,7 +33,11 @@ export function checkJobsWithinPods(
       const path = ["services", name, "depends_on", job];
       const hint = `remove network_mode from ${joined.join(", ")}, and address each service by its name`;
       if (isInCycle(name, job, deployed)) {
-        report.warn(path, `a new version of ${name} can start before the job ${job}; ${hint}`);
+        report.warn(
+          path,
+          `a new version of ${name} can start before the job ${job}; ${hint}`,
+          "harmless",
+        );
       } else {
         const message = `the job ${job} cannot run between services that share a network through network_mode`;
         report.refuse(path, message, hint);

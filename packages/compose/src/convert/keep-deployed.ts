@@ -178,7 +178,11 @@ function reportKept(earlier: WrittenService, current: WrittenService, report: Re
     .filter((addition) => addition !== "closed-ipv6" || !lacks.includes("ipv6-ports"));
   const notices = omitted.flatMap((addition) => NOTICES[addition] ?? []);
   if (hasSecretVariables(current) && !hasSecretVariables(earlier)) notices.push(VARIABLES_IN_CLEAR);
-  for (const { level, key, message } of notices) report[level]([...path, key], message);
+  // The deployed unit has lacked these all along, so the deployment itself opens nothing.
+  for (const { level, key, message } of notices) {
+    if (level === "warn") report.warn([...path, key], message, "harmless");
+    else report.ignore([...path, key], message);
+  }
 
   const isOlderFormat = earlier.context.dialect.format < CURRENT_DIALECT.format;
   if (notices.length === 0 && isOlderFormat && settingsOf(earlier) !== settingsOf(current)) {
@@ -190,7 +194,7 @@ function reportKept(earlier: WrittenService, current: WrittenService, report: Re
 function warnOfOpenedPorts(service: WrittenService, { deployed, report }: ProjectContext): void {
   const wasClosed = deployed.get(service.name)?.opensIpv6 === false;
   if (wasClosed && service.additions.has("ipv6-ports")) {
-    report.warn(["services", service.name, "ports"], OPENED);
+    report.warn(["services", service.name, "ports"], OPENED, "requested");
   }
 }
 

@@ -194,7 +194,7 @@ function checkExtensions(
       if (value === null || (typeof value === "object" && first === undefined)) continue;
       report.refuse([...parent, key, ...(first === undefined ? [] : [first])], "unknown key", hint);
     } else if (MISSPELT.test(key) && key !== "x-flotilla") {
-      report.warn([...parent, key], "ignored: did you mean x-flotilla?");
+      report.warn([...parent, key], "ignored: did you mean x-flotilla?", "harmless");
     }
   }
 }
@@ -211,7 +211,7 @@ function apply(
     const path = [...parent, key];
     if (rule === "converted" || isEmpty || key.startsWith("x-")) continue;
     if ("ignored" in rule) report.ignore(path, rule.ignored);
-    else if ("warning" in rule) report.warn(path, rule.warning);
+    else if ("warning" in rule) report.warn(path, rule.warning, "harmless");
     else if (rule.except === undefined) report.refuse(path, "not supported", rule.refused);
     else if (!rule.except.test(value)) {
       report.refuse(path, `${JSON.stringify(value)} is not supported`, rule.refused);

@@ -116,6 +116,7 @@ export function updatePolicy(context: ServiceContext): UpdatePolicy {
     unit.warn(
       path("order"),
       "ignored: another replica would share a volume, port, address or machine",
+      "harmless",
     );
   }
   const monitorMs = config.monitor === undefined ? MONITOR_MS : durationMs(config.monitor);

@@ -17,7 +17,11 @@ export function writeLogging(context: ServiceContext): void {
     return;
   }
   if (driver === "none") {
-    unit.warn(["logging", "driver"], "ignored: the output is stored in the unit's journal");
+    unit.warn(
+      ["logging", "driver"],
+      "ignored: the output is stored in the unit's journal",
+      "harmless",
+    );
   }
   const { "max-size": givenSize, "max-file": givenFiles, ...others } = logging.options ?? {};
   if ((givenSize ?? givenFiles ?? undefined) === undefined) {
@@ -29,9 +33,17 @@ export function writeLogging(context: ServiceContext): void {
   const files = Number(givenFiles ?? (driver === "local" ? LOCAL.files : 1));
   // Earlier releases deployed a file with any value here, so a bad one is not refused.
   if (!isPositive(bytes)) {
-    unit.warn([...OPTIONS, "max-size"], "the default applies: write a positive size, such as 10m");
+    unit.warn(
+      [...OPTIONS, "max-size"],
+      "the default applies: write a positive size, such as 10m",
+      "harmless",
+    );
   } else if (!isPositive(files)) {
-    unit.warn([...OPTIONS, "max-file"], "the default applies: write a positive number, such as 3");
+    unit.warn(
+      [...OPTIONS, "max-file"],
+      "the default applies: write a positive number, such as 3",
+      "harmless",
+    );
   } else if (useAddition(context, "log-limits")) {
     // Earlier machines refuse LogOpt=, and earlier managers refuse unknown keys from limited callers.
     unit.raw("Container.Label", `flotilla.log-max-size=${bytes}`, [...OPTIONS, "max-size"]);

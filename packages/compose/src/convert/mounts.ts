@@ -156,7 +156,7 @@ function writeHostOptions(
   }
   if (/^r?shared$/.test(propagation)) {
     const message = `${propagation} acts as rslave: the container's mounts below ${source} do not reach the machine`;
-    unit.warn(path, message);
+    unit.warn(path, message, "harmless");
   }
   if (recursive !== "enabled") unit.refuse([...path, "bind", "recursive"], "not supported");
   if (isPopulated(mount)) {

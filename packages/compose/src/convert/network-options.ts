@@ -61,7 +61,11 @@ export function checkNetworkOptions(key: string, network: Network, report: Repor
       checkBridgeOption(name, value, path, report);
     } else if (!ofUplink.includes(name)) {
       const consequence = LOST_PROTECTIONS.get(name) ?? "the cluster's network settings apply";
-      report.warn(path, `ignored: ${consequence}`);
+      report.warn(
+        path,
+        `ignored: ${consequence}`,
+        closes(name, value) ? "opens-access" : "harmless",
+      );
     }
   }
 }
@@ -77,6 +81,13 @@ function checkBridgeOption(name: string, value: string, path: KeyPath, report: R
     report.warn(
       path,
       "its containers cannot connect to other hosts, even to those with a route back",
+      "requested",
     );
   }
+}
+
+/** Tells whether an option that has no effect here keeps a network closed in Docker. */
+function closes(name: string, value: string): boolean {
+  if (name === `${BRIDGE}.inhibit_ipv4`) return TRUE.test(value);
+  return name === `${BRIDGE}.gateway_mode_ipv4` && !value.startsWith("nat");
 }

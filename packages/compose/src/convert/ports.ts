@@ -45,6 +45,7 @@ function closesIpv6(context: ServiceContext, networks: readonly JoinedNetwork[])
   context.unit.warn(
     ["ports"],
     `they stay closed over IPv6, because the network ${network.key} has enable_ipv6 and every IPv6 client would appear with a private address; to serve IPv6, use ingress or network_mode: host, or remove enable_ipv6 if the clients' addresses do not matter`,
+    "harmless",
   );
   return true;
 }

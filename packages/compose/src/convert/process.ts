@@ -25,7 +25,11 @@ export function writeProcess(context: ServiceContext): void {
   }
   unit.plain("Container.WorkingDir", service.working_dir, ["working_dir"]);
   if (service.user?.split(":").some((id) => Number(id) > PRIVATE_ID_MAX)) {
-    unit.warn(["user"], `IDs above ${PRIVATE_ID_MAX} map to host IDs that all containers share`);
+    unit.warn(
+      ["user"],
+      `IDs above ${PRIVATE_ID_MAX} map to host IDs that all containers share`,
+      "requested",
+    );
   }
   if (service.tty && !legacy) unit.raw("X-Compose.Tty", "true");
   if (service.stdin_open && !legacy) unit.raw("X-Compose.StdinOpen", "true");
@@ -51,6 +55,7 @@ export function writeSecurity(context: ServiceContext): void {
     unit.warn(
       ["privileged"],
       "the container gets all capabilities and the machine's devices; unlike in Docker, /sys/fs/cgroup stays read-only",
+      "requested",
     );
     if (context.dialect.format >= 3) unit.raw("X-Compose.Privileged", "true", ["privileged"]);
     unit.raw("Container.AddCapability", "all", ["privileged"]);
@@ -102,6 +107,7 @@ function warnOfHostUsers(context: ServiceContext, device: KeyPath | undefined): 
   context.unit.warn(
     path,
     `${subject} needs the machine's user namespace, so the container runs in it, as in Docker; userns_mode: host confirms this`,
+    "requested",
   );
 }
 

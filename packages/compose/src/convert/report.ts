@@ -3,7 +3,7 @@ import type { KeyPath, Project } from "../model/project.js";
 import type { MountProblem } from "../mounts/diagnostics.js";
 import { wordProblem } from "../mounts/wording.js";
 import { COMPOSE_TERMS } from "./terms.js";
-import type { Notice } from "./types.js";
+import type { Notice, NoticeClass } from "./types.js";
 
 interface Problem {
   readonly path: KeyPath;
@@ -27,18 +27,18 @@ export class Report {
   }
 
   ignore(path: KeyPath, reason: string): void {
-    this.#notice("ignored", path, reason);
+    this.#notice("ignored", path, reason, "harmless");
   }
 
-  warn(path: KeyPath, message: string): void {
-    this.#notice("warning", path, message);
+  warn(path: KeyPath, message: string, noticeClass: NoticeClass): void {
+    this.#notice("warning", path, message, noticeClass);
   }
 
   /** Records a problem that the planner of mounts has found, as a refusal or a warning. */
   add(path: KeyPath, problem: MountProblem): void {
     const { severity, message, hint } = wordProblem(problem, COMPOSE_TERMS);
     if (severity === "error") this.refuse(path, message, hint);
-    else this.warn(path, message);
+    else this.warn(path, message, "harmless");
   }
 
   /** Records the key that a line of a service's units comes from. */
@@ -86,9 +86,15 @@ export class Report {
     throw new ComposeError("unsupported", message, { details, refusals });
   }
 
-  #notice(kind: Notice["kind"], path: KeyPath, message: string): void {
+  #notice(kind: Notice["kind"], path: KeyPath, message: string, noticeClass: NoticeClass): void {
     const key = formatKeyPath(path);
-    this.#notices.set(key, { kind, key, message, location: this.#project.locate(path) });
+    this.#notices.set(key, {
+      kind,
+      class: noticeClass,
+      key,
+      message,
+      location: this.#project.locate(path),
+    });
   }
 }
 

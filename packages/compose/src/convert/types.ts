@@ -247,9 +247,16 @@ export interface External {
   readonly location: SourceLocation;
 }
 
+/**
+ * `requested` is a harm that the file itself asks for. With `opens-access`, a restriction of the file does not
+ * apply, so a first deployment must accept that. A notice is `harmless` if it loses no data and opens no access.
+ */
+export type NoticeClass = "harmless" | "requested" | "opens-access";
+
 /** A key that has no effect, or another effect than in Docker. */
 export interface Notice {
   readonly kind: "ignored" | "warning";
+  readonly class: NoticeClass;
   /** Such as `services.web.logging`. */
   readonly key: string;
   readonly message: string;

@@ -4,6 +4,7 @@ import type { MountProblem } from "../mounts/diagnostics.js";
 import type { MountLine } from "../mounts/lines.js";
 import { isPassable, plainValue, quoteJson } from "../quoting.js";
 import type { Report } from "./report.js";
+import type { NoticeClass } from "./types.js";
 
 const SECTIONS = [
   "Unit",
@@ -122,8 +123,8 @@ export class UnitWriter {
     this.#report.ignore([...this.#service, ...from], reason);
   }
 
-  warn(from: KeyPath, message: string): void {
-    this.#report.warn([...this.#service, ...from], message);
+  warn(from: KeyPath, message: string, noticeClass: NoticeClass): void {
+    this.#report.warn([...this.#service, ...from], message, noticeClass);
   }
 
   /** Refuses a mount or warns of it, if it has a problem. */

@@ -109,7 +109,7 @@ function checkPart(
   const at = [...path, "x-flotilla"];
   const message = `${wanted.split("=")[0]} applies to all of volume ${volume}, but this mount is only its ${subpath}`;
   const isDeployed = deployed.get(name)?.mounts.get(absolute(mount.target))?.source === volume;
-  if (isDeployed) unit.warn(at, message);
+  if (isDeployed) unit.warn(at, message, "harmless");
   else
     unit.refuse(at, message, "set it for the whole volume, or give this path a volume of its own");
 }

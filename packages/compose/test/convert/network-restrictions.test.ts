@@ -75,11 +75,13 @@ describe("the options of a bridge", () => {
   });
 
   it.each([
-    ["name: br-iot", "firewall rules"],
-    ["gateway_mode_ipv4: routed", "machine's addresses"],
-    ["inhibit_ipv4: 'true'", "reach the outside"],
-  ])("warn of what %s no longer protects", async (option, text) => {
-    expect((await converted(PORT, bridge(option))).warnings).toContain(text);
+    ["name: br-iot", "firewall rules", "harmless"],
+    ["gateway_mode_ipv4: nat", "machine's addresses", "harmless"],
+    ["gateway_mode_ipv4: routed", "machine's addresses", "opens-access"],
+    ["inhibit_ipv4: 'true'", "reach the outside", "opens-access"],
+  ])("say what %s no longer protects", async (option, text, noticeClass) => {
+    const { notices } = await convert(web(PORT, bridge(option)));
+    expect(notices).toMatchObject([{ message: expect.stringContaining(text), class: noticeClass }]);
   });
 });
 

@@ -1,5 +1,6 @@
 import type { Consequence } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import { consequence, harmless } from "@flotilla/client/internal";
+import type { Notice } from "@flotilla/compose/convert";
 import type { DeployContext, UpContext } from "../context.js";
 import { digestOf } from "../images/plan-images.js";
 import { type Deployment, deploymentsOf } from "../project/pods.js";
@@ -23,6 +24,7 @@ export async function checkPlan(
   const { project, services, data, stored, machines, images, snapshot } = read;
   const { notices } = data.conversion;
   if (notices.length > 0) await context.report({ type: "notices", notices });
+  consequences.push(...ignoredRestrictions(notices, plan));
 
   checkCluster(project, plannedDeployments(read, plan), plan.services, {
     machines,
@@ -46,6 +48,14 @@ export async function checkPlan(
     context.warn({ code: "orphans", message: harmless(message) });
   }
   return consequences;
+}
+
+/** Returns the restrictions of a file that do not apply. Only a project that is not deployed opens anything by that. */
+function ignoredRestrictions(notices: readonly Notice[], { services }: ProjectPlan): Consequence[] {
+  if (!services.every(({ action }) => action === "create")) return [];
+  return notices
+    .filter((notice) => notice.class === "opens-access")
+    .map(({ key, message }) => consequence("ignored-restriction", key, `${key}: ${message}`));
 }
 
 /** Returns the services and pods with the plan's instances. An autoscaler overrides the count in the file. */

@@ -33,16 +33,19 @@ export function updateAsUp(
   const targets = targetsOf(project, images, members);
 
   const { services: settings } = settingsOf(declarationOf(project, options).applied);
-  const { updated, dependants, inactive, stopped } = servicesToUpdate(
-    groups,
-    images,
-    settings,
-    view,
-  );
+  const chosen = servicesToUpdate(groups, images, settings, view);
+
+  const { updated, dependants, inactive, stopped } = chosen;
+
+  // An automatic update must be able to undo itself, so it changes only the services that it can try.
+  const resting = isUnattended ? [] : chosen.resting;
+  const idle = members.filter(({ group }) => resting.some(({ unit }) => unit === group.name));
+  // The units of a pod differ from those of its containers.
+  const idleUnits = idle.flatMap(({ group, units }) => [...Object.keys(group.units), ...units]);
 
   // An admin's update must not lift the confinement of a limited caller's service.
   const confined = groups.filter(({ content }) => isConfined(content)).map(({ name }) => name);
-  const services = [...updated, ...dependants].map((service) => {
+  const services = [...updated, ...resting, ...dependants].map((service) => {
     if (caller.project !== undefined || !confined.includes(service.unit)) return service;
     return { ...service, content: withPins(service.content, { [CONFINED_PIN]: "required" }) };
   });
@@ -50,14 +53,14 @@ export function updateAsUp(
   const involved = groups.filter(({ name }) => services.some(({ unit }) => unit === name));
 
   // A pod is replaced whole, and its other containers keep their images.
-  const users = targets.flatMap(({ running }) => running);
+  const users = [...targets.flatMap(({ running }) => running), ...idle];
   const keptImages = users.flatMap(({ group }) => [...pinnedImages(group.content)]);
 
   return {
     action: "up",
     services,
-    inactive,
-    stopped,
+    inactive: [...inactive, ...idle.map(({ service }) => service)],
+    stopped: [...new Set([...stopped, ...idleUnits])],
     checkpoint,
     ...(leaveOut && { leaveOut }),
     images,
@@ -123,7 +126,7 @@ function describeUpdate({ reference, running }: TagUsers, images: TagDigests): I
   return { reference, services: running.map(({ service }) => service), from, to };
 }
 
-/** Warns of the stopped services that keep the old image. One in an updated pod gets the new one. */
+/** Warns of the stopped services that an automatic update leaves alone. One in an updated pod gets the new one. */
 function stoppedWarnings(
   project: string,
   members: readonly Member[],

@@ -46,10 +46,11 @@ describe("the update of a folder", () => {
     expect(started(world)).toEqual(["db", ...restarted]);
   });
 
-  it("names a unit that nothing starts, and the command that updates it", async () => {
+  it("reaches a unit that nothing starts, without starting it", async () => {
     const world = await startWatching([db, folderContainer("tool", "", ON_DEMAND)]);
     const { plan } = await world.deploy(UPDATE);
-    expect(plan.warnings.join()).toMatch(/tool is not running.*flotilla deploy --checkpoint/s);
+    expect([plan.warnings, world.digests()]).toEqual([[], new Set([SECOND])]);
+    expect(started(world)).toEqual(["db"]);
   });
 
   it("is undone with its data, without repeating the last run of a timer's job", async () => {

@@ -10,6 +10,8 @@ import { stopsWith } from "./unit-links.js";
 export interface UpdateServices {
   /** All that use the tags and are not stopped, so that a job migrates the data for its version. */
   readonly updated: WantedService[];
+  /** The stopped ones that use the tags. With their new files, a later start runs no old code on migrated data. */
+  readonly resting: WantedService[];
   /** Those that `depends_on` or Requires= restarts with them. They keep their files. */
   readonly dependants: WantedService[];
   /** The services that stay stopped, even if their pod is deployed. */
@@ -52,8 +54,12 @@ export function servicesToUpdate(
 
   const dependants = [...affected].filter((group) => !users.includes(group));
   const involved = members.filter(({ group }) => affected.has(group));
+  const resting = groupsOf(members.filter((member) => usesOneOf(member, images))).filter(
+    (group) => !affected.has(group),
+  );
   return {
     updated: users.map(wanted),
+    resting: resting.map((group) => ({ ...wanted(group), desired: group.units })),
     dependants: dependants.map((group) => ({ ...wanted(group), recreate: "never" })),
     inactive: involved.filter(({ isStopped }) => isStopped).map(({ service }) => service),
     stopped: involved.filter(({ isStopped }) => !isStopped).flatMap(({ idle }) => idle),

@@ -184,23 +184,39 @@ describe("an update", () => {
     expect(world.digests()).toEqual(new Set([IMAGE]));
   });
 
-  it("leaves a stopped service alone, says so, and updates it once it runs", async () => {
-    const world = await startWatching([app("web"), app("worker")]);
-    await world.deploy({ action: "stop", services: ["worker"] });
+  it("gives a stopped service the new image, and starts neither it nor what it needs", async () => {
+    const worker = app("worker", undefined, { needs: { db: "started" } });
+    const world = await startWatching([app("web"), service("db"), worker]);
+    await world.deploy({ action: "stop", services: ["worker", "db"] });
     world.registry.digest = SECOND;
     expect(await check(world, { services: ["worker"] })).toMatchObject([{ status: "skipped" }]);
-    const { warnings } = await world.deployer.plan("shop", UPDATE, ADMIN);
-    expect(warnings).toEqual([expect.stringContaining("worker is not running")]);
-    const hint = "flotilla compose -p shop up --checkpoint worker in the project's directory";
-    expect(warnings[0]).toContain(hint);
 
-    await world.deploy(UPDATE);
+    expect(await world.deploy(UPDATE)).toMatchObject({ phase: "done", warnings: [] });
     expect(started(world)).toEqual(["start web@1 v1"]);
-    expect((await check(world, { services: ["worker"] }))[0].hint).toContain(hint);
-    await world.deploy({ action: "start" });
-    expect(await check(world)).toMatchObject([{ status: "available", deployed: IMAGE }]);
-    await world.deploy(UPDATE);
-    expect(started(world)).toEqual(["start worker@1 v1"]);
+    expect(world.files()["shop-worker@1.service"]).toContain(SECOND);
+    expect((await world.deploy({ action: "start" })).phase).toBe("done");
+    expect(await check(world, { services: ["worker"] })).toMatchObject([{ status: "current" }]);
+  });
+
+  it("does not start the stopped schedule of a job that gets the new image", async () => {
+    const content =
+      "[Timer]\nOnCalendar=2199-01-01\nUnit=shop-dump@1.service\n[X-Compose]\nProject=shop\nService=dump\n";
+    const timer = { unit: "shop-dump.timer", content };
+    const world = await startWatching([
+      app("web"),
+      app("dump", undefined, { job: true, lines: "", timer }),
+    ]);
+    await world.deploy({ action: "stop", services: ["dump"] });
+    expect((await world.deploy(UPDATE)).phase).toBe("done");
+    expect(world.view.desired.get(timer.unit).value.state).not.toBe("launched");
+    expect(world.digests()).toEqual(new Set([SECOND]));
+  });
+
+  it("does not repeat a finished job that gets the new image", async () => {
+    const world = await startWatching([app("web"), app("seed", undefined, { act: "exit" })]);
+    world.registry.digest = SECOND;
+    expect((await world.deploy(UPDATE)).phase).toBe("done");
+    expect(started(world)).toEqual(["start web@1 v1"]);
     expect(world.digests()).toEqual(new Set([SECOND]));
   });
 
