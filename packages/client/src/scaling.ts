@@ -1,3 +1,4 @@
+import type { Acceptance } from "./api/consequences.js";
 import type { Autoscaler, PutAutoscale, PutScale, ScalePlan } from "./api/scaling.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
@@ -31,7 +32,11 @@ export class ScalingClient {
   }
 
   /** Sets a template's autoscaling policy, or changes the given fields of it. */
-  setPolicy(template: string, body: PutAutoscale, options: CallOptions = {}): Promise<Autoscaler> {
+  setPolicy(
+    template: string,
+    body: PutAutoscale & Acceptance,
+    options: CallOptions = {},
+  ): Promise<Autoscaler> {
     const input = { ...options, parameters: { name: template }, body, timeoutMs: SCALE_MS };
     return call(this.connection, "PUT /flotilla/v1/autoscalers/:name", input);
   }

@@ -14,6 +14,7 @@ import { singleDrafts, warnOfIdleLinks } from "../folder-plan/idle-links.js";
 import { numberOption } from "../options/number-option.js";
 import { formatOption } from "../output/format-option.js";
 import { type MachineNamer, machineNames } from "../output/machine-names.js";
+import { printConsequences } from "../projects/deployment/plan.js";
 import { putRequest } from "../unit-actions/desire.js";
 import { folderArgument } from "../unit-actions/folder/argument.js";
 import { instancesToScale } from "../unit-actions/scale.js";
@@ -102,7 +103,8 @@ async function requestOf(
       const [template = "", count = "", ...more] = names;
       if (more.length > 0)
         throw new CliError("for example: flotilla plan scale web@ 5", { exitCode: 2 });
-      const { missing, surplus } = await instancesToScale(context, template, count);
+      const { missing, surplus, consequences } = await instancesToScale(context, template, count);
+      printConsequences(context, consequences);
       const { units = [] } = await requestOf(context, "start", missing, options);
       return { units, destroy: surplus };
     }

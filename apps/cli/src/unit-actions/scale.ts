@@ -1,4 +1,4 @@
-import type { Client, ScalePlan, UnitInfo } from "@flotilla/client";
+import type { Client, Consequence, ScalePlan, UnitInfo } from "@flotilla/client";
 import { ClientError } from "@flotilla/client";
 import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { UnitContext } from "../cluster-units/outcome.js";
@@ -28,7 +28,9 @@ export async function scale(
   count: string,
   options: ScaleOptions,
 ): Promise<void> {
-  const { missing, surplus } = await instancesToScale(context, arg, count);
+  const { missing, surplus, consequences } = await instancesToScale(context, arg, count);
+  // Instances with local files start without the scale route, which would refuse them.
+  await context.consent.require(consequences);
   const template = unitArgument(podPathOf(arg) ?? arg).name.name;
   if (missing.length + surplus.length === 0)
     context.output.say(`${template} has ${count} instances\n`);
@@ -48,7 +50,9 @@ export async function scale(
   // The route would create an instance whose local file was refused from the template instead.
   if (hasFailed) return destroy(context, surplus, options);
   // It also starts and removes the instances' sidekicks.
-  const { start, remove } = await context.api.scaling.scale(template, { count: Number(count) });
+  const { start, remove } = await context.consent.send((acceptance) =>
+    context.api.scaling.scale(template, { count: Number(count), ...acceptance }),
+  );
   if (start.length > 0) await reportLaunches(context, start, options);
   await reportRemovals(context, remove, options);
 }
@@ -92,7 +96,7 @@ async function reportLaunches(
   await report(context, ordered, "launched", { ...options, reached, verb: "start" });
 }
 
-/** Returns the instances to start, and those to destroy in descending order. */
+/** Returns the instances to start, those to destroy in descending order, and the consequences. */
 export async function instancesToScale(
   { api }: Context,
   arg: string,
@@ -100,6 +104,7 @@ export async function instancesToScale(
 ): Promise<{
   readonly missing: string[];
   readonly surplus: readonly string[];
+  readonly consequences: readonly Consequence[];
 }> {
   const { name: template, path } = unitArgument(podPathOf(arg) ?? arg);
   if (!template.isTemplate) {
@@ -116,11 +121,11 @@ export async function instancesToScale(
     const message = `cannot scale ${template.name} to ${count}: the limit is ${INSTANCES_MAX} instances`;
     throw new CliError(message, { exitCode: 2 });
   }
-  const { start, remove } = await planScale(api, template.name, wanted);
+  const { start, remove, consequences = [] } = await planScale(api, template.name, wanted);
   // Keep the argument's directory, so that the template's file is found there.
   const asGiven = (name: string): string =>
     path.replace(/@(?=\.\w+$)/, name.slice(name.lastIndexOf("@"), name.lastIndexOf(".")));
-  return { missing: start.map(asGiven), surplus: remove };
+  return { missing: start.map(asGiven), surplus: remove, consequences };
 }
 
 async function planScale(api: Client, template: string, count: number): Promise<ScalePlan> {

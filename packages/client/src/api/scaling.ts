@@ -1,9 +1,13 @@
+import type { Acceptance, Consequence } from "./consequences.js";
+
 /** The instances that a change of the count affects. */
 export interface ScalePlan {
   /** Instances to create or to start again, lowest number first. */
   readonly start: readonly string[];
   /** Instances to destroy, highest number first. */
   readonly remove: readonly string[];
+  /** The harms that the request must accept. Only a plan has them, and not the result. */
+  readonly consequences?: readonly Consequence[];
 }
 
 /** Selects the count to plan for. */
@@ -12,7 +16,7 @@ export interface ScaleQuery {
 }
 
 /** Sets the number of instances of a template. */
-export interface PutScale {
+export interface PutScale extends Acceptance {
   /** Instances 1 to `count` run, and none with a higher number remains. At most 99,999. */
   readonly count: number;
   /** At count 0, submit an instance's file as the template if the cluster lacks it. Default: false. */
@@ -96,13 +100,18 @@ export interface ScalingRoutes {
   "GET /flotilla/v1/units/:name/scale": { role: "read"; query: ScaleQuery; gives: ScalePlan };
   /**
    * Scales a template, and returns the changes. New instances get the template's file, or else
-   * that of an instance. 400 if the count is neither 0 nor within an autoscaling policy's bounds.
+   * that of an instance. 400 if the count is neither 0 nor within an autoscaling policy's bounds,
+   * or if two containers would have one name.
    */
   "PUT /flotilla/v1/units/:name/scale": { role: "deploy"; takes: PutScale; gives: ScalePlan };
   /** Lists the autoscaled templates, sorted by name. */
   "GET /flotilla/v1/autoscalers": { role: "read"; gives: Autoscaler[] };
   /** Changes the given fields of a template's autoscaling policy, and brings its count within the bounds at once. */
-  "PUT /flotilla/v1/autoscalers/:name": { role: "deploy"; takes: PutAutoscale; gives: Autoscaler };
+  "PUT /flotilla/v1/autoscalers/:name": {
+    role: "deploy";
+    takes: PutAutoscale & Acceptance;
+    gives: Autoscaler;
+  };
   /** Removes a policy that was set through the API. The instances keep running. */
   "DELETE /flotilla/v1/autoscalers/:name": { role: "deploy"; gives: null };
 }

@@ -110,12 +110,13 @@ export function updatePolicy(context: ServiceContext): UpdatePolicy {
     unit.ignore(path("max_failure_ratio"), "the first failed replica stops an update");
   }
   const writes = (service.volumes ?? []).some(({ source, read_only }) => source && !read_only);
-  const isExclusive = writes || needsOwnMachine(context) || hasFixedAddress(service);
+  const isNamed = service.container_name !== undefined;
+  const isExclusive = writes || isNamed || needsOwnMachine(context) || hasFixedAddress(service);
   const canSurge = mode === "replicated" && !isExclusive;
   if (order === "start-first" && !canSurge) {
     unit.warn(
       path("order"),
-      "ignored: another replica would share a volume, port, address or machine",
+      "ignored: another replica would share a name, volume, port, address or machine",
       "harmless",
     );
   }

@@ -165,6 +165,13 @@ function scaled(project: Project, replicas: ReadonlyMap<string, number>): Projec
     if (service === undefined || service.deploy?.mode === "global") {
       throw new DeployError("invalid-scale", `${name} is not a replicated service`);
     }
+    // The cluster checks this too, but the units of a copy, or of an early release, lack the name.
+    if (scale > 1 && service.container_name !== undefined) {
+      const message = `cannot give service ${name} a second container: only one can have the name ${service.container_name}`;
+      throw new DeployError("invalid-scale", message, {
+        hint: "to run several, remove its container_name",
+      });
+    }
     services[name] = { ...service, scale };
   }
   return { ...project, services };

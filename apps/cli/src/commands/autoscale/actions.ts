@@ -63,7 +63,9 @@ export async function setPolicy(
   if (min > max) throw refusal(`--min ${min} exceeds --max ${max}`);
   if (Object.keys(changes).length === 0) throw refusal("no option changes the policy");
   await requireKeptSettings(context.api, () => current !== undefined);
-  const result = await context.api.scaling.setPolicy(template, changes);
+  const result = await context.consent.send((acceptance) =>
+    context.api.scaling.setPolicy(template, { ...changes, ...acceptance }),
+  );
   if (current?.source === "file") {
     context.warn(`this overrides the unit file's policy until flotilla autoscale rm ${arg}`);
   }

@@ -147,6 +147,6 @@ export class Replacements implements Disposable {
   #templateOfExtra(model: UnitModel): string | undefined {
     const pod = model.container?.pod?.unit;
     const whole = pod === undefined ? model : this.#options.files.loaded(pod)?.model;
-    return surgeObstacle(whole) === undefined ? whole?.name.template : undefined;
+    return surgeObstacle({ model: whole }) === undefined ? whole?.name.template : undefined;
   }
 }

@@ -147,8 +147,8 @@ export class RolloutController implements Controller {
         : undefined,
       fileFor: (unit) => {
         const hash = wantedHash(record, unit) ?? "";
-        const { model } = models.get(unit, { hash, content: record.contents[hash] ?? "" });
-        return surgeObstacle(model) === undefined ? hash : undefined;
+        const file = models.get(unit, { hash, content: record.contents[hash] ?? "" });
+        return surgeObstacle(file) === undefined ? hash : undefined;
       },
     };
   }

@@ -3,7 +3,6 @@ import type { Controller } from "../../engine/engine.js";
 import { endExtra, startExtra } from "../../engine/extra-instances.js";
 import { isStoppedForData } from "../../state/ordering/move-order.js";
 import { stateOnTarget } from "../../state/placement/arrivals.js";
-import { modelOf } from "../../state/placement/ties.js";
 import { encodeRecord, type UnitRecord } from "../../state/records.js";
 import {
   type Condition,
@@ -107,7 +106,9 @@ export class ReplacementController implements Controller {
       return undefined;
 
     // The machine has checked only the file that it runs, which may be an earlier one.
-    if (surgeObstacle(modelOf(whole, view, models)) !== undefined) return undefined;
+    const file = view.units.get(whole)?.value;
+    if (file === undefined || surgeObstacle(models.get(whole, file)) !== undefined)
+      return undefined;
 
     const hasMachine = [...view.machines.values()].some(
       ({ value }) => value.schedulable && (value.availability ?? "active") === "active",

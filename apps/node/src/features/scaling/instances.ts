@@ -1,6 +1,7 @@
 import type { ScalePlan } from "@flotilla/client";
 import type { UnitRecord } from "../../state/records.js";
 import { isExtraInstance } from "../../state/rollouts/surge.js";
+import { refuseSecondContainer } from "../../state/units/fixed-names.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** An instance whose name is a number, such as `web@3.service`. Scaling ignores all others. */
@@ -49,6 +50,17 @@ export function fileOf(
   const name = view.units.has(template) ? template : numberedInstances(template, view)[0]?.name;
   const unit = name === undefined ? undefined : view.units.get(name)?.value;
   return name === undefined || unit === undefined ? undefined : { name, unit };
+}
+
+/** Throws NodeError if a plan creates an instance with the container's name of another. */
+export function refuseSharedNames({ start }: ScalePlan, view: ClusterView): void {
+  const created = start.filter((name) => !view.units.has(name));
+  for (const [template, names] of Map.groupBy(created, templateOfInstance)) {
+    const content = fileOf(template, view)?.unit.content ?? "";
+    // All get the same file, so two stand for the rest.
+    const files = names.slice(0, 2).map((name) => ({ name, content }));
+    refuseSecondContainer(files, view);
+  }
 }
 
 /** Plans `flotilla scale`: instances 1 to `count` run, and none with a higher number remains. */

@@ -1,6 +1,7 @@
 import type { AutoscalePolicy, Autoscaler } from "@flotilla/client";
 import { AUTOSCALE_LIMITS, isValidUnitName, parseUnitName } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
+import { fixedNameHint } from "../../state/units/fixed-names.js";
 import type { ParsedUnit, UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { TrackedNames } from "../../state/view/tracked-names.js";
@@ -63,6 +64,10 @@ export function checkPolicy(
     refuse("it is not a long-running service", "use flotilla scale");
   }
   if (fleet?.global) refuse("it runs on every machine", "remove Global=");
+  const [fixedName] = unit.fixedNames ?? [];
+  if (fixedName !== undefined && policy.max > 1) {
+    refuse(`only one container can have the name ${fixedName}`, fixedNameHint(unit));
+  }
   const last = instances.at(-1);
   if (last !== undefined && last.number > AUTOSCALE_LIMITS.count.max) {
     refuse(

@@ -15,6 +15,8 @@ const schemas = {
         downWindowMs: v.number(),
       }),
     ),
+    /** The names of the consequences that were accepted with `policy`. */
+    accepted: v.exactOptional(v.array(v.string())),
     /** Newest first. Each write adds one, which is also its event. */
     decisions: v.array(
       fields({

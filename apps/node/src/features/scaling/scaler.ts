@@ -28,7 +28,7 @@ import {
 } from "../../state/writes/registry.js";
 import { REQUEST_BYTES } from "../../store/node-store.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
-import { fileOf, numberedInstances, templateOfInstance } from "./instances.js";
+import { fileOf, numberedInstances, refuseSharedNames, templateOfInstance } from "./instances.js";
 
 const DECISIONS_MAX = 10;
 /** Instances that are prepared and written together. */
@@ -53,6 +53,8 @@ export interface ScaleChange {
   readonly decision?: Omit<AutoscaleDecision, "at"> | undefined;
   /** Stored with the decision. `null` removes the stored policy. */
   readonly policy?: AutoscalePolicy | null;
+  /** Stored with `policy`: the names of the consequences that the autoscaler may cause under it. */
+  readonly accepted?: readonly string[];
   /** Submits the instances' file as the template if the cluster lacks it. */
   readonly keepTemplate?: boolean;
   /** The engine's term, if a controller makes the change. */
@@ -76,6 +78,7 @@ export class Scaler {
     const { store, view } = this.#options;
     const { template, plan: { start = [], remove = [] } = {} } = change;
     for (const name of [...start, ...remove]) refusePodContainer(name, view);
+    refuseSharedNames({ start, remove }, view);
     const source = fileOf(template, view)?.unit.content;
     let head: GuardedWrite | undefined = this.#head(change);
     const isNew = new Set(start.filter((name) => !view.units.has(name)));
@@ -133,10 +136,16 @@ export class Scaler {
     ];
     const success: RequestOp[] = [];
     if (decision !== undefined) {
-      const { policy: stored, decisions = [], ...rest } = known?.value ?? {};
-      const policy = change.policy === undefined ? stored : change.policy;
-      const newest = [{ ...decision, at: Date.now() }, ...decisions].slice(0, DECISIONS_MAX);
-      const record = { ...rest, ...(policy && { policy }), decisions: newest };
+      const { policy: stored, accepted: agreed, decisions = [], ...rest } = known?.value ?? {};
+      const keepsPolicy = change.policy === undefined;
+      const policy = keepsPolicy ? stored : change.policy;
+      const accepted = [...((keepsPolicy ? agreed : change.accepted) ?? [])];
+      const record = {
+        ...rest,
+        ...(policy && { policy }),
+        ...(accepted.length > 0 && { accepted }),
+        decisions: [{ ...decision, at: Date.now() }, ...decisions].slice(0, DECISIONS_MAX),
+      };
       success.push(putOp(key, encodeRecord("autoscaler", record)));
     }
     for (const kept of this.#templatesToKeep(change)) {

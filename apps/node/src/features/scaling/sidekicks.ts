@@ -26,7 +26,7 @@ export function withSidekicks(template: string, plan: ScalePlan, view: ClusterVi
 }
 
 /** Returns the templates whose instances have BindsTo= and MachineOf= the instance with their own number. */
-function sidekicksOf(template: string, view: ClusterView): string[] {
+export function sidekicksOf(template: string, view: ClusterView): string[] {
   const candidates = new Set<string>();
   for (const [name, { value }] of view.units) {
     if (name.includes("@") && value.content.includes("BindsTo")) {

@@ -73,7 +73,7 @@ export function newRollout(
 
 /** Explains why a rollout that asks for an extra instance gets none. Empty if it gets one. */
 function surgeNote({ name }: UnitName, content: string): string {
-  const obstacle = surgeObstacle(parseUnit(name.replace("@.", "@1."), content).model);
+  const obstacle = surgeObstacle(parseUnit(name.replace("@.", "@1."), content));
   return obstacle === undefined ? "" : `instances stop first, because an extra one ${obstacle}`;
 }
 

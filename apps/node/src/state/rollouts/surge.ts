@@ -1,6 +1,7 @@
-import { attachmentOf, type UnitModel } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units";
 import { instancesOf } from "../units/instances.js";
 import { withContainers } from "../units/pods.js";
+import type { ParsedUnit } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 
 /** The run of every extra instance begins with this. */
@@ -42,10 +43,14 @@ export function startsFirst(template: string, view: ClusterView): boolean {
 }
 
 /** Returns the reason why a file must not run in an extra instance, or undefined if it may. */
-export function surgeObstacle(model: UnitModel | undefined): string | undefined {
+export function surgeObstacle({
+  model,
+  fixedNames: [fixedName] = [],
+}: Pick<ParsedUnit, "model" | "fixedNames">): string | undefined {
   if (model === undefined) return "has an invalid file";
   if (model.fleet.global) return "would run on every machine";
   if (model.service?.type === "oneshot") return "would run the job once more";
+  if (fixedName !== undefined) return `would need the name ${fixedName}`;
   const ip = attachmentOf(model)?.networks.find((network) => network.ip)?.ip;
   if (ip !== undefined) return `would need the address ${ip}`;
   const volume = withContainers(model)

@@ -13,6 +13,7 @@ import type {
   Diagnostic,
   HealthSettings,
   PodSection,
+  UnitFile,
   UnitModel,
 } from "@flotilla/units";
 import {
@@ -42,6 +43,8 @@ export interface ParsedUnit {
   readonly composeSection?: ComposeSection;
   /** The `container_name` of its service. */
   readonly containerName?: string;
+  /** The names that the file gives its container, or those of its pod, and that every instance would get. */
+  readonly fixedNames?: readonly string[];
   /** The project and the service that the unit is a part of. Each unit of a folder is a service of its own. */
   readonly compose?: { readonly project: string; readonly service: string };
   /** The name of the folder that the unit was started from, which is then its project. */
@@ -131,6 +134,9 @@ function parseUncached(name: string, content: string): ParsedUnit {
   const ofComposeFile = project && service ? { project, service } : undefined;
   const compose = folder ? { project: folder, service: serviceOfFolderUnit(name) } : ofComposeFile;
   const sites = sitesOf(model);
+  const fixedNames = model?.pod
+    ? model.pod.containers.flatMap((one) => fixedNameOf(one.model, parseUnitFile(one.content)))
+    : fixedNameOf(model, file);
 
   return {
     model,
@@ -141,12 +147,24 @@ function parseUncached(name: string, content: string): ParsedUnit {
     ...(compose && { compose }),
     ...(ofComposeFile && { isComposeService: true }),
     ...(containerName && { containerName }),
+    ...(fixedNames.length > 0 && { fixedNames }),
     ...(folder && { folder }),
     ...(isScaled && { isScaled }),
     ...(isOneOff && { isOneOff }),
     ...(oneOff && { oneOff }),
     ...(sites.length > 0 && { sites }),
   };
+}
+
+/** The specifiers that differ between the instances of a template, or between their machines. */
+const VARYING = /%[bfHiIlmnNq]/;
+
+/** Returns a container's `container_name` or ContainerName=, unless that varies. */
+function fixedNameOf(model: UnitModel | undefined, file: UnitFile): string[] {
+  const written = file.values("Container", "ContainerName").at(-1) ?? "";
+  const own = VARYING.test(written.replaceAll("%%", "")) ? undefined : model?.container?.name;
+  const name = importContainerName(model?.unit.description ?? "") ?? own;
+  return name ? [name] : [];
 }
 
 function sitesOf(model: UnitModel | undefined): string[] {

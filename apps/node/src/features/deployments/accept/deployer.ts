@@ -16,6 +16,7 @@ import type { Reservation, StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord } from "../records.js";
 import { pullImages, updateAsUp } from "../update/as-up.js";
 import { admit } from "./admission.js";
+import { refuseSecondContainers } from "./container-names.js";
 import { withDefaultSelection } from "./default-selection.js";
 import { handlerOf } from "./handlers/index.js";
 import { withTagsLookedUp } from "./look-up-tags.js";
@@ -304,6 +305,7 @@ export class Deployer {
         ? updateAsUp(project, request, caller, this.#parts)
         : withDefaultSelection(project, request, this.#parts);
     const planned = await handlerOf(given).plan({ project, given, caller, staged }, this.#parts);
+    refuseSecondContainers(planned.program, this.#parts);
     return reviewData(planned, this.#parts);
   }
 

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { isOneOf } from "@flotilla/internal";
 import { attachmentOf } from "@flotilla/units";
-import { modelOf } from "../../../state/placement/ties.js";
 import { startsFirst, surgeObstacle } from "../../../state/rollouts/surge.js";
 import { templateOf } from "../plan/names.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
@@ -118,8 +117,10 @@ function coversFor(unit: ProjectUnit, other: ProjectUnit, container: Container):
 
 /** Tells whether a service stops first, although Compose would accept `order: start-first` for it. */
 function couldStartFirst({ name, pod = name }: ProjectUnit, { view, models }: Source): boolean {
-  const model = modelOf(pod, view, models);
-  if (surgeObstacle(model) !== undefined || startsFirst(templateOf(pod), view)) return false;
+  const file = view.units.get(pod)?.value;
+  const parsed = file ? models.get(pod, file) : { model: undefined };
+  const { model } = parsed;
+  if (surgeObstacle(parsed) !== undefined || startsFirst(templateOf(pod), view)) return false;
 
   const hasFixedPort = attachmentOf(model)?.publishedPorts.some(({ host }) => host !== undefined);
   return !hasFixedPort && model?.fleet.conflicts.length === 0;

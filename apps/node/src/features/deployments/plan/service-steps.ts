@@ -1,5 +1,6 @@
 /** Turns the plan of one service into the steps that change its units. */
 import type { Desired, RolloutRecord } from "../../../state/records.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { hasProtectedRoute } from "./in-place.js";
 import { isJob } from "./is-job.js";
 import { isTimer } from "./names.js";
@@ -21,8 +22,10 @@ export function launchSteps(
 ): Step[] {
   const { wanted, plan } = change;
 
-  // Surplus replicas keep serving during a rolling update, unless they take up needed machines.
-  const keepsSurplus = plan.action === "update" && !wanted.onePerMachine;
+  // Surplus replicas keep serving during a rolling update, unless they take up needed machines, or would
+  // get the name that only one container can have.
+  const isNamed = parseUnit(wanted.unit, wanted.content).fixedNames !== undefined;
+  const keepsSurplus = plan.action === "update" && !wanted.onePerMachine && !isNamed;
   const removedFirst = keepsSurplus ? plan.remove.filter(isTimer) : plan.remove;
   const removedLast = plan.remove.filter((name) => !removedFirst.includes(name));
 

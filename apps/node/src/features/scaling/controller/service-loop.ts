@@ -1,4 +1,5 @@
-import type { AutoscalePolicy, AutoscaleStatus } from "@flotilla/client";
+import type { AutoscalePolicy, AutoscaleStatus, ScalePlan } from "@flotilla/client";
+import { acceptOptions, unaccepted } from "@flotilla/client/internal";
 import { decideService, type ScalerState } from "@flotilla/cloud/service-scaling";
 import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
@@ -13,6 +14,7 @@ import {
 } from "../instances.js";
 import { checkPolicy, type Policies } from "../policy.js";
 import type { Scaler } from "../scaler.js";
+import { secondWriters } from "../second-writers.js";
 import { withSidekicks } from "../sidekicks.js";
 import { Sampler, type SamplerOptions } from "./sampler.js";
 
@@ -88,6 +90,7 @@ export class ServiceLoop {
     if (kind === "scale") {
       const own = planCount(template, all, count, (name) => progressOf(name, view));
       const plan = withSidekicks(template, own, view);
+      this.#refuseSecondWriters(plan, policy);
       const decision = { kind, from, to: count, reason };
       if (!(await scaler.apply({ template, plan, decision, leadership: this.#leadership }))) {
         this.#state = undefined;
@@ -97,6 +100,21 @@ export class ServiceLoop {
     }
     this.#state = state;
     return { kind, reason, ...usage };
+  }
+
+  /** Throws NodeError unless the file asks for several instances, or the user has accepted their consequences. */
+  #refuseSecondWriters(plan: ScalePlan, { max }: AutoscalePolicy): void {
+    const { view, policies } = this.#options;
+    const template = this.#template;
+    if ((policies.declared(template)?.max ?? 1) > 1) return;
+
+    // A deployment may have added the volume after the policy was set.
+    const { accepted } = view.records.autoscaler.get(template)?.value ?? {};
+    const missing = unaccepted(secondWriters(plan, view), accepted);
+    if (missing.length === 0) return;
+    throw new NodeError("not-accepted", missing.map(({ message }) => message).join("; "), {
+      hint: `to allow that, run flotilla autoscale ${template} --max ${max} ${acceptOptions(missing)}`,
+    });
   }
 
   /** A new policy or leader starts with empty windows, but honours a recent manual reduction. */

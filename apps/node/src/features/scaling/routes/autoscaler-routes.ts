@@ -1,4 +1,5 @@
 import {
+  type Acceptance,
   type AutoscalePolicy,
   type Autoscaler,
   type AutoscaleStatus,
@@ -8,16 +9,20 @@ import {
 import { messageOf } from "@flotilla/internal";
 import { AUTOSCALE_LIMITS } from "@flotilla/units";
 import * as v from "valibot";
+import { AcceptSchema, refuseUnaccepted } from "../../../api/acceptance.js";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import type { Peers } from "../../../api/peers.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
+import { replicasOf } from "../../../state/rollouts/surge.js";
 import { unknownUnit } from "../../../state/writes/registry.js";
 import { withChange } from "../../../state/writes/settings.js";
 import { countOf, numberedInstances, planCount, progressOf } from "../instances.js";
 import { baseOf, checkPolicy, policyText, withDefaults } from "../policy.js";
 import type { ScaleChange } from "../scaler.js";
+import { secondWriterOf } from "../second-writers.js";
+import { sidekicksOf } from "../sidekicks.js";
 import { applyChange, type ScalingContext, templateOf } from "./context.js";
 
 const STATUSES = "GET /flotilla/v1/local/autoscalers";
@@ -34,6 +39,7 @@ const PolicySchema = v.strictObject({
   intervalMs: v.exactOptional(within(AUTOSCALE_LIMITS.intervalMs)),
   upWindowMs: v.exactOptional(within(AUTOSCALE_LIMITS.windowMs)),
   downWindowMs: v.exactOptional(within(AUTOSCALE_LIMITS.windowMs)),
+  accept: AcceptSchema,
 });
 
 /** The parts of the daemon that {@link autoscalerRoutes} uses. */
@@ -56,11 +62,11 @@ export function autoscalerRoutes(router: Router, options: AutoscalerRoutesOption
     })
     .on("PUT /flotilla/v1/autoscalers/:name", async (call) => {
       const template = templateOf(call);
-      const change = checked(PolicySchema, await readJson(call.request));
+      const { accept = [], ...change } = checked(PolicySchema, await readJson(call.request));
       await options.view.refresh();
       await applyChange(options, () => {
         const policy = changedPolicy(options.policies.of(template)?.policy, change);
-        return setting(template, policy, options);
+        return setting(template, policy, { accept }, options);
       });
       const info = describe(template, NOT_YET, options);
       if (info === undefined) throw unknownUnit(template);
@@ -89,17 +95,38 @@ function changedPolicy(
 function setting(
   template: string,
   policy: AutoscalePolicy,
-  { view, policies }: ScalingContext,
+  acceptance: Acceptance,
+  context: ScalingContext,
 ): ScaleChange {
+  const { view, policies } = context;
   const unit = policies.unitOf(template);
   if (unit === undefined) throw unknownUnit(template);
   const instances = numberedInstances(template, view);
   checkPolicy(template, policy, unit, instances);
+  const accepted = policy.max > 1 ? acceptSecondWriters(template, acceptance, context) : [];
   const from = countOf(instances);
   const to = Math.min(policy.max, Math.max(policy.min, from));
   const plan = planCount(template, instances, to, (name) => progressOf(name, view));
   const reason = `the policy is now ${policyText(policy)}`;
-  return { template, plan, policy, decision: { kind: "policy", from, to, reason } };
+  return { template, plan, policy, accepted, decision: { kind: "policy", from, to, reason } };
+}
+
+/**
+ * Returns the names of the consequences that several instances have. The autoscaler cannot ask, so this throws
+ * unless the request accepts them, or the template may have several instances already.
+ */
+function acceptSecondWriters(
+  template: string,
+  { accept = [] }: Acceptance,
+  { view, policies }: ScalingContext,
+): string[] {
+  const templates = [template, ...sidekicksOf(template, view)];
+  const consequences = templates.flatMap((one) => secondWriterOf(one, view) ?? []);
+  const { accepted = [] } = view.records.autoscaler.get(template)?.value ?? {};
+  const hasSeveral =
+    replicasOf(template, view).length > 1 || (policies.declared(template)?.max ?? 1) > 1;
+  if (!hasSeveral) refuseUnaccepted(consequences, { accept: [...accept, ...accepted] });
+  return consequences.map(({ name }) => name);
 }
 
 function removal(template: string, { view, policies }: ScalingContext): ScaleChange {

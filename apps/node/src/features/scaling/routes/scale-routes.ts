@@ -1,12 +1,14 @@
-import type { ScalePlan } from "@flotilla/client";
+import type { Consequence, ScalePlan } from "@flotilla/client";
 import * as v from "valibot";
+import { AcceptSchema, refuseUnaccepted } from "../../../api/acceptance.js";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { numberOption } from "../../../api/query.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import { countOf, numberedInstances, planRange } from "../instances.js";
+import { countOf, numberedInstances, planRange, refuseSharedNames } from "../instances.js";
 import type { ScaleChange } from "../scaler.js";
+import { secondWriters } from "../second-writers.js";
 import { withSidekicks } from "../sidekicks.js";
 import { applyChange, type ScalingContext, templateOf } from "./context.js";
 
@@ -15,6 +17,7 @@ const INSTANCES_MAX = 99_999;
 const ScaleSchema = v.strictObject({
   count: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(INSTANCES_MAX)),
   keepTemplate: v.optional(v.boolean(), false),
+  accept: AcceptSchema,
 });
 
 /** Adds the routes that plan and set the number of instances of a template. */
@@ -22,19 +25,24 @@ export function scaleRoutes(router: Router, context: ScalingContext): void {
   router
     .on("GET /flotilla/v1/units/:name/scale", (call) => {
       const { count } = checked(ScaleSchema, { count: numberOption(call.query, "count") });
-      sendJson(call.response, 200, manualChange(templateOf(call), count, context).plan);
+      const { plan, consequences } = manualChange(templateOf(call), count, context);
+      sendJson(call.response, 200, { ...plan, ...(consequences.length > 0 && { consequences }) });
     })
     .on("PUT /flotilla/v1/units/:name/scale", async (call) => {
       const template = templateOf(call);
-      const { count, keepTemplate } = checked(ScaleSchema, await readJson(call.request));
+      const { count, keepTemplate, ...acceptance } = checked(
+        ScaleSchema,
+        await readJson(call.request),
+      );
       const attempts = await applyChange(context, () => {
-        const change = manualChange(template, count, context);
+        const { consequences, ...change } = manualChange(template, count, context);
+        refuseUnaccepted(consequences, acceptance);
         // Clients start the instances of a planned change themselves, so only the result has sidekicks.
         const plan = withSidekicks(template, change.plan, context.view);
         return { ...change, plan, keepTemplate: keepTemplate && count === 0 };
       });
       // An attempt that was overtaken may have written a part of its plan.
-      const all = (list: keyof ScalePlan): string[] => [
+      const all = (list: "start" | "remove"): string[] => [
         ...new Set(attempts.flatMap(({ plan }) => plan?.[list] ?? [])),
       ];
       sendJson(call.response, 200, { start: all("start"), remove: all("remove") });
@@ -45,11 +53,15 @@ function manualChange(
   template: string,
   count: number,
   context: ScalingContext,
-): ScaleChange & { readonly plan: ScalePlan } {
+): ScaleChange & { readonly plan: ScalePlan; readonly consequences: Consequence[] } {
   const instances = numberedInstances(template, context.view);
   const plan = planRange(template, instances, count);
+  const whole = withSidekicks(template, plan, context.view);
+  refuseSharedNames(whole, context.view);
+  const consequences = secondWriters(whole, context.view);
+
   const policy = context.policies.of(template)?.policy;
-  if (policy === undefined) return { template, plan };
+  if (policy === undefined) return { template, plan, consequences };
   const { min, max } = policy;
   if (count !== 0 && (count < min || count > max)) {
     const message = `cannot scale ${template} to ${count}: it is autoscaled between ${min} and ${max} instances`;
@@ -60,5 +72,5 @@ function manualChange(
   }
   const from = countOf(instances);
   const decision = { kind: "manual", from, to: count, reason: "scaled manually" };
-  return { template, plan, decision: from === count ? undefined : decision };
+  return { template, plan, consequences, decision: from === count ? undefined : decision };
 }
