@@ -266,6 +266,49 @@ describe.runIf(canRun)("the dashboard of a home server", { timeout: 300_000 }, (
     expect(texts.secrets).toMatch(/api_token\s+photos/);
   });
 
+  it("adds a second writer only once that is accepted, and no second named container", async () => {
+    const page = await openPage(browser, dashboard.url);
+    const dialog = page.getByRole("dialog");
+    const confirm = dialog.getByRole("button", { name: "Scale", exact: true });
+    const answer = dialog.getByRole("checkbox", { name: /^Can lose data: several .* Hint: keep/ });
+    const scale = async (template) => {
+      await visit(page, `units/${template}@.service`);
+      await page.getByRole("button", { name: /^Scale / }).click();
+      await dialog.getByRole("spinbutton").fill("2");
+    };
+    await scale("media-player");
+    await dialog.getByText("only one can have the name jellyfin").waitFor();
+    expect(await confirm.isDisabled()).toBe(true);
+    await dialog.getByRole("button", { name: "Cancel" }).click();
+
+    // An answer applies to one count.
+    await scale("wiki-app");
+    await answer.check();
+    await dialog.getByRole("spinbutton").fill("3");
+    await dialog.getByText("Create wiki-app-3").waitFor();
+    expect([await answer.isChecked(), await confirm.isDisabled()]).toEqual([false, true]);
+    expect(await defectsOf(page, "consequences")).toEqual([]);
+    await dialog.getByRole("button", { name: "Cancel" }).click();
+
+    // If the plan lacks a consequence, the cluster's refusal brings it.
+    const accepted = [];
+    await page.route(/\/scale\?/, (route) => {
+      if (route.request().method() === "GET")
+        return route.fulfill({ json: { start: [], remove: [] } });
+      accepted.push(route.request().postDataJSON().accept);
+      return route.continue();
+    });
+    await scale("wiki-app");
+    await confirm.click();
+    await answer.waitFor();
+    expect(await cluster.api.findUnit("wiki-app@2.service")).toBeUndefined();
+    await answer.check();
+    await confirm.click();
+    await dialog.waitFor({ state: "detached" });
+    expect(accepted).toEqual([undefined, ["second-writer:app"]]);
+    await cluster.api.destroy("wiki-app@2.service");
+  });
+
   it("shows a folder of units as a project, with its logs and actions", async () => {
     const folder = writeFolder(join(cluster.root, "notes"), {
       "editor.container": `[Container]\nImage=${BUSYBOX}\nExec=sleep 9999\nStopTimeout=1\n`,

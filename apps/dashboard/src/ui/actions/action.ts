@@ -1,4 +1,6 @@
 import type {
+  Acceptance,
+  Consequence,
   DeploymentInfo,
   DeploymentPlan,
   ImageUpdate,
@@ -60,10 +62,12 @@ export interface Change {
   /** The steps of a change that the cluster has planned already. */
   readonly steps?: readonly string[];
   readonly warnings?: readonly string[];
+  /** The harms that the user must accept first. */
+  readonly consequences?: readonly Consequence[] | undefined;
   readonly choices?: readonly Choice[];
   /** There is nothing to confirm. */
   readonly isEmpty?: boolean;
   readonly diff?: { readonly from: string; readonly to: string };
-  /** Makes the change. It calls `report` whenever one of its deployments advances. */
-  apply(report: (progress: Progress) => void): Promise<unknown>;
+  /** Makes the change, with `acceptance` in each request. It calls `report` whenever one of its deployments advances. */
+  apply(acceptance: Acceptance, report: (progress: Progress) => void): Promise<unknown>;
 }

@@ -1,4 +1,5 @@
 import type {
+  Acceptance,
   DeploymentInfo,
   DeploymentPlan,
   DeploymentRequest,
@@ -96,7 +97,8 @@ export function cancelAction({ project, id, services }: DeploymentInfo): Action 
       "No further step starts. Rolling updates that have begun continue, and nothing is undone.",
     prepare: async () => ({
       ...(waiting.length > 0 && { steps: waiting.map(({ service }) => `Skip ${service}`) }),
-      apply: () => call("POST /flotilla/v1/deployments/:name/:id/cancel", { parameters }),
+      apply: (acceptance) =>
+        call("POST /flotilla/v1/deployments/:name/:id/cancel", { parameters, acceptance }),
     }),
   };
 }
@@ -110,7 +112,8 @@ function deployment(name: string, request: DeploymentRequest): Action["prepare"]
     const plan = await planDeployment(name, request);
     return {
       steps: stepsOf(plan, request),
-      apply: (report) => runDeployment(name, request, plan, report),
+      consequences: plan.consequences,
+      apply: (acceptance, report) => runDeployment(name, request, plan, acceptance, report),
     };
   };
 }
@@ -125,10 +128,11 @@ export async function runDeployment(
   name: string,
   request: DeploymentRequest,
   plan: DeploymentPlan,
+  acceptance: Acceptance,
   report: (progress: Progress) => void,
 ): Promise<void> {
   const parameters = { name, id: randomId() };
-  const body = { request, expected: plan.digest };
+  const body = { request, expected: plan.digest, ...acceptance };
   report({ project: name, plan });
   // The submission of an update pulls its images.
   await call("PUT /flotilla/v1/deployments/:name/:id", { parameters, body, timeoutMs: FOLLOW_MS });

@@ -1,13 +1,14 @@
 import { signal } from "@preact/signals";
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { call } from "../api/http.js";
+import { ApiError, call } from "../api/http.js";
 import { ErrorNote, Loaded } from "../components/basics.js";
 import { NewImages } from "../components/new-images.js";
 import { changes, hasRole } from "../state/cluster.js";
 import { useQuery } from "../state/use-query.js";
 import type { Action, Progress } from "./action.js";
 import { Choices, useChoices } from "./dialog-choices.js";
+import { Consequences, useConsent } from "./dialog-consequences.js";
 import { Failure } from "./dialog-failure.js";
 import { type Prepared, Preview } from "./dialog-preview.js";
 import { LiveSteps } from "./dialog-steps.js";
@@ -67,7 +68,10 @@ function Confirmation(props: { readonly action: Action; readonly close: () => vo
   const [isBusy, setBusy] = useState(false);
   const [progress, setProgress] = useState<Progress | undefined>(undefined);
   const [error, setError] = useState<Error | undefined>(undefined);
+  // A refusal shows that the plan was outdated, or that a part of the change is done.
+  const [refusals, setRefusals] = useState(0);
 
+  const request = JSON.stringify([amountText, declined]);
   const { plan, deployment } = progress ?? {};
   const { failure } = deployment ?? {};
   const undo = deployment && failure && action.undo?.(deployment);
@@ -75,7 +79,7 @@ function Confirmation(props: { readonly action: Action; readonly close: () => vo
     async (signal, previous: Prepared | undefined) =>
       // Planning measures data, and is moot once the change has begun.
       previous && (isBusy || undo) ? previous : prepare(action, amountText, declined, once, signal),
-    { key: JSON.stringify([amountText, declined]), intervalMs: 60_000, onChange: false },
+    { key: `${request} ${refusals}`, intervalMs: 60_000, onChange: false },
   );
   const { change } = query.data ?? {};
   // These stay in place while a changed choice is planned.
@@ -83,18 +87,24 @@ function Confirmation(props: { readonly action: Action; readonly close: () => vo
   shown.current = change ?? shown.current;
   const { images } = shown.current ?? {};
   const choices = useChoices(change?.choices, declined);
+  const consent = useConsent(request, change?.consequences);
+  const { acceptance } = consent;
 
   async function confirm(event: Event): Promise<void> {
     event.preventDefault();
-    if (change === undefined || isBusy) return;
+    if (change === undefined || acceptance === undefined || isBusy) return;
     setBusy(true);
     setProgress(undefined);
     setError(undefined);
     try {
-      await change.apply(setProgress);
+      await change.apply(acceptance, setProgress);
       close();
     } catch (cause) {
       setError(cause as Error);
+      if (cause instanceof ApiError && cause.consequences.length > 0) {
+        consent.add(cause.consequences);
+        setRefusals(refusals + 1);
+      }
     } finally {
       setBusy(false);
       changes.value++;
@@ -164,14 +174,15 @@ function Confirmation(props: { readonly action: Action; readonly close: () => vo
       />
       <Loaded query={query}>{(prepared) => <Preview {...prepared} />}</Loaded>
       {error && <ErrorNote error={error} />}
+      <Consequences consent={consent} />
       <div class="buttons">
         <button type="button" onClick={close}>
           {isBusy ? "Close" : (action.dismissal ?? "Cancel")}
         </button>
         <button
           type="submit"
-          class={action.isDisruptive ? "danger" : "primary"}
-          disabled={change === undefined || change.isEmpty === true || isBusy}
+          class={action.isDisruptive || consent.consequences.length > 0 ? "danger" : "primary"}
+          disabled={change === undefined || change.isEmpty === true || !acceptance || isBusy}
         >
           {isBusy ? "Working…" : action.verb}
         </button>

@@ -1,4 +1,10 @@
-import type { DeploymentInfo, ImageCheck, RollbackRequest, UpdateRequest } from "@flotilla/client";
+import type {
+  Consequence,
+  DeploymentInfo,
+  ImageCheck,
+  RollbackRequest,
+  UpdateRequest,
+} from "@flotilla/client";
 import { undoOf } from "@flotilla/internal/compose";
 import { ApiError } from "../api/http.js";
 import { count, dateAndTime } from "../format.js";
@@ -41,10 +47,7 @@ export function updateAllAction(checks: ReadonlyMap<string, readonly ImageCheck[
     async prepare(_amount, declined) {
       const changes = new Map<string, Change>();
       for (const [project, images] of checks) {
-        const prefix = `${project}: `;
-        const leaveOut = declined
-          .filter((key) => key.startsWith(prefix))
-          .map((key) => key.slice(prefix.length));
+        const leaveOut = keysOf(project, declined);
         changes.set(project, await naming(project, planUpdate(project, images, leaveOut)));
       }
       const steps = [...changes].flatMap(([project, { steps = [] }]) =>
@@ -66,13 +69,20 @@ export function updateAllAction(checks: ReadonlyMap<string, readonly ImageCheck[
           services: image.services.map((service) => `${project}/${service}`),
         })),
       );
+      const consequences = [...changes].flatMap(([project, { consequences = [] }]) =>
+        inProject(project, consequences),
+      );
       return {
         images,
         steps,
         warnings,
         choices,
-        async apply(report) {
-          for (const [project, change] of changes) await naming(project, change.apply(report));
+        consequences,
+        async apply({ accept: all = [] }, report) {
+          for (const [project, change] of changes) {
+            const accept = keysOf(project, all);
+            await naming(project, change.apply(accept.length > 0 ? { accept } : {}, report));
+          }
         },
       };
     },
@@ -145,8 +155,11 @@ async function planChange(
     steps: stepsOf(plan),
     warnings: warningsOf(plan),
     choices: choicesOf(plan),
-    apply: (report) =>
-      runDeployment(project, request, plan, report).finally(() => forgetChecks([project])),
+    consequences: plan.consequences,
+    apply: (acceptance, report) =>
+      runDeployment(project, request, plan, acceptance, report).finally(() =>
+        forgetChecks([project]),
+      ),
   };
 }
 
@@ -161,10 +174,26 @@ function keptStep({ services, reason = "its image is up to date" }: ImageCheck):
   return `Keep ${services.join(", ")}: ${reason}`;
 }
 
+/** Returns those of all projects' keys that are one project's, without its name. */
+function keysOf(project: string, keys: readonly string[]): string[] {
+  const prefix = `${project}: `;
+  return keys.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
+}
+
+/** Adds the project's name to consequences. Two projects can have one of the same name, and each needs its answer. */
+function inProject(project: string, consequences: readonly Consequence[]): Consequence[] {
+  return consequences.map((each) => ({
+    ...each,
+    name: `${project}: ${each.name}`,
+    message: `${project}: ${each.message}`,
+  }));
+}
+
 /** Adds the project's name to a failure. */
 function naming<T>(project: string, work: Promise<T>): Promise<T> {
   return work.catch((error: Error) => {
-    const hint = error instanceof ApiError ? error.hint : undefined;
-    throw new ApiError(0, `${project}: ${error.message}`, hint);
+    const cause = error instanceof ApiError ? error : undefined;
+    const consequences = inProject(project, cause?.consequences ?? []);
+    throw new ApiError(0, `${project}: ${error.message}`, cause?.hint, consequences);
   });
 }

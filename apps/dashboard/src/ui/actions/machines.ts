@@ -24,10 +24,11 @@ export function machineActions({ id, name, availability: current }: MachineInfo)
     isDisruptive: availability === "draining",
     prepare: async () => ({
       plan: { machines: [{ id, availability }] },
-      apply: () =>
+      apply: (acceptance) =>
         call("PUT /flotilla/v1/machines/:id/availability", {
           parameters: { id },
           body: { availability },
+          acceptance,
         }),
     }),
   }));

@@ -1,5 +1,5 @@
 import type { BackupStatus } from "@flotilla/client";
-import { ApiError, call, callForLines } from "../api/http.js";
+import { call, callForLines, errorOf } from "../api/http.js";
 import { explained, nameOf } from "../state/cluster.js";
 import { qualified } from "../state/names.js";
 import type { Action } from "./action.js";
@@ -28,11 +28,10 @@ export function backupAction({ items }: BackupStatus): Action {
             : `Save ${explained(name)} on ${machineName}`,
         ),
       ],
-      async apply() {
-        const last = (await callForLines("POST /flotilla/v1/backups", { timeoutMs: FOLLOW_MS })).at(
-          -1,
-        );
-        if (last?.type === "error") throw new ApiError(0, last.error.message, last.error.hint);
+      async apply(acceptance) {
+        const input = { acceptance, timeoutMs: FOLLOW_MS };
+        const last = (await callForLines("POST /flotilla/v1/backups", input)).at(-1);
+        if (last?.type === "error") throw errorOf(0, last.error);
         if (last?.type !== "done") throw new Error("The connection ended before the backup did.");
       },
     }),
@@ -47,9 +46,10 @@ export function alertTestAction(name: string): Action {
     role: "admin",
     explanation: "The receiver gets a test message. This dialog closes if it accepts the message.",
     prepare: async () => ({
-      async apply() {
+      async apply(acceptance) {
         const { error } = await call("POST /flotilla/v1/alerts/:name/test", {
           parameters: { name },
+          acceptance,
         });
         if (error !== undefined) throw new Error(error);
       },

@@ -9,7 +9,7 @@ export function rolloutActions(
   history: readonly RolloutRevision[],
 ): Action[] {
   const common = { subject: nameOf(name).text, role: "deploy", isDisruptive: true } as const;
-  const input = { parameters: { name } };
+  const parameters = { name };
   const actions: Action[] = [];
   const latest = history.at(-1);
   if (latest === undefined) return actions;
@@ -20,7 +20,8 @@ export function rolloutActions(
       explanation: "The remaining instances are updated.",
       prepare: async () => ({
         plan: { deploy: { name, content: latest.content } },
-        apply: () => call("POST /flotilla/v1/rollouts/:name/promote", input),
+        apply: (acceptance) =>
+          call("POST /flotilla/v1/rollouts/:name/promote", { parameters, acceptance }),
       }),
     });
   }
@@ -33,7 +34,8 @@ export function rolloutActions(
       prepare: async () => ({
         plan: { deploy: { name, content: previous.content } },
         diff: { from: latest.content, to: previous.content },
-        apply: () => call("POST /flotilla/v1/rollouts/:name/revert", input),
+        apply: (acceptance) =>
+          call("POST /flotilla/v1/rollouts/:name/revert", { parameters, acceptance }),
       }),
     });
   }

@@ -1,4 +1,4 @@
-import type { DesiredState } from "@flotilla/client";
+import type { Acceptance, DesiredState } from "@flotilla/client";
 import { composeServiceOf } from "@flotilla/client/status";
 import { call, ifNotFound } from "../api/http.js";
 import { units as allUnits, nameOf, standsForService } from "../state/cluster.js";
@@ -16,9 +16,13 @@ async function inTurn<T>(items: readonly T[], run: (item: T) => Promise<unknown>
 function desire(names: readonly string[], desired: DesiredState): Action["prepare"] {
   return async () => ({
     plan: { units: names.map((name) => ({ name, desired })) },
-    apply: () =>
+    apply: (acceptance) =>
       inTurn(names, (name) =>
-        call("PUT /flotilla/v1/units/:name", { parameters: { name }, body: { desired } }),
+        call("PUT /flotilla/v1/units/:name", {
+          parameters: { name },
+          body: { desired },
+          acceptance,
+        }),
       ),
   });
 }
@@ -73,7 +77,7 @@ export function lifecycleActions(subject: string, units: readonly Unit[]): Actio
     isDisruptive: true,
     prepare: async () => ({
       plan: { restart: placed.map(({ name }) => name) },
-      apply: () => restartAll(placed),
+      apply: (acceptance) => restartAll(placed, acceptance),
     }),
   };
   const stop: Action = {
@@ -91,23 +95,32 @@ export function lifecycleActions(subject: string, units: readonly Unit[]): Actio
 }
 
 /** The cluster carries out each template's restart, even if the page is closed meanwhile. */
-async function restartAll(units: readonly Unit[]): Promise<void> {
+async function restartAll(units: readonly Unit[], acceptance: Acceptance): Promise<void> {
   const groupOf = ({ template, name }: Unit): string => template ?? name;
   const restarts = [...new Set(units.map(groupOf))].map((name) => {
     const own = units.filter((unit) => groupOf(unit) === name);
     const [only, ...others] = own.flatMap(({ states }) => states);
-    if (only !== undefined && others.length === 0) return restartUnit(only.name);
+    if (only !== undefined && others.length === 0) return restartUnit(only.name, acceptance);
     return restartInTurn(
       name,
       own.map((unit) => unit.name),
+      acceptance,
     );
   });
   await Promise.all(restarts);
 }
 
-async function restartInTurn(name: string, units: readonly string[]): Promise<void> {
+async function restartInTurn(
+  name: string,
+  units: readonly string[],
+  acceptance: Acceptance,
+): Promise<void> {
   const parameters = { name };
-  let info = await call("PUT /flotilla/v1/restarts/:name", { parameters, body: { units } });
+  let info = await call("PUT /flotilla/v1/restarts/:name", {
+    parameters,
+    body: { units },
+    acceptance,
+  });
   while (info.phase === "running") {
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     info = await call("GET /flotilla/v1/restarts/:name", { parameters });
@@ -115,9 +128,10 @@ async function restartInTurn(name: string, units: readonly string[]): Promise<vo
   if (info.phase === "failed") throw new Error(`The restart was stopped: ${info.reason}.`);
 }
 
-async function restartUnit(name: string): Promise<void> {
+async function restartUnit(name: string, acceptance: Acceptance): Promise<void> {
   const { result } = await call("POST /flotilla/v1/units/:name/restart", {
     parameters: { name },
+    acceptance,
     // The unit's own timeouts apply.
     timeoutMs: 200_000,
   });
@@ -140,7 +154,7 @@ export function scaleAction(template: string, instances: readonly Unit[]): Actio
     },
     async prepare(count) {
       const parameters = { name: template };
-      const [content, { start, remove }] = await Promise.all([
+      const [content, { start, remove, consequences }] = await Promise.all([
         contentOf(template, instances),
         call("GET /flotilla/v1/units/:name/scale", { parameters, query: { count } }),
       ]);
@@ -151,9 +165,10 @@ export function scaleAction(template: string, instances: readonly Unit[]): Actio
       }));
       return {
         plan: { units, destroy: remove },
-        async apply() {
+        consequences,
+        async apply(acceptance) {
           // Without its template, a group that is scaled to zero would lose its unit file.
-          const body = { count, keepTemplate: true };
+          const body = { count, keepTemplate: true, ...acceptance };
           await call("PUT /flotilla/v1/units/:name/scale", { parameters, body });
         },
       };

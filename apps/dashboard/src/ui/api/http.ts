@@ -1,4 +1,4 @@
-import type { ErrorBody, Route, Routes } from "@flotilla/client";
+import type { Acceptance, Consequence, ErrorBody, Route, Routes } from "@flotilla/client";
 import { anySignal } from "@flotilla/internal";
 import { logOut, token } from "./session.js";
 
@@ -6,11 +6,19 @@ import { logOut, token } from "./session.js";
 export class ApiError extends Error {
   readonly status: number;
   readonly hint: string | undefined;
+  /** Those that the request must accept, if the cluster has refused it for them. */
+  readonly consequences: readonly Consequence[];
 
-  constructor(status: number, message: string, hint?: string) {
+  constructor(
+    status: number,
+    message: string,
+    hint?: string,
+    consequences: readonly Consequence[] = [],
+  ) {
     super(message);
     this.status = status;
     this.hint = hint;
+    this.consequences = consequences;
   }
 }
 
@@ -20,6 +28,8 @@ export type Input<R extends Route> = {
   readonly signal?: AbortSignal;
   readonly timeoutMs?: number;
   readonly body?: Routes[R] extends { takes: infer Body } ? Body : never;
+  /** Added to the body. It is empty unless the route has named consequences, so any route can be given it. */
+  readonly acceptance?: Acceptance;
 };
 
 const TIMEOUT_MS = 30_000;
@@ -34,11 +44,13 @@ export async function open<R extends Route>(route: R, input: Input<R> = {}): Pro
   for (const [name, value] of Object.entries(input.query ?? {})) {
     if (value !== undefined) query.set(name, String(value));
   }
+  const { accept } = input.acceptance ?? {};
+  const body = accept ? Object.assign({}, input.body, { accept }) : input.body;
   const sent = token.peek();
   const response = await fetch(`${path}?${query}`, {
     method,
     headers: { authorization: `Bearer ${sent}`, "content-type": "application/json" },
-    body: input.body === undefined ? null : JSON.stringify(input.body),
+    body: body === undefined ? null : JSON.stringify(body),
     cache: "no-store",
     signal: input.signal ?? null,
   }).catch(() => {
@@ -49,7 +61,15 @@ export async function open<R extends Route>(route: R, input: Input<R> = {}): Pro
   const { error } = (await response.json().catch(() => ({}))) as Partial<ErrorBody>;
   const message = error?.message ?? `HTTP ${response.status}`;
   if (response.status === 401 && sent === token.peek()) logOut(message);
-  throw new ApiError(response.status, message, error?.hint);
+  throw errorOf(response.status, { ...error, message });
+}
+
+/** Converts an error of the API. The hint of a refusal for consequences names an option of the command, and is left out. */
+export function errorOf(
+  status: number,
+  { message, hint, consequences }: Pick<ErrorBody["error"], "message" | "hint" | "consequences">,
+): ApiError {
+  return new ApiError(status, message, consequences ? undefined : hint, consequences);
 }
 
 /** Calls a route that returns JSON or nothing. */
