@@ -13,24 +13,28 @@ export interface FailedUp {
   readonly findProject: () => string | Promise<string>;
   /** The services that it names. */
   readonly services: readonly string[];
+  /** The source that `--from` names. */
+  readonly from?: string | undefined;
   readonly error: unknown;
   readonly id?: string;
 }
 
 /**
  * Tells the cluster of a failed `up`. The `rollback` in `up || rollback` would otherwise undo the `up`
- * before it. Never rejects: the first error counts.
+ * before it, and a plain `up` after a failed `up --from` would mount the source's data. Never rejects: the first error counts.
  */
 export async function reportFailure(
   context: Pick<DeployContext, "api" | "callerSignal">,
-  { findProject, services, error, id = randomUUID() }: FailedUp,
+  { findProject, services, from, error, id = randomUUID() }: FailedUp,
 ): Promise<void> {
-  if (context.callerSignal?.aborted || (ClientError.is(error) && error.code === "unreachable"))
-    return;
+  // The name of a copy is reserved even if the user has interrupted the command.
+  const callerSignal = from === undefined ? context.callerSignal : undefined;
+  if (callerSignal?.aborted || (ClientError.is(error) && error.code === "unreachable")) return;
   try {
     const project = await findProject();
-    const signal = anySignal([context.callerSignal, AbortSignal.timeout(REPORT_MS)]);
-    await prepare(context.api, project, id, { failed: true, services }, { signal });
+    const signal = anySignal([callerSignal, AbortSignal.timeout(REPORT_MS)]);
+    const body = { failed: true, services, ...(from !== undefined && { copy: { from } }) };
+    await prepare(context.api, project, id, body, { signal });
   } catch {
     // The project is new or has another deployment.
   }

@@ -69,8 +69,8 @@ export async function runUp(context: UpContext, up: Up): Promise<UpOutcome> {
     }
   } catch (error) {
     if (!ticket.isUsed && !settings.dryRun) {
-      const services = selection.names;
-      await reportFailure(context, { findProject: () => project, services, error, id: ticket.id });
+      const failed = { services: selection.names, from: settings.copy?.from, error, id: ticket.id };
+      await reportFailure(context, { findProject: () => project, ...failed });
     }
     throw error;
   }

@@ -82,7 +82,7 @@ export interface PostPreparation {
   readonly services?: readonly string[];
   /**
    * Make a new project a copy at once, so that it stays one if the `up` fails before it is submitted. It has
-   * no effect on a project that is a copy already.
+   * no effect on a project that is a copy already. With `failed`, it only makes an unused name refuse a plain `up`.
    */
   readonly copy?: CopyRequest;
 }

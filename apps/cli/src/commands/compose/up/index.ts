@@ -52,7 +52,8 @@ async function parse(
     await refuseReturned(invocation, selection.project);
     return { selection, settings, beganMs };
   } catch (error) {
-    const failed = { findProject: () => projectNameOf(invocation), services: names, error };
+    const findProject = (): Promise<string> => projectNameOf(invocation);
+    const failed = { findProject, services: names, from: options.from, error };
     if (!options.dryRun) await reportFailure(invocation.context, failed);
     throw error;
   }

@@ -7,6 +7,7 @@ import { NodeError } from "../../../errors.js";
 import type { TagDigests } from "../../images/index.js";
 import { findOffers } from "../checkpoints/offers.js";
 import { planCopy, saveCopy } from "../copies/plan-copy.js";
+import { reserveAsCopy } from "../copies/reserve-name.js";
 import type { Program } from "../plan/program.js";
 import type { Submission } from "../plan/request.js";
 import type { Planned } from "../protection/candidate.js";
@@ -97,6 +98,7 @@ export class Deployer {
     const { deployments, ownership, view } = this.#parts;
     await view.refresh();
     const prepares = [...services];
+    if (failed && copy) await reserveAsCopy(project, copy.from, caller, this.#parts);
     if (failed) return this.#recordFailure(project, id, prepares, reservation, caller);
 
     // Writing the record again renews the reservation.
@@ -110,7 +112,8 @@ export class Deployer {
 
     // Record a new copy as one at once. If its build fails, a plain `up` would otherwise deploy
     // the project on its source's directories.
-    const isNewCopy = copy !== undefined && ownership.copy(project) === undefined;
+    const isNewCopy =
+      copy !== undefined && (ownership.copy(project)?.state ?? "removed") === "removed";
     const change =
       isNewCopy &&
       (await planCopy(project, { action: "up", services: [], copy }, caller, this.#parts));
@@ -189,6 +192,9 @@ export class Deployer {
       const [, response] = describeError(error);
       const { code, message } = response.error;
       await this.#end(project, id, { phase: "failed", failure: { code, message } });
+      if (request.action === "up" && request.copy) {
+        await reserveAsCopy(project, request.copy.from, caller, this.#parts);
+      }
       throw error;
     }
   }

@@ -80,6 +80,34 @@ describe("a copy", () => {
     expect(world.ownership.copy("try")).toMatchObject({ state: "ready", allowEgress: false });
   });
 
+  it("keeps its name from a plain up if its first up fails, wherever that happens", async () => {
+    const reportFailure = (world, from) =>
+      world.deployer.prepare("try", randomUUID(), { failed: true, copy: { from } }, ADMIN);
+    const failures = [
+      (world) => reportFailure(world, "mistyped"),
+      (world) => expect(world.deploy(world.up({ hosts: ["https://a"] }))).rejects.toThrow("valid"),
+    ];
+    for (const fail of failures) {
+      const world = await startWithShop();
+      await fail(world);
+      await expect(world.deploy(world.up())).rejects.toThrow("whose first up has failed");
+      await world.deploy(world.up({}));
+      await reportFailure(world, "other");
+      expect(world.ownership.copy("try")).toMatchObject({ from: "shop", state: "ready" });
+    }
+  });
+
+  it.each([
+    { name: "a deployed project", project: "shop", from: "other", caller: ADMIN },
+    { name: "its own source", project: "try", from: "try", caller: ADMIN },
+    { name: "a caller without the grant", project: "try", from: "shop", caller: LIMITED },
+  ])("is not reserved by a failed up of $name", async ({ project, from, caller }) => {
+    const world = await startWithShop();
+    await world.writer.create([project]);
+    await world.deployer.prepare(project, randomUUID(), { failed: true, copy: { from } }, caller);
+    expect(world.ownership.copy(project)).toBeUndefined();
+  });
+
   it("is not made by the reservation of a caller that may not copy its source", async () => {
     const world = await startWithShop();
     const body = { copy: { from: "shop" } };
@@ -175,6 +203,7 @@ describe("a copy", () => {
   it("never takes over a project that exists, and waits for older managers", async () => {
     const world = await startWithShop([]);
     await expect(world.deploy(world.up({}))).rejects.toThrow(/flotillad of .* is too old/);
+    await removeProject("try", world);
     await world.deploy({ action: "up", services: [inCopy(service("web"))] });
     await expect(world.deploy(world.up({}))).rejects.toThrow("it exists already");
   });

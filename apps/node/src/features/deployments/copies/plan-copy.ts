@@ -45,7 +45,7 @@ export async function planCopy(
 
   // Decide whether the project is a copy, and whether the caller may make it one.
   const asked = request.copy;
-  if (stored && !known && !asked) throw emptiedCopy(project, stored);
+  if (stored && !known && !asked) throw emptiedCopy(project, stored, options);
   if (asked !== undefined && known?.state !== "ready")
     refuseUngranted(project, asked.from, caller, options);
   const record = asked ? await recordFor(project, request, asked, known, options) : known;
@@ -152,14 +152,27 @@ function isEmptied(project: string, { state }: CopyRecord, source: CopySource): 
 }
 
 /**
- * Returns the error for a plain `up` of a copy that is gone. As an ordinary project, it would get
+ * Returns the error for a plain `up` of a copy that has no data. As an ordinary project, it would get
  * the source's own volumes, directories and host names.
  */
-function emptiedCopy(project: string, { from }: CopyRecord): NodeError {
-  const message = `cannot deploy project ${project}: it is a copy of ${from} that has expired or was removed`;
+function emptiedCopy(project: string, { from }: CopyRecord, { ownership }: CopySource): NodeError {
+  const message = `cannot deploy project ${project}: it is a copy of ${from} that has expired or was removed, or whose first up has failed`;
+  // The first up may have failed because it mistyped the source.
+  const source = ownership.project(from) ? from : "PROJECT";
   return new NodeError("project-conflict", message, {
-    hint: `flotilla compose -p ${project} up --from ${from} makes a new copy; flotilla project rm ${project} frees the name`,
+    hint: `flotilla compose -p ${project} up --from ${source} makes a new copy; flotilla project rm ${project} frees the name`,
   });
+}
+
+/** Tells whether a caller may make a project a copy of `from`. A limited one needs a grant. */
+export function mayCopy(
+  project: string,
+  from: string,
+  caller: Caller,
+  options: CopySource,
+): boolean {
+  const granted = options.ownership.project(project)?.grants.copies;
+  return caller.project === undefined || granted?.includes(from) === true;
 }
 
 /**
@@ -167,8 +180,7 @@ function emptiedCopy(project: string, { from }: CopyRecord): NodeError {
  * that exists.
  */
 function refuseUngranted(project: string, from: string, caller: Caller, options: CopySource): void {
-  const granted = options.ownership.project(project)?.grants.copies;
-  if (caller.project === undefined || granted?.includes(from)) return;
+  if (mayCopy(project, from, caller, options)) return;
   throw new NodeError("not-allowed", `project ${project} may not copy the data of ${from}`, {
     hint: `an admin can run flotilla project grant ${project} --copy-of ${from}`,
   });
