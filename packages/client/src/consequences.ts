@@ -3,6 +3,7 @@ import type { Consequence, ConsequenceClass } from "./api/consequences.js";
 
 /** The class of every consequence, by its code, in alphabetical order. The manual describes each. */
 const CLASSES = {
+  "data-in-docker": "loses-data",
   "ignored-restriction": "opens-access",
   "not-restored": "leaves-undone",
   "older-backup": "loses-data",

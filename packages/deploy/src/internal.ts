@@ -6,6 +6,7 @@
  */
 export type { DeployContext, Warn } from "./context.js";
 export type { PathSource } from "./data/cluster-conversion.js";
+export { dataLeftInDocker } from "./data/docker-volumes.js";
 export type { PlacementUnit } from "./data/eligibility.js";
 export type { DataUser } from "./data/groups.js";
 export { isInEffect } from "./data/groups.js";

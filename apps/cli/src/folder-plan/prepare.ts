@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
 import type { DesiredState } from "@flotilla/client";
+import { harmless, requested } from "@flotilla/client/internal";
 import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
 import { StoredFiles } from "@flotilla/deploy/internal";
 import { labelOf } from "@flotilla/internal/node";
@@ -16,7 +17,7 @@ import {
   type LocalVariables,
 } from "../folder-compiler/folder.js";
 import { Graph } from "../folder-compiler/graph.js";
-import { findGroups, type Group, modelOf, tieGroup } from "../folder-compiler/groups.js";
+import { findGroups, type Group, modelOf, tieGroup, volumesOf } from "../folder-compiler/groups.js";
 import { printable } from "../output/printable.js";
 import {
   refuseTakenNames,
@@ -63,6 +64,8 @@ export interface PreparedFolder {
   readonly units: readonly WantedUnit[];
   /** The units that it had before, and no longer defines. */
   readonly removed: readonly DeployedUnit[];
+  /** The volumes that its units mount, and have not mounted so far. */
+  readonly addedVolumes: readonly string[];
   /** Explains each local path: verb, path, explanation. */
   readonly pathRows: readonly string[][];
   /** Sends the variables, uploads and volumes that the units need. The project must be reserved. */
@@ -90,9 +93,9 @@ export async function prepareFolder(
   const drafts = folder.units.flatMap(draftsOf);
   const origin = originOf(directory, deployed);
   if (isElsewhere(directory, deployed)) {
-    context.warn(
-      printable(`warning: ${directory} is taken for a copy of ${origin}, which has the same name`),
-    );
+    // The plan of the paths refuses a copy that has data of its own.
+    const text = `warning: ${directory} is taken for a copy of ${origin}, which has the same name`;
+    context.warn(harmless(printable(text)));
   }
 
   const newNames = drafts.map(({ name }) => name.name).filter((name) => !deployed.has(name));
@@ -103,7 +106,7 @@ export async function prepareFolder(
 
   const graph = new Graph(drafts);
   const { groups, warnings } = findGroups(folder, graph);
-  for (const warning of warnings) context.warn(formatDiagnostic(warning));
+  for (const warning of warnings) context.warn(requested(formatDiagnostic(warning)));
   const launched = launchedUnits(folder, graph, groups);
 
   // The paths come before the leaders, because a treatment can tie a unit to a machine.
@@ -120,6 +123,7 @@ export async function prepareFolder(
   await applyMachineEnvFiles(context, folder, known, options);
   await warnOfOutsideLinks(context, graph);
 
+  const mounted = [...known.values()].flatMap(({ draft }) => volumesOf(draft));
   const own = wantedUnits(folder, graph, launched, known);
   const units = [...own, ...scaledInstances(own, deployed)];
   return {
@@ -128,6 +132,7 @@ export async function prepareFolder(
     removed: [...deployed.values()].filter(
       ({ name, pod }) => pod === undefined && !units.some((unit) => unit.name === name),
     ),
+    addedVolumes: drafts.flatMap(volumesOf).filter((volume) => !mounted.includes(volume)),
     pathRows: paths.rows,
     async provide(signal) {
       await recordVolumes();

@@ -109,7 +109,7 @@ describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", 
     }
   });
 
-  it("a copy of the project directory does not write to the original unnoticed", async () => {
+  it("a copy of the project directory does not write to the original", async () => {
     const { ok, run, directory } = shellProject(cluster, "notes", {
       services: { app: service(["./data:/data"]) },
     });
@@ -120,15 +120,56 @@ describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", 
     const both = `./data is ${copy}/data, but the project keeps its data in ${original}/data`;
     const viaLink = await run(`flotilla compose -f ${original}-link/compose.yaml up`);
     expect([viaLink.code, viaLink.stderr]).toEqual([0, ONLY_WAITS]);
-    const warned = await run(`cd ${copy}; flotilla compose up`);
-    expect([warned.code, warned.stderr]).toEqual([0, expect.stringContaining(both)]);
-    await ok(/flotilla compose .*? down/.exec(warned.stderr)[0]);
+    for (const verb of ["up", "run --rm app touch /data/wrong"]) {
+      const { code, stderr } = await run(`cd ${copy}; flotilla compose ${verb}`);
+      expect([code, stderr]).toEqual([1, expect.stringContaining(both)]);
+    }
+    const { stderr } = await run(`cd ${copy}; flotilla compose up --dry-run`);
+    await ok(/flotilla compose .*? down/.exec(stderr)[0]);
 
     const refused = await run(`cd ${copy}; flotilla compose up`);
     expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining(both)]);
     await ok(`cd ${copy}; ${/flotilla volume rm [^,]+/.exec(refused.stderr)[0]}
       flotilla compose up; flotilla compose exec app touch /data/second`);
     expect(await ok(`ls data; echo; ls ${copy}/data`)).toBe("\nsecond\n");
+  });
+
+  it("a plain up after a failed up --from does not mount the source's data", async () => {
+    const { ok, run } = shellProject(cluster, "live", {
+      services: { app: service(["./data:/data"]) },
+    });
+    await ok("mkdir data; echo live >data/f; flotilla compose up");
+    // The cluster refuses the first two, and the command the third.
+    const mistakes = ["--from lvie", "--from live --host a.test", "--from live --expire 5"];
+    for (const [index, options] of mistakes.entries()) {
+      const compose = `flotilla compose -p live-try${index}`;
+      expect((await run(`${compose} up ${options}`)).code).not.toBe(0);
+      const plain = await run(`${compose} up`);
+      expect([plain.code, plain.stderr]).toEqual([1, expect.stringContaining("it is a copy of")]);
+    }
+    await ok(`flotilla compose -p live-try0 up --from live
+      flotilla compose -p live-try0 exec -T app sh -c 'grep live /data/f && echo try >/data/f'
+      flotilla project rm live-try1`);
+    expect(await ok("cat data/f")).toBe("live\n");
+  });
+
+  it("a service with a container_name gets no second container", async () => {
+    const { ok, run } = shellProject(cluster, "named", {
+      services: {
+        db: service(["data:/data"], { container_name: "named-db" }),
+        web: service(["files:/files"]),
+      },
+      volumes: { data: {}, files: {} },
+    });
+    await ok("flotilla compose up");
+    for (const command of ["compose up --scale db=2", "scale named-db@ 2", "start named-db@2"]) {
+      const { stderr } = await run(`flotilla ${command}`);
+      expect(stderr).toContain("only one can have the name named-db");
+    }
+    const { stderr } = await run("flotilla scale named-web@ 2");
+    await ok(`flotilla scale named-web@ 2 ${/--accept \S+/.exec(stderr)[0]}`);
+    const listed = await ok("flotilla compose ps --format '{{.Name}}'");
+    expect(listed).toBe("named-db\nnamed-web-1\nnamed-web-2\n");
   });
 
   it("a project's copy and a new checkout get their own read-only files", async () => {

@@ -106,7 +106,7 @@ it.runIf(canRunLightServer)(
     await server.sh("cd shop; docker compose down");
     const refusal = await server.fails("cd shop; flotilla compose up");
     await server.sh(
-      `cd shop; ${/run (flotilla volume rm .*)/.exec(refusal)[1]}; flotilla compose up`,
+      `cd shop; ${/run (flotilla volume rm .*)/.exec(refusal)[1]}; flotilla compose up --accept data-in-docker`,
     );
     expect(runningNotes(server)).toEqual(all);
     overlaps.expectNone();

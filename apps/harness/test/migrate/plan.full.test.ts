@@ -193,7 +193,7 @@ describe.runIf(canRunLightServer)("the way back of a project that is new to Dock
       docker save localhost/notes | flotilla image load
       docker volume create shop_data
       mkdir shop; cd shop; echo '${file}' >compose.yaml
-      flotilla compose up
+      flotilla compose up --accept data-in-docker:shop_data
       flotilla compose -p shop-try up --from shop`);
 
     const plan = "flotilla migrate to-docker --dry-run";

@@ -114,9 +114,11 @@ describe.runIf(canRunLightServer)("a lived-in server", LONG, () => {
     await expectFollowed("game");
 
     // The hint of `up`, on a server whose Docker has got another network of that name.
-    const warning = await server.sh("cd wiki; flotilla compose up -d");
+    const refusal = await server.fails("cd wiki; flotilla compose up -d");
+    expect(refusal).toContain("volume wiki_world would start empty");
+    expect(await server.fails("cd wiki; flotilla compose run --rm wiki")).toContain("start empty");
     await server.sh("docker network rm -f proxy; docker network create proxy");
-    await follow(/wiki_world will start empty.*; (to take that over.*)/.exec(warning)[1], "wiki");
+    await follow(/hint: (to take its data over.*)/.exec(refusal)[1], "wiki");
     await expectFollowed("wiki");
 
     await server.sh(migrate("to-docker"));

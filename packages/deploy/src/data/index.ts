@@ -1,15 +1,15 @@
-import type { PathMount } from "@flotilla/client";
+import type { Consequence, PathMount } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import { type Conversion, type ConvertedService, hostPathsOf } from "@flotilla/compose/convert";
 import { allUpHave } from "@flotilla/internal";
-import { projectOfBindVolume } from "@flotilla/internal/compose";
-import type { DeployContext } from "../context.js";
+import type { DeployContext, Environment } from "../context.js";
 import { DeployError } from "../errors.js";
+import { hasMoved } from "../project/remembered.js";
 import type { StoredFiles } from "../project/stored-files.js";
 import { problemOf, splitPathWarning } from "./check.js";
 import type { ClusterConversion } from "./cluster-conversion.js";
 import { type ClusterState, convertForCluster } from "./convert.js";
-import { dockerVolumeWarnings } from "./docker-volumes.js";
+import { dataLeftInDocker } from "./docker-volumes.js";
 import { refuseDockerWriters } from "./docker-writers.js";
 import { fetchEligibility, placementUnitsOf } from "./eligibility.js";
 import { failoverWarnings } from "./failover-warnings.js";
@@ -24,17 +24,24 @@ import type { PlannedBind } from "./planned-bind.js";
  *
  * 1. `open` converts the project, which gives each local path its treatment.
  * 2. `binds` plans what the paths of the selected services need.
- * 3. `check` and the `warnOf…` methods report data that would keep a service from running, or be left behind.
+ * 3. `check`, `dataInDocker` and the `warnOf…` methods report data that would keep a service from running, or be left behind.
  * 4. `createVolumes` carries out the plan. No other method changes anything.
  */
 export class ProjectData extends PathData<Conversion> {
   /** The project with all profiles, if some are inactive and their services can be loaded. */
   readonly wholeProject: Project | undefined;
+  readonly #project: Project;
   readonly #cluster: ClusterConversion;
 
-  private constructor(context: DeployContext, stored: StoredFiles, cluster: ClusterConversion) {
+  private constructor(
+    context: DeployContext,
+    project: Project,
+    stored: StoredFiles,
+    cluster: ClusterConversion,
+  ) {
     super(context, stored, cluster);
     this.wholeProject = cluster.wholeProject;
+    this.#project = project;
     this.#cluster = cluster;
   }
 
@@ -45,7 +52,7 @@ export class ProjectData extends PathData<Conversion> {
     state: ClusterState,
   ): Promise<ProjectData> {
     const cluster = await convertForCluster(context, project, state);
-    return new ProjectData(context, await state.stored, cluster);
+    return new ProjectData(context, project, await state.stored, cluster);
   }
 
   /** Tells whether a volume exists, even if no machine has created its directory yet. */
@@ -115,17 +122,26 @@ export class ProjectData extends PathData<Conversion> {
     });
   }
 
-  /** Warns about the new volumes of these services whose data is still in Docker. */
-  async warnOfDockerVolumes(services: readonly ConvertedService[]): Promise<void> {
+  /** Returns a consequence for each new volume of these services whose data is still in Docker. */
+  async dataInDocker(
+    services: readonly ConvertedService[],
+    environment: Environment,
+  ): Promise<Consequence[]> {
     const { facts, local } = this.#cluster;
-    const named = new Set(services.flatMap(({ volumes }) => volumes));
-    const created = [...named].filter(
-      (name) => !this.hasVolume(name) && projectOfBindVolume(name) === undefined,
-    );
-    const others = facts.machines.filter(({ id }) => id !== local?.id);
-    const machines = local ? [local, ...others] : others;
-    const warnings = await dockerVolumeWarnings(this.context.api, facts.project, machines, created);
-    for (const warning of warnings) this.warnOnce(warning);
+    // Docker keeps the outdated volumes of a project that has moved.
+    if (hasMoved(environment, this.#project)) return [];
+
+    const names = services
+      .flatMap(({ volumes }) => volumes)
+      .filter((name) => !this.hasVolume(name));
+    const isDeployed = facts.units.some(({ compose }) => compose?.project === facts.project);
+    const movable = isDeployed ? undefined : facts.project;
+    return dataLeftInDocker(this.context.api, {
+      names,
+      machines: facts.machines,
+      local: local?.id,
+      movable,
+    });
   }
 
   /**

@@ -6,16 +6,15 @@ import type { PlannedBind } from "./planned-bind.js";
 import type { PathTerms } from "./terms.js";
 
 /**
- * Finds the volumes of this machine that are other paths than an application names now, as after its
+ * Throws if volumes of this machine are other paths than an application names now, as after its
  * directory was copied. Either path may have the newer data, so only the user can choose.
- * Throws, or returns a warning if deployed services use those volumes already.
  */
 export async function checkLinkedPaths(
   project: string,
   binds: readonly PlannedBind[],
   volumes: readonly VolumeInfo[],
   terms: PathTerms,
-): Promise<string | undefined> {
+): Promise<void> {
   const found = new Map<VolumeInfo, string>();
   const changing = new Set(binds.filter(({ isNew }) => isNew).map(({ volume }) => volume));
   for (const { action, volume, source, subpath = "", shown } of binds) {
@@ -27,17 +26,17 @@ export async function checkLinkedPaths(
     if (before === undefined || before === now) continue;
     found.set(linked, `${shown} is ${source}, but the ${terms.kind} keeps its data in ${path}`);
   }
-  if (found.size === 0) return undefined;
+  if (found.size === 0) return;
+
   const facts = [...found.values()].join("; ");
   const forget = `flotilla volume rm ${[...found.keys()].map(({ name }) => name).join(" ")}`;
-  if ([...found.keys()].some(({ units }) => units.length > 0)) {
-    return `${facts}; to switch, run ${terms.down(project)}, then ${forget}, which deletes no files, and ${terms.deploy} again`;
-  }
+  const isMounted = [...found.keys()].some(({ units }) => units.length > 0);
+  const steps = isMounted ? `${terms.down(project)}, then ${forget}` : forget;
   throw new DeployError(
     "data-conflict",
     `cannot run ${terms.kind} ${project} from this directory: ${facts}`,
     {
-      hint: `to switch, run ${forget}, which deletes no files; or run ${terms.deploy} in the earlier directory`,
+      hint: `to switch, run ${steps}, which deletes no files; or run ${terms.deploy} in the earlier directory`,
     },
   );
 }

@@ -54,8 +54,7 @@ export class PathData<Result extends Treated> {
       (copy) => isInEffect(copy) && copy.machine === local?.id,
     );
     await checkCheckoutWrites(binds, volumesHere, terms);
-    const otherDirectory = await checkLinkedPaths(facts.project, binds, volumesHere, terms);
-    if (otherDirectory !== undefined) this.warnOnce(otherDirectory);
+    await checkLinkedPaths(facts.project, binds, volumesHere, terms);
 
     await checkOwnPaths(this.context, facts.project, local?.id, binds);
 

@@ -4,7 +4,6 @@ import type { Notice } from "@flotilla/compose/convert";
 import type { DeployContext, UpContext } from "../context.js";
 import { digestOf } from "../images/plan-images.js";
 import { type Deployment, deploymentsOf } from "../project/pods.js";
-import { hasMoved } from "../project/remembered.js";
 import type { PlannedUp } from "./plan.js";
 import { checkCluster } from "./preflight.js";
 import type { ProjectPlan } from "./project-plan.js";
@@ -36,10 +35,10 @@ export async function checkPlan(
     .map(({ service }) => service);
   await data.check(changing);
   if (settings.start !== false) await data.refuseDockerWriters(changing, read.binds);
+  const changed = services.filter(({ service }) => changing.includes(service));
+  consequences.push(...(await data.dataInDocker(changed, context.environment ?? {})));
 
   await data.warnOfAnonymousVolumes(services, (image) => digestOf(image, images) !== undefined);
-  // Docker keeps the outdated volumes of a project that has moved.
-  if (!hasMoved(context.environment ?? {}, project)) await data.warnOfDockerVolumes(services);
   await data.warnOfSplitPaths(services);
   data.warnOfUnsentPaths(plan.binds);
   if (plan.orphans.length > 0 && !settings.removeOrphans) {

@@ -89,6 +89,7 @@ export async function provideService(
       one.kind === "volume" ? data.hasVolume(one.name) : stored.has(one.kind, one.name),
   });
   await data.check([name]);
+  await context.consent.require(await data.dataInDocker([service], environment));
   await checkOwners(steps, project, [oneOff]);
   await api.projects.addResources(project.name, resourcesOf(project, [oneOff]));
   // Another service may be the one that builds the image.

@@ -80,7 +80,9 @@ export function requireInPlace({ binds }: ReadProject): void {
 export async function planCreation(context: Context, project: Deployable): Promise<PlannedUp> {
   const steps = deployContext(silent(context));
   const planned = await planUp(steps, await convert(context, project), CREATE_ONLY);
-  await context.consent.require(await checkPlan(steps, planned, CREATE_ONLY));
+  const consequences = await checkPlan(steps, planned, CREATE_ONLY);
+  // The move copies Docker's volumes before it starts a container.
+  await context.consent.require(consequences.filter(({ code }) => code !== "data-in-docker"));
   return planned;
 }
 

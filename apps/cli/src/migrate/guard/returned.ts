@@ -68,7 +68,7 @@ export async function refuseReturned(
   if (outdated.length > 0) {
     throw new CliError(`${failure}, and Flotilla's volumes are outdated`, {
       code: "project-conflict",
-      hint: `${moveAgain}; to start without data, run flotilla volume rm ${outdated.join(" ")}`,
+      hint: `${moveAgain}; to start without data, add --accept data-in-docker after you run flotilla volume rm ${outdated.join(" ")}`,
     });
   }
 

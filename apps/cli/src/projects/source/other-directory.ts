@@ -1,3 +1,4 @@
+import { requested } from "@flotilla/client/internal";
 import type { Project } from "@flotilla/compose";
 import { ifAbsent, portablePath } from "@flotilla/deploy/internal";
 import { printable } from "../../output/printable.js";
@@ -27,7 +28,7 @@ export async function warnOfOtherDirectory(
 
   const action = `the files of project ${ownName} in ${directory} are applied to project ${name}`;
   const origin = target.source ? `, which was deployed from ${target.source.directory}` : "";
-  context.warn(printable(`warning: ${action}${origin}`));
+  context.warn(requested(printable(`warning: ${action}${origin}`)));
 }
 
 /** Loads the command's files without the name that the command gives them, if they load. */

@@ -15,6 +15,7 @@ import { acceptPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { muted } from "../../projects/muted.js";
 import { type DesireOptions, report } from "../desire.js";
 import { refuseEdits, refuseStranded, requireFolderProjects } from "./checks.js";
+import { folderDataInDocker } from "./docker-volumes.js";
 import { folderPlanText, pathsText } from "./plan-text.js";
 import { type DeploySettings, deployRequest, startRequest } from "./request.js";
 
@@ -105,6 +106,7 @@ async function attempt(
   await output.say(pathsText(prepared));
   try {
     await acceptPlan(context, await api.deployments.plan(prepared.name, request));
+    await context.consent.require(await folderDataInDocker(api, directory, prepared));
   } catch (error) {
     const failed = { findProject: () => prepared.name, services: [], error };
     await reportFailure({ api, callerSignal: signal }, failed);

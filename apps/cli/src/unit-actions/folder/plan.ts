@@ -3,6 +3,7 @@ import type { Context } from "../../command-context.js";
 import { prepareFolder } from "../../folder-plan/prepare.js";
 import { printConsequences } from "../../projects/deployment/plan.js";
 import { placementRequest, refuseEdits, requireFolderProjects } from "./checks.js";
+import { folderDataInDocker } from "./docker-volumes.js";
 import { folderPlanText, pathsText } from "./plan-text.js";
 import { DEPLOY, deployRequest, startRequest } from "./request.js";
 import { membersOf } from "./stop.js";
@@ -43,7 +44,8 @@ async function requestOf(
     const up = verb === "start" ? startRequest(prepared) : deployRequest(prepared, DEPLOY);
     const plan = await context.api.deployments.plan(prepared.name, up);
     await context.output.say(pathsText(prepared) + folderPlanText(prepared.name, plan));
-    printConsequences(context, plan.consequences);
+    const inDocker = await folderDataInDocker(context.api, directory, prepared);
+    printConsequences(context, [...(plan.consequences ?? []), ...inDocker]);
     return placementRequest(prepared);
   }
 
