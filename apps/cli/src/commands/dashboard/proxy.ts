@@ -144,7 +144,8 @@ function sendError(response: ServerResponse, error: unknown): void {
     return;
   }
   const known = ClientError.is(error) ? error : new ClientError("internal", String(error));
-  const { code, message, hint, details, status = 502 } = known;
+  const { code, message, hint, details, consequences, status = 502 } = known;
+  const body = { error: { code, message, hint, diagnostics: details, consequences } };
   response.writeHead(status, { "content-type": "application/json" });
-  response.end(JSON.stringify({ error: { code, message, hint, diagnostics: details } }));
+  response.end(JSON.stringify(body));
 }

@@ -69,7 +69,7 @@ export function errorOf(
   status: number,
   { message, hint, consequences }: Pick<ErrorBody["error"], "message" | "hint" | "consequences">,
 ): ApiError {
-  return new ApiError(status, message, consequences ? undefined : hint, consequences);
+  return new ApiError(status, message, consequences?.length ? undefined : hint, consequences);
 }
 
 /** Calls a route that returns JSON or nothing. */
