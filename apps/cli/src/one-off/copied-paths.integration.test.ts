@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -30,12 +31,12 @@ beforeEach(() => {
 afterEach(() => fs.rmSync(root, { recursive: true }));
 
 /** Copies the local directory to one that stands for a container, and back after `action`. */
-async function run(action: () => void) {
+async function run(action: () => void, hidden: string[] = []) {
   const containers = {
     copyTo: (_, archive) => unpackPath(archive, join(root, "container")),
     copyFrom: async () => packPath(remote()),
   };
-  const copy = { source: join(root, "local"), target: "/data", isDirectory: true, hidden: [] };
+  const copy = { source: join(root, "local"), target: "/data", isDirectory: true, hidden };
   const copyBack = await copyPathsIn({ containers }, "run-1.service", [copy]);
   action();
   await copyBack();
@@ -74,4 +75,32 @@ it("keeps the local changes that were made during the run", async () => {
   });
   expect(fs.readdirSync(local()).sort()).toEqual(["a", "result", "sub"]);
   expect([read("a"), modeOf("")]).toEqual(["edited", 0o700]);
+});
+
+it("deletes the files, links and directories that the container has deleted", async () => {
+  fs.mkdirSync(local("sub/deep"));
+  fs.writeFileSync(local("sub/deep/file"), "");
+  fs.linkSync(local("a"), local("sub/same"));
+  fs.symlinkSync(root, local("link"));
+  await run(() => {
+    for (const name of ["a", "sub", "link"]) fs.rmSync(remote(name), { recursive: true });
+    fs.renameSync(remote("b"), remote("B"));
+  });
+  expect(fs.readdirSync(local())).toEqual(["B"]);
+  expect(fs.readdirSync(root).sort()).toEqual(["container", "local"]);
+});
+
+it("deletes nothing that was edited or added locally, or never sent", async () => {
+  fs.mkdirSync(local("sub/hidden"));
+  fs.writeFileSync(local("sub/hidden/file"), "");
+  fs.mkdirSync(local("empty"));
+  execFileSync("mkfifo", [local("pipe")]);
+  const deleteAll = () => {
+    for (const name of fs.readdirSync(remote())) fs.rmSync(remote(name), { recursive: true });
+    fs.writeFileSync(local("a"), "edited");
+    fs.writeFileSync(local("empty/new"), "");
+  };
+  await run(deleteAll, ["sub/hidden"]);
+  const left = ["a", "empty", "empty/new", "pipe", "sub", "sub/hidden", "sub/hidden/file"];
+  expect(fs.readdirSync(local(), { recursive: true }).sort()).toEqual(left);
 });

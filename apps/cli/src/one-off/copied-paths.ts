@@ -2,30 +2,21 @@ import { lstatSync, type Stats } from "node:fs";
 import { lstat, readdir } from "node:fs/promises";
 import type { Client } from "@flotilla/client";
 import { packPath, type UnpackPathOptions, unpackPath } from "@flotilla/image/build/context";
+import { applyDeletions, type SentPaths } from "./deletions.js";
 import type { CopiedPath } from "./run-mounts.js";
 
 /**
- * Copies local paths to a loaded container. Resolves to a function that copies back the files that
- * the container has created or changed, and their owners and modes. It deletes nothing, and leaves
- * other local changes alone.
+ * Copies local paths to a loaded container. Resolves to a function that applies the container's changes to
+ * them: new and changed files, owners, modes and deletions. It leaves other local changes alone.
  */
 export async function copyPathsIn(
   api: Client,
   unit: string,
   copies: readonly CopiedPath[],
 ): Promise<() => Promise<void>> {
-  const sent = new Map<string, Stats>();
-  const writable = copies.filter(({ readOnly }) => !readOnly);
-  const note = async (path: string, hidden: readonly string[]): Promise<void> => {
-    if (hidden.includes(path)) return;
-    const stats = await lstat(path);
-    sent.set(path, stats);
-    if (!stats.isDirectory()) return;
-    for (const name of await readdir(path)) await note(`${path}/${name}`, hidden);
-  };
-  for (const { source, hidden } of writable) {
-    const paths = hidden.map((inner) => `${source}/${inner}`);
-    await note(source, paths);
+  const writable = new Map<CopiedPath, SentPaths>();
+  for (const copy of copies.filter(({ readOnly }) => !readOnly)) {
+    writable.set(copy, await listSent(copy));
   }
   for (const { source, target, hidden } of copies) {
     // These are paths, not patterns.
@@ -34,22 +25,50 @@ export async function copyPathsIn(
     await api.containers.copyTo(unit, archive, { path: "/" });
   }
   return async () => {
-    for (const { source, target, isDirectory, hidden } of writable) {
-      const path = isDirectory ? `${target}/.` : target;
-      await unpackPath(await api.containers.copyFrom(unit, { path }), source, {
-        omit: hidden,
-        owners: process.getuid?.() === 0,
-        updates: true,
-        keeps: keepsLocalChanges(sent),
-      });
-    }
+    for (const [copy, sent] of writable) await copyBack(api, unit, copy, sent);
   };
 }
 
+async function listSent({ source, hidden }: CopiedPath): Promise<SentPaths> {
+  const omitted = hidden.map((inner) => `${source}/${inner}`);
+  const sent = new Map<string, Stats>();
+  const note = async (path: string): Promise<void> => {
+    if (omitted.includes(path)) return;
+    const stats = await lstat(path);
+    sent.set(path, stats);
+    if (!stats.isDirectory()) return;
+    for (const name of await readdir(path)) await note(`${path}/${name}`);
+  };
+  await note(source);
+  return sent;
+}
+
+async function copyBack(
+  api: Client,
+  unit: string,
+  { source, target, isDirectory, hidden }: CopiedPath,
+  sent: SentPaths,
+): Promise<void> {
+  const returned = new Set([source]);
+  const keeps = keepsLocalChanges(sent);
+  const archive = await api.containers.copyFrom(unit, {
+    path: isDirectory ? `${target}/.` : target,
+  });
+  await unpackPath(archive, source, {
+    omit: hidden,
+    owners: process.getuid?.() === 0,
+    updates: true,
+    keeps(path, entry) {
+      returned.add(path);
+      return keeps(path, entry);
+    },
+  });
+  // An incomplete archive has failed by now, so a path that is missing was deleted.
+  await applyDeletions(sent, returned);
+}
+
 /** Keeps what has changed on this computer since it was sent, unless the container has changed it too. */
-function keepsLocalChanges(
-  sent: ReadonlyMap<string, Stats>,
-): NonNullable<UnpackPathOptions["keeps"]> {
+function keepsLocalChanges(sent: SentPaths): NonNullable<UnpackPathOptions["keeps"]> {
   return (path, { size, mtime, mode, uid, gid }) => {
     const before = sent.get(path);
     if (before === undefined) return false;
