@@ -3,8 +3,11 @@ import type { Consequence, ConsequenceClass } from "./api/consequences.js";
 
 /** The class of every consequence, by its code, in alphabetical order. The manual describes each. */
 const CLASSES = {
+  crashing: "leaves-undone",
   "data-in-docker": "loses-data",
   "ignored-restriction": "opens-access",
+  "may-still-run": "leaves-undone",
+  "not-removed": "leaves-undone",
   "not-restored": "leaves-undone",
   "older-backup": "loses-data",
   "partial-backup": "loses-data",
@@ -16,7 +19,9 @@ const CLASSES = {
   "shorter-retention": "loses-data",
   "unprotected-data": "loses-data",
   "unprotected-route": "opens-access",
+  unreachable: "leaves-undone",
   "unsigned-images": "opens-access",
+  "writes-not-returned": "loses-data",
 } as const;
 
 /** The code of a consequence that this release knows. */

@@ -1,3 +1,4 @@
+import type { Acceptance } from "./api/consequences.js";
 import type { ImageCheck, PostImageCheck } from "./api/deployments/images.js";
 import type { DeploymentPlan } from "./api/deployments/plan.js";
 import type { DeploymentInfo, DeploymentLine } from "./api/deployments/progress.js";
@@ -17,10 +18,12 @@ import type {
 } from "./api/deployments/routes.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
+import { unaccepted } from "./consequences.js";
 import { ClientError } from "./errors.js";
 import { readLines } from "./lines.js";
 import { pathOf } from "./path.js";
 import { resumed, SILENCE_MS } from "./resumed.js";
+import { describeUndone } from "./undone.js";
 
 /** A submission checks the images of all services before it responds, in milliseconds. */
 const SUBMIT_MS = 600_000;
@@ -173,13 +176,22 @@ export class DeploymentClient {
   }
 
   /**
-   * Waits until a deployment is done. Rejects with `deployment-failed` if it failed or was cancelled.
-   * Aborting the wait does not stop the deployment.
+   * Waits until a deployment is done. Rejects with `deployment-failed` if it failed, was cancelled, or has
+   * left work undone that `accept` does not name. Aborting the wait does not stop the deployment.
    */
-  async wait(name: string, id: string, options?: CallOptions): Promise<DeploymentInfo> {
+  async wait(
+    name: string,
+    id: string,
+    options?: CallOptions & Acceptance,
+  ): Promise<DeploymentInfo> {
     let last!: DeploymentInfo;
     for await (last of this.follow(name, id, options));
     const { action, phase, failure } = last;
+    const undone = unaccepted(last.undone ?? [], options?.accept);
+    if (undone.length > 0) {
+      const { message, details, hint } = describeUndone(undone);
+      throw new ClientError("deployment-failed", message, { details, hint, consequences: undone });
+    }
     if (phase === "done") return last;
     const outcome = phase === "cancelled" ? "was cancelled" : "failed";
     const cause = failure === undefined ? "" : `: ${failure.message}`;

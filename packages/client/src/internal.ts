@@ -8,4 +8,5 @@ export {
 } from "./consequences.js";
 export { withRetries } from "./outages.js";
 export { isOvertaken, QueueTicket } from "./queue-ticket.js";
+export { describeUndone, missedBy, missedRequests, unconfirmedStops } from "./undone.js";
 export { harmless, requested } from "./warnings.js";

@@ -77,7 +77,7 @@ async function parse(
     loadProject({ ...(await loadOptionsOf(options)), ...choice });
 
   try {
-    const settings = { ...settingsOf(options), ...mode };
+    const settings = { ...settingsOf(options), named: services, ...mode };
     const selection = await selectServices(load, services);
     for (const { message, location } of selection.project.warnings) {
       context.warn({

@@ -24,6 +24,8 @@ export type DeployErrorCode =
   | "update-conflict"
   /** The cluster has tried the deployment, and it has failed. */
   | "deployment-failed"
+  /** The deployment has done all that it could, but not all that was asked: see `deployment.undone`. */
+  | "left-undone"
   /** Another client has cancelled the deployment, or its reservation has expired. */
   | "cancelled";
 

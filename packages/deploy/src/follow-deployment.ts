@@ -1,12 +1,12 @@
 import type { Client, DeploymentInfo } from "@flotilla/client";
 import { followToEnd } from "./deployment/follow.js";
 import { observe } from "./observe.js";
-import type { ObserveOptions } from "./options.js";
+import type { DeployOptions, ObserveOptions } from "./options.js";
 
 /**
  * Follows a deployment of any kind until it has ended, such as one that an aborted `deployProject` has
  * submitted. Resolves with its last state. Rejects with the code `deployment-failed` or `cancelled` unless
- * it is done.
+ * it is done, and with `left-undone` for undone work that `accept` does not name.
  *
  * @example
  * ```ts
@@ -16,7 +16,7 @@ import type { ObserveOptions } from "./options.js";
 export function followDeployment(
   client: Client,
   { project, id }: Pick<DeploymentInfo, "project" | "id">,
-  options: ObserveOptions = {},
+  options: ObserveOptions & Pick<DeployOptions, "accept"> = {},
 ): Promise<DeploymentInfo> {
   return observe(client, options, (context) =>
     followToEnd(context, { deployment: { project, id } }),

@@ -17,7 +17,7 @@ export { localMachine } from "./data/local-machine.js";
 export { openPathData } from "./data/path-data.js";
 export type { PlannedBind } from "./data/planned-bind.js";
 export { type PathTerms, PROJECT_TERMS } from "./data/terms.js";
-export { followToEnd } from "./deployment/follow.js";
+export { followTasks, followToEnd } from "./deployment/follow.js";
 export { queueTicket, submitQueued } from "./deployment/queue.js";
 export { reportFailure } from "./deployment/report-failure.js";
 export { reserve } from "./deployment/reservation.js";

@@ -6,6 +6,7 @@
  */
 export { awaitCleanup } from "./await-cleanup.js";
 export { localMachine } from "./data/local-machine.js";
+export { requireDone } from "./deployment/require-done.js";
 export { DeployError } from "./errors.js";
 export { implicitBuildArgs, sentContexts } from "./images/build-inputs.js";
 export { findCredentials } from "./images/credentials.js";

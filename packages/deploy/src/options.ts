@@ -32,7 +32,7 @@ export interface DeployOptions extends ObserveOptions {
   readonly profiles?: readonly string[] | undefined;
   /** The files to read instead of `.env` (`--env-file`). */
   readonly envFiles?: readonly string[] | undefined;
-  /** Deploys only these services and their dependencies. Default: all. */
+  /** Deploys only these services and their dependencies. A job among them runs again. Default: all. */
   readonly services?: readonly string[] | undefined;
   /** If true, builds images even if the cluster has them (`--build`). If false, builds none. */
   readonly build?: boolean | undefined;

@@ -30,9 +30,20 @@ it("matches units added later, and events about a selected template", () => {
 });
 
 it("expands patterns to units and leaves templates unchanged", async () => {
-  const { context, printed } = contextOf({ units: async () => KNOWN });
+  const { context } = contextOf({ units: async () => KNOWN });
   const isMeant = ({ desired }: { readonly desired: string }): boolean => desired !== "inactive";
-  const units = await withoutPatterns(context, ["web@", "web@*", "db*", "web@1.service"], isMeant);
+  const units = await withoutPatterns(context, ["web@", "web@*", "db*", "web@1.service"], {
+    isMeant,
+  });
   expect(units).toEqual(["web@", "web@1.service", "web@22.service"]);
-  expect(printed).toEqual(["WARNING: no unit matches db*"]);
+  expect(context.failures).toMatchObject([
+    { message: "none of the units that match db* is started" },
+  ]);
+});
+
+it("fails for a pattern without a match, but not for a stop of units that are inactive", async () => {
+  const { context } = contextOf({ units: async () => KNOWN });
+  const options = { isMeant: () => false, isLowering: true };
+  expect(await withoutPatterns(context, ["db*", "typo*"], options)).toEqual([]);
+  expect(context.failures).toMatchObject([{ message: "no unit matches typo*" }]);
 });

@@ -1,9 +1,10 @@
 import { basename } from "node:path";
 import type { UnitInfo } from "@flotilla/client";
+import { shellWord } from "@flotilla/internal";
 import { compilePattern, parseUnitName, serviceNameOf } from "@flotilla/units";
-import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { unitArgument } from "../unit-files/unit-argument.js";
+import type { UnitContext } from "./outcome.js";
 
 /** A parsed argument: an exact unit name, or a matcher for a pattern or a template's instances. */
 type Choice =
@@ -97,21 +98,35 @@ function patternOf(glob: string): (name: string) => boolean {
   }
 }
 
+/** The units that a command's patterns stand for. */
+export interface PatternOptions {
+  readonly isMeant?: ((unit: UnitInfo) => boolean) | undefined;
+  /** The units that are not meant are as the command wants them, so it is enough that a pattern matches those. */
+  readonly isLowering?: boolean;
+}
+
 /**
- * Expands patterns to the cluster's units that pass `isMeant`. `web@` is not expanded, because
- * commands that change units treat it as the template itself.
+ * Expands patterns to the cluster's units that pass `isMeant`, and records a failure for each that has none.
+ * `web@` is not expanded, because commands that change units treat it as the template itself.
  */
 export async function withoutPatterns(
-  { api, warn }: Context,
+  { api, failures }: UnitContext,
   args: readonly string[],
-  isMeant: (unit: UnitInfo) => boolean = () => true,
+  { isMeant = () => true, isLowering = false }: PatternOptions = {},
 ): Promise<string[]> {
   if (!args.some(isPattern)) return [...args];
-  const known = (await api.units()).filter(isMeant);
+  const known = await api.units();
+  const meant = known.filter(isMeant);
   const all = args.flatMap((arg) => {
     if (!isPattern(arg)) return [arg];
-    const found = new Selection([arg]).among(known);
-    if (found.length === 0) warn(`WARNING: no unit matches ${arg}`);
+    const selection = new Selection([arg]);
+    const matches = selection.among(known);
+    const found = selection.among(meant);
+    if (matches.length === 0) failures.push(selection.nothing());
+    else if (found.length === 0 && !isLowering) {
+      const hint = `start them by name, as in flotilla start ${shellWord(matches[0]!)}`;
+      failures.push(new CliError(`none of the units that match ${arg} is started`, { hint }));
+    }
     return found;
   });
   return [...new Set(all)];

@@ -15,7 +15,7 @@ import { numberOption } from "../options/number-option.js";
 import { formatOption } from "../output/format-option.js";
 import { type MachineNamer, machineNames } from "../output/machine-names.js";
 import { printConsequences } from "../projects/deployment/plan.js";
-import { putRequest } from "../unit-actions/desire.js";
+import { putRequest, runsAgain } from "../unit-actions/desire.js";
 import { folderArgument } from "../unit-actions/folder/argument.js";
 import { instancesToScale } from "../unit-actions/scale.js";
 import { refuseFolderMember } from "../unit-actions/unapplied-edit.js";
@@ -144,9 +144,10 @@ async function raises(
 
   const files = requests.flatMap(({ unit, body }) => singleDrafts(unit, body.content ?? ""));
   await warnOfIdleLinks(context, files, { onlyHandlers: desired === "inactive", planned: desired });
-  const units = requests.map(({ unit, body: { content, desired: state } }) => ({
+  const units = requests.map(({ unit, known, body: { content, desired: state } }) => ({
     name: unit.name.name,
     desired: state,
+    ...(runsAgain(known, desired) && { again: true }),
     ...(content !== undefined && { content }),
   }));
   return { units };

@@ -52,7 +52,8 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
           const end = verb === "stop" ? stopFolder : destroyFolder;
           return end(own, folder, { ...waitOptions(options), verb });
         }
-        await run(own, await withoutPatterns(own, units, isMeant), options);
+        const isLowering = verb === "stop" || verb === "unload";
+        await run(own, await withoutPatterns(own, units, { isMeant, isLowering }), options);
         if (verb === "restart" || verb === "reload") await reportUnappliedEdits(own, units);
       }),
     );
@@ -74,7 +75,7 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
   );
   change(
     blocking(ofUnits(program, "restart")).description(
-      "restart units, or a template's instances in turn; start units that are only loaded",
+      "restart units, or a template's instances in turn; start those that do not run",
     ),
     (own, units, options) => restart(own, units, waitOptions(options)),
     ({ desired }) => desired !== "inactive",

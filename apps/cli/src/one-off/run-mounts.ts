@@ -16,6 +16,8 @@ export interface RunMount {
   readonly readOnly: boolean;
   /** A missing path is an error, and is not created. */
   readonly mustExist?: boolean;
+  /** It takes the place of a service's upload, so it is copied from every computer, and without `.git`. */
+  readonly isUpload?: boolean;
 }
 
 /** A local path that is copied to a one-off container on another computer, and back. */
@@ -99,17 +101,17 @@ export async function planMounts(
   const names = mounts.flatMap(({ kind, source }) => (kind === "volume" && source) || []);
   const homes = names.length === 0 ? [] : await api.volumes.list();
   const home = homes.find(({ name, state }) => names.includes(name) && state === "ready");
-  const hasPaths = mounts.some(isPath);
+  const hasPaths = mounts.some((mount) => isPath(mount) && !mount.isUpload);
   const isDirect = hasPaths && own !== undefined && own === (required ?? home?.machine ?? own);
   const allTargets = [...targets, ...mounts.map((one) => one.target)];
   const volumes: string[] = [];
   const copies: CopiedPath[] = [];
-  for (const { kind, source, target, readOnly, mustExist } of mounts) {
+  for (const { kind, source, target, readOnly, mustExist, isUpload } of mounts) {
     const path = kind === "local" || (kind === "host" && isDirect) ? source : undefined;
     // As in Docker, a missing path becomes a directory.
     const ifMissing = mustExist ? refuseMissing : createDirectory;
     const stats = path && (await stat(path).catch(() => ifMissing(path)));
-    if (!path || !stats || isDirect) {
+    if (!path || !stats || (isDirect && !isUpload)) {
       volumes.push([source, target, source && readOnly && "ro"].filter(Boolean).join(":"));
       if (kind === "host" && !isDirect) {
         warn(printable(`warning: ${source} is a path of the container's machine, not of this one`));
@@ -121,6 +123,7 @@ export async function planMounts(
     const hidden = allTargets
       .filter((other) => other.startsWith(`${target}/`))
       .map((other) => posix.relative(target, other));
+    if (isUpload) hidden.push(".git");
     if (!isDirectory && (above !== undefined || !stats.isFile())) {
       const reason = above === undefined ? "it is no ordinary file" : `${target} is in a mount`;
       throw new CliError(`cannot copy ${source} to the container's machine: ${reason}`, {

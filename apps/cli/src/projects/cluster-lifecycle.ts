@@ -1,18 +1,13 @@
 import type { Client } from "@flotilla/client";
-import {
-  ContainerLifecycle,
-  type DockerContainer,
-  type LaunchRequest,
-} from "@flotilla/client/docker";
+import { ContainerLifecycle, type DockerContainer } from "@flotilla/client/docker";
+import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { ClusterPoller } from "./cluster-poller.js";
 import { exitCodeOf } from "./containers.js";
 import { lastLines } from "./deployment/last-lines.js";
-import { fetchPlan } from "./deployment/plan.js";
 import { deploy } from "./deployment/submit.js";
 import { muted } from "./muted.js";
-import { requireReached, track, withoutReport } from "./unreachable.js";
 
 /** Returns the operations that start and stop containers. They follow the cluster through its API. */
 export function lifecycleOf(context: Context): ContainerLifecycle {
@@ -25,21 +20,11 @@ export function lifecycleOf(context: Context): ContainerLifecycle {
     },
     exitCodeOf: (container) => exitCodeOf(api, container),
     startError: (container) => startError(api, container),
-    deploy: (project, request) => deployIfReachable(context, project, request),
+    async deploy(project, request) {
+      await requireUpdated(api, `change project ${project}`);
+      await deploy(muted(context), project, request);
+    },
   });
-}
-
-async function deployIfReachable(
-  context: Context,
-  project: string,
-  request: LaunchRequest,
-): Promise<void> {
-  const plan = await fetchPlan(context, project, request);
-  if (request.action === "restart") {
-    const findMissed = track(context.api, withoutReport(plan.reaches));
-    requireReached("restart", await findMissed());
-  }
-  await deploy(muted(context), project, request);
 }
 
 async function startError(api: Client, container: DockerContainer): Promise<CliError> {

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ClientError, type UnitDetail } from "@flotilla/client";
+import { Consent } from "@flotilla/client/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { contextOf } from "../../test/context.js";
 import type { UnitContext } from "../cluster-units/outcome.js";
@@ -18,6 +19,7 @@ function cluster(): { readonly context: UnitContext; readonly printed: string[] 
     states: [],
   } as unknown as UnitDetail;
   return contextOf({
+    units: async () => [unit],
     findUnit: async (name: string) => (name === unit.name ? unit : undefined),
     unit: async () => ({ ...unit, current: "inactive" }),
     put: async (name: string, { desired }: UnitDetail) => ({
@@ -30,17 +32,41 @@ function cluster(): { readonly context: UnitContext; readonly printed: string[] 
   });
 }
 
-const UNKNOWN = "WARNING: unit gone.service is not in the cluster";
-
-it("skips missing units when stopping or unloading", async () => {
+it("fails for a mistyped name, and changes the other units", async () => {
   const { context, printed } = cluster();
   await lowerState(context, ["gone", "web"], "loaded", { block: false, verb: "stop" });
   await lowerState(context, ["gone", "web"], "inactive", { block: false, verb: "unload" });
   await destroy(context, ["gone", "web"], { block: false });
   expect(printed).toEqual([
-    ...[UNKNOWN, "Triggered unit web.service stop"],
-    ...[UNKNOWN, "Triggered unit web.service unload"],
-    ...[UNKNOWN, "Destroyed web.service"],
+    "Triggered unit web.service stop",
+    "Triggered unit web.service unload",
+    "Destroyed web.service",
+  ]);
+  const unknown = { message: "unit gone.service is not in the cluster", exitCode: 1 };
+  expect(context.failures).toMatchObject([unknown, unknown, unknown]);
+});
+
+it.each([
+  ["stop", (context) => lowerState(context, ["db"], "loaded", { block: true, verb: "stop" })],
+  ["unload", (context) => lowerState(context, ["db"], "inactive", { block: true, verb: "unload" })],
+  ["destroy", (context) => destroy(context, ["db"], { block: true })],
+])("%s fails for a unit whose machine is down, unless that is accepted", async (_, run) => {
+  const before = { name: "db.service", desired: "launched", mayRunOn: ["m2"] };
+  const after = { name: "db.service", desired: "inactive", current: "inactive", states: [] };
+  const { context, printed } = contextOf({
+    units: async () => [before],
+    findUnit: async () => before,
+    put: async () => ({ unit: after, warnings: [] }),
+    unit: async () => after,
+    states: async () => [],
+    destroy: async () => undefined,
+    downMachines: async () => [{ id: "m2", name: "server2" }],
+  });
+  await run(context);
+  expect(printed).toEqual([]);
+  await run({ ...context, consent: new Consent({ accept: ["may-still-run:db.service"] }) });
+  expect(context.failures).toMatchObject([
+    { message: "cannot confirm the stop of db.service: cannot reach server2" },
   ]);
 });
 

@@ -1,5 +1,7 @@
 import type { DesiredState, PutUnit, PutUnitResult, UnitDetail, UnitInfo } from "@flotilla/client";
+import { isOneOf } from "@flotilla/internal";
 import { attemptAll } from "../cluster-units/attempt-all.js";
+import { confirmStop } from "../cluster-units/confirm-stop.js";
 import {
   attempt,
   placeOf,
@@ -67,10 +69,7 @@ export async function raiseState(
   await report(context, await withTheirContainers(context.api, units), desired, options);
 }
 
-/**
- * `stop` and `unload`: sets the desired state of existing units. Like fleetctl, it skips unknown
- * ones.
- */
+/** `stop` and `unload`: sets the desired state of existing units. */
 export async function lowerState(
   context: UnitContext,
   args: readonly string[],
@@ -102,7 +101,7 @@ async function take(
 ): Promise<UnitInfo | undefined> {
   const known = await context.api.findUnit(name);
   if (known === undefined) {
-    await warnUnknown(context, name);
+    await failUnknown(context, name);
     return undefined;
   }
   // Stopping an inactive unit would load it on a machine.
@@ -112,7 +111,9 @@ async function take(
       hint: instancesHint("stop", name),
     });
   }
-  return printWarnings(context, await context.api.put(name, { desired }));
+  const unit = printWarnings(context, await context.api.put(name, { desired }));
+  // The change can take the unit from a machine that still runs it.
+  return { ...unit, ...(known.mayRunOn && { mayRunOn: known.mayRunOn }) };
 }
 
 /**
@@ -124,10 +125,14 @@ function instancesHint(verb: string, name: string): string | undefined {
   return prefix && `it is a template: flotilla ${verb} '${prefix}*' selects its instances`;
 }
 
-/** Warns about a unit that is not in the cluster, for commands where that is not an error. */
-export async function warnUnknown({ warn, outcomes }: UnitContext, name: string): Promise<void> {
-  warn(`WARNING: unit ${name} is not in the cluster`);
+/** Records the failure for a name that no unit in the cluster has. */
+export async function failUnknown(
+  { failures, outcomes }: UnitContext,
+  name: string,
+): Promise<void> {
   await outcomes.add({ unit: name, result: "unknown" });
+  const hint = "flotilla list-unit-files lists the units";
+  failures.push(new CliError(`unit ${name} is not in the cluster`, { code: "unknown-unit", hint }));
 }
 
 async function put(
@@ -146,17 +151,14 @@ async function put(
   if (known?.current === "launched" && replaces && body.desired === "launched") {
     context.warn(`unit ${name} is running and will be restarted with the new content`);
   }
-  if (desired === "launched" && !replaces && hasCompleted(known)) {
-    const hint = `to repeat it, run flotilla stop ${name}, then start it`;
-    context.warn(`WARNING: job ${name} has completed, and does not run again\n  hint: ${hint}`);
-  }
 
   // Without a file, a second request for `loaded` stops a unit that a socket or a dependency has started.
   const staysLoaded =
     known?.desired === "loaded" && body.desired === "loaded" && body.content === undefined;
+  const again = runsAgain(known, desired);
   const result = staysLoaded
     ? { unit: known, warnings: [] }
-    : await putAccepted(context, name, body);
+    : await putAccepted(context, name, { ...body, ...(again && { again }) });
   options.files.push(...singleDrafts(unit, body.content ?? known?.content ?? ""));
   return printWarnings(context, result);
 }
@@ -170,9 +172,10 @@ function putAccepted(
   return consent.send((acceptance) => api.put(name, { ...body, ...acceptance }));
 }
 
-/** Tells whether a unit is a batch job whose success the cluster has recorded. */
-function hasCompleted(unit: UnitInfo | undefined): boolean {
-  return unit?.run?.type === "succeeded" && unit.run.as === "job";
+/** Tells whether a request must repeat a unit's run. As in systemctl, `start` runs a completed unit again. */
+export function runsAgain(unit: UnitInfo | undefined, desired: DesiredState): boolean {
+  const run = unit?.run;
+  return desired === "launched" && run?.type === "succeeded" && isOneOf(run.as, ["job", "local"]);
 }
 
 /** `start web@.container` or `web@.pod` submits the template and starts its first instance. */
@@ -321,6 +324,18 @@ function isWaitedFor({ global }: UnitInfo, { block, isThorough = false }: Desire
  * per machine.
  */
 async function untilDone(
+  context: Context,
+  unit: UnitInfo,
+  options: DesireOptions,
+): Promise<readonly UnitInfo[]> {
+  const reached = await untilState(context, unit, options);
+  if (isOneOf(options.verb, ["stop", "unload"]) && unit.mayRunOn?.length) {
+    confirmStop(context, unit, await context.api.downMachines());
+  }
+  return reached;
+}
+
+async function untilState(
   context: Context,
   { name, desired, global }: UnitInfo,
   options: DesireOptions,

@@ -5,6 +5,7 @@ import { destroy } from "./destroy.js";
 it("removes all units before it waits for one", async () => {
   const done: string[] = [];
   const { context, printed } = contextOf({
+    units: async () => [],
     destroy: async (name: string) => void done.push(name),
     states: async () => {
       done.push("looked");

@@ -1,12 +1,13 @@
-import { ClientError } from "@flotilla/client";
+import { ClientError, type DownMachine } from "@flotilla/client";
 import { attemptAll } from "../cluster-units/attempt-all.js";
+import { confirmStop, type StoppedUnit } from "../cluster-units/confirm-stop.js";
 import { attempt, type UnitContext } from "../cluster-units/outcome.js";
 import { withoutPodContainers } from "../cluster-units/pod-arguments.js";
 import { poll, shareBefore, type WaitOptions } from "../cluster-units/wait.js";
-import { warnUnknown } from "./desire.js";
+import { failUnknown } from "./desire.js";
 
 /**
- * `flotilla destroy`: removes units and waits until no machine has them. Unknown units are skipped.
+ * `flotilla destroy`: removes units and waits until no machine has them.
  * All are removed before any is awaited, or a later one could be scheduled into the room freed by
  * the first.
  */
@@ -16,22 +17,31 @@ export async function destroy(
   options: WaitOptions & { readonly block: boolean },
 ): Promise<void> {
   const whole = await withoutPodContainers(context.api, args);
+  const known = new Map((await context.api.units()).map((unit) => [unit.name, unit]));
   const removed = await attemptAll(context, whole, (own, { name: { name } }) => remove(own, name));
-  await reportRemovals(context, removed, options);
+  await reportRemovals(
+    context,
+    removed.map((name) => known.get(name) ?? { name }),
+    options,
+  );
 }
 
 /** Waits until destroyed units are on no machine, and reports each. One listing serves all that are gone. */
 export async function reportRemovals(
   context: UnitContext,
-  removed: readonly string[],
+  removed: readonly StoppedUnit[],
   { block, ...wait }: WaitOptions & { readonly block: boolean },
 ): Promise<void> {
   let loaded: ReadonlySet<string> | undefined;
-  for (const [index, name] of removed.entries()) {
+  let down: readonly DownMachine[] = [];
+  for (const [index, unit] of removed.entries()) {
+    const { name } = unit;
     await attempt(context, name, async () => {
       if (block && loaded?.has(name) !== false) {
         loaded = await untilGone(context, name, { ...wait, share: shareBefore(index, removed) });
+        down = await context.api.downMachines();
       }
+      confirmStop(context, unit, down);
       await context.outcomes.add({ unit: name, result: "destroyed" }, `Destroyed ${name}\n`);
     });
   }
@@ -44,7 +54,7 @@ async function remove(context: UnitContext, name: string): Promise<string | unde
     return name;
   } catch (error) {
     if (!ClientError.is(error) || error.code !== "unknown-unit") throw error;
-    await warnUnknown(context, name);
+    await failUnknown(context, name);
     return undefined;
   }
 }

@@ -49,11 +49,14 @@ it("reports a unit as launched if it is running or exited successfully", async (
   expect(await run({ active: "inactive" })).toEqual(launched);
 });
 
-it("reports why a unit in a restart loop exits", async () => {
+it("fails for a unit in a restart loop, and says why it exits", async () => {
   const loop = { active: "activating", sub: "auto-restart", restarts: 4 };
-  const [launched, warning] = await run(loop);
-  expect(launched).toBe("Unit web.service launched on 113f16a7...");
-  expect(warning).toMatch(/restarted 4 times so far: exit-code, status 200\n {2}Dependency failed/);
+  await expect(run(loop)).rejects.toMatchObject({
+    message: "unit web.service keeps exiting; restarted 4 times so far: exit-code, status 200",
+    details: ["Dependency failed: db.service (failed)."],
+    hint: expect.stringContaining("--accept crashing:web.service"),
+    exitCode: 1,
+  });
 });
 
 it("names no machine for a unit that was unloaded, and is still scheduled there", async () => {

@@ -1,4 +1,5 @@
 import type { UnitInfo, UnitStateInfo, UnitStatusReport } from "@flotilla/client";
+import { consequence } from "@flotilla/client/internal";
 import {
   attempt,
   placeOf,
@@ -10,6 +11,7 @@ import { hasFailed, howItFailed, lastLines, watchStarts } from "../cluster-units
 import { isPreparing, isStarting, untilPast } from "../cluster-units/start-progress.js";
 import type { WaitOptions } from "../cluster-units/wait.js";
 import { CliError } from "../errors.js";
+import { failIfUndone } from "../projects/undone.js";
 
 /**
  * Reports the units that were started. Unlike fleetctl, it treats a unit that fails immediately as
@@ -41,7 +43,7 @@ export async function reportStarts(
     const text = `Unit ${name} launched${on}\n`;
     await context.outcomes.add({ unit: name, result: "launched", ...where }, text);
     if (state?.sub === "auto-restart" || (state?.sub === "preparing" && state.restarts > 0)) {
-      context.warn(await restartWarning(context, state));
+      await reportRestarts(context, state);
     } else if (state !== undefined && (await isStarting(context, state))) {
       context.warn(
         `WARNING: unit ${name} is still starting, and may yet fail; --wait waits for it`,
@@ -71,14 +73,23 @@ async function awaitStarts(
   return { states, givenUp };
 }
 
-async function restartWarning(context: UnitContext, state: UnitStateInfo): Promise<string> {
-  const report = await reportOf(context, state.name, state.machine);
+/** Fails for a unit that is between two restarts, unless it has exited successfully, as a loop of runs does. */
+async function reportRestarts(context: UnitContext, state: UnitStateInfo): Promise<void> {
+  const { name, machine, restarts, sub } = state;
+  const report = await reportOf(context, name, machine);
   // The next attempt resets the result.
   const hasResult = report !== undefined && report.result !== "success";
+  if (!hasResult && report?.sub === "auto-restart" && sub === "auto-restart") return;
+
   const how = hasResult ? `: ${howItFailed(report)}` : "";
-  const what = `WARNING: unit ${state.name} keeps exiting; restarted ${state.restarts} times so far${how}`;
-  const lines = report === undefined ? [] : lastLines(report);
-  return [what, ...lines.map((line) => `  ${line}`)].join("\n");
+  const message = `unit ${name} keeps exiting; restarted ${restarts} times so far${how}`;
+  const hint = `the cluster keeps trying; see flotilla status ${name}`;
+  const details = report === undefined ? [] : lastLines(report);
+  try {
+    failIfUndone(context, [consequence("crashing", name, message, hint)], details);
+  } catch (error) {
+    context.failures.push(error);
+  }
 }
 
 async function reportOf(

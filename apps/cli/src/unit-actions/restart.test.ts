@@ -1,34 +1,22 @@
-import { ClientError, type DesiredState, type UnitInfo } from "@flotilla/client";
+import { ClientError } from "@flotilla/client";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { contextOf } from "../../test/context.js";
 import { withOutcomes } from "../cluster-units/outcome.js";
 import { timedOut } from "../cluster-units/wait.js";
 import { restart } from "./restart.js";
 
-/** Restarts units with these desired states. Returns the output and the restarted units. */
-async function restarted(
-  units: Readonly<Record<string, DesiredState>>,
-): Promise<{ readonly printed: string[]; readonly done: string[] }> {
-  const done: string[] = [];
-  const { context, printed } = contextOf({
-    unit: async (name: string) => ({ name, desired: units[name] }) as UnitInfo,
-    restart: async (name: string) => {
-      done.push(name);
-      return { machine: "113f16a7cafe", result: "done" };
-    },
-    machines: async () => [],
-  });
-  await restart(context, Object.keys(units), {});
-  return { printed, done };
-}
-
-it("skips an inactive unit and continues", async () => {
-  const { printed, done } = await restarted({ "a.service": "inactive", "b.service": "launched" });
-  expect(printed).toEqual([
-    "WARNING: unit a.service is inactive and was not restarted; start it with flotilla start",
-    "Unit b.service launched on 113f16a7...",
-  ]);
-  expect(done).toEqual(["b.service"]);
+it.each([
+  ["an inactive unit", { desired: "inactive" }, { desired: "launched" }],
+  [
+    "a completed job",
+    { desired: "launched", run: { type: "succeeded", as: "job" } },
+    { desired: "launched", again: true },
+  ],
+])("starts %s", async (_, known, request) => {
+  const put = vi.fn();
+  const { context } = contextOf({ unit: async (name: string) => ({ name, ...known }), put });
+  await restart(context, ["a"], { block: false });
+  expect(put).toHaveBeenCalledExactlyOnceWith("a.service", request);
 });
 
 it("does not wait for restarts with --no-wait", async () => {
@@ -124,7 +112,11 @@ it("shows progress on a terminal", async () => {
     write.mockRestore();
     Object.assign(process.stderr, { isTTY, columns });
   });
-  await restarted({ "a.service": "launched", "b.service": "launched" });
+  const { context } = contextOf({
+    unit: async (name: string) => ({ name, desired: "launched" }),
+    restart: async () => ({ machine: "113f16a7cafe", result: "done" }),
+  });
+  await restart(context, ["a.service", "b.service"], {});
   const shown = write.mock.calls.map(([text]) => String(text));
   expect(shown).toContainEqual(
     expect.stringMatching(/\[-{20}\] waiting for a\.service to restart/),

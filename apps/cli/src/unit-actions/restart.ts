@@ -19,8 +19,7 @@ interface RestartOptions extends WaitOptions {
 }
 
 /**
- * `flotilla restart`: restarts units in place. Like fleetctl, it starts loaded units and skips
- * inactive ones.
+ * `flotilla restart`: restarts units in place. Like systemctl, it starts those that do not run.
  */
 export async function restart(
   context: UnitContext,
@@ -85,23 +84,19 @@ async function restartOne(
   name: string,
   { block = true, ...options }: RestartOptions,
 ): Promise<UnitInfo | undefined> {
-  const { api, warn, outcomes } = context;
+  const { api, outcomes } = context;
   const known = await api.unit(name);
   const desired = isStartedByOther(known) ? "launched" : known.desired;
-  if (desired === "inactive") {
-    warn(`WARNING: unit ${name} is inactive and was not restarted; start it with flotilla start`);
-    await outcomes.add({ unit: name, result: "unchanged" });
-    return undefined;
-  }
-  if (desired === "loaded") await api.put(name, { desired: "launched" });
+  // A job that has completed has no machine that could restart it.
+  const again = known.run?.type === "succeeded" && known.run.as === "job";
+  const isStart = desired !== "launched" || again;
+  if (isStart) await api.put(name, { desired: "launched", ...(again && { again }) });
   else if (!block) await api.restart(name, { wait: false });
   if (!block) {
     await outcomes.add({ unit: name, result: "triggered" }, `Triggered unit ${name} restart\n`);
     return undefined;
   }
-  if (desired === "loaded") {
-    return untilReached(context, name, "launched", options);
-  }
+  if (isStart) return untilReached(context, name, "launched", options);
   const { machine, result } = await restarted(api, name, options);
   if (result !== "done") {
     throw new CliError(`restart of ${name} on ${machine.slice(0, 8)}... failed: ${result}`, {

@@ -54,7 +54,11 @@ export async function scale(
     context.api.scaling.scale(template, { count: Number(count), ...acceptance }),
   );
   if (start.length > 0) await reportLaunches(context, start, options);
-  await reportRemovals(context, remove, options);
+  await reportRemovals(
+    context,
+    remove.map((name) => ({ name })),
+    options,
+  );
 }
 
 /** Tells whether any of the instances has a file that the cluster cannot derive from its template. */

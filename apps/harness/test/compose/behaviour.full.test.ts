@@ -172,7 +172,11 @@ describe.runIf(canRunNetworkCluster)("Compose on a manager and a worker", () => 
     await manager.restartDaemon("SIGTERM");
     await waitFor("the server", async () => (await stateOf("once-server@1.service"))?.mainPid > 0);
     expect((await app.ok("logs", "setup")).match(/\| ran/g)).toHaveLength(1);
-    await app.ok("down");
+    expect(await app.run("down")).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("cannot confirm the stop of once-server-1"),
+    });
+    await app.ok("down", "--accept", "may-still-run");
   });
 
   it("rebuilds an image whose copies are lost", async () => {

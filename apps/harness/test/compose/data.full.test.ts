@@ -60,7 +60,7 @@ describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", 
       });
     }
     const down = await other.run("flotilla compose down -v");
-    expect([down.code, down.stderr]).toEqual([0, expect.stringContaining("shop_db_data is kept")]);
+    expect([down.code, down.stderr]).toEqual([1, expect.stringContaining("shop_db_data is kept")]);
     const request = { action: "down", volumes: ["shop_db_data"] } as const;
     expect((await cluster.api.deployments.plan("shop_db", request)).volumes).toEqual([]);
     // The hint's way to share it.

@@ -199,7 +199,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers)("on three mac
       flotilla compose run --rm --no-deps web cat /data/runs`);
     expect(output).toBe("ffran\n");
     expect((await run("flotilla compose rm -sf job side")).stderr).toMatch(
-      /^(?=.*job-1 is kept)(?=.*side-1 is kept)/s,
+      /^(?=.*cannot remove \S*job-1)(?=.*cannot remove \S*side-1)/s,
     );
     await ok("flotilla compose rm -sf");
     expect((await cluster.api.units()).filter(({ name }) => name.startsWith("kinds"))).toEqual([]);

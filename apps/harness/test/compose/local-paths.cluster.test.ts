@@ -111,6 +111,29 @@ describe.runIf(canRunNetworkCluster).concurrent("configuration on the only machi
     expect(app.read("data/a")).toBe("new");
   });
 
+  it("gets what run has written to its upload, and runs a job that up names", async () => {
+    const { web } = model("edited").services;
+    const volumes = ["./site:/site", "./site/data:/data"];
+    const command = ["sh", "-c", "printf x >>/data/runs"];
+    const job = { image: BUSYBOX, command, volumes: [volumes[1]], "x-flotilla": { job: true } };
+    const edited = {
+      services: { web: { ...web, volumes }, job },
+      "x-flotilla": { binds: { "./site": "upload", "./site/data": "pin" } },
+    };
+    const files = { "site/old": "", "site/data/seed": "s", "site/.git/HEAD": "" };
+    const app = shellProject(cluster, "edited", edited, files);
+    await app.ok("flotilla compose up; flotilla compose up; flotilla compose up job");
+
+    const edit = "rm /site/old; ls -A /site >/site/new; cat /site/data/runs";
+    expect(await app.ok(`flotilla compose run --rm -T web sh -ec '${edit}'`)).toBe("xx");
+    expect(await app.ok("ls -A site site/data; cat site/new")).toBe(
+      "site:\n.git\ndata\nnew\n\nsite/data:\nseed\ndata\nnew\n",
+    );
+    const detached = await app.run("flotilla compose run -d web true");
+    expect(detached.stderr).toContain("--accept writes-not-returned:./site");
+    await app.ok("flotilla compose down");
+  });
+
   it("stays an upload if it was one, until x-flotilla.binds switches it", async () => {
     const app = shellProject(cluster, "kept", model("kept", { "./app.conf": "upload" }), FILES);
     await app.ok("flotilla compose up");

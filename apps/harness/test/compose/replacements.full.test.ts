@@ -163,8 +163,8 @@ describe.runIf(canRunNetworkCluster && canRunIngress)("replacements", { timeout:
 
     project.write(model("2"));
     expect(await project.run("flotilla compose up")).toMatchObject({
-      code: 0,
-      stderr: expect.stringMatching(/not waiting for \S+-files-1, because n2 is down/),
+      code: 1,
+      stderr: expect.stringMatching(/-files-1 does not run, because n2 is down/),
     });
     expect(await project.ok("flotilla compose exec -T web env")).toContain("VERSION=2");
   });

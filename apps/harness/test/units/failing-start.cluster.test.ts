@@ -31,19 +31,19 @@ describe("a unit that fails at once", () => {
     await doctorNames(one.member.api, "unit-failed", "broken.service");
   });
 
-  it("in a restart loop causes a warning", async () => {
+  it("in a restart loop fails the command", async () => {
     const path = join(one.directory, "loop.service");
     writeFileSync(
       path,
       "[Service]\nRestart=always\nRestartSec=10min\nExecStart=/bin/sh -c 'exit 1'\n",
     );
     onTestFinished(() => one.destroyed("loop.service"));
-    const start = await untilReported(one.flotilla, ["start", path], ({ stderr }) => stderr !== "");
+    const start = await untilReported(one.flotilla, ["start", path]);
     expect(start).toMatchObject({
-      code: 0,
+      code: 1,
       stdout: expect.stringMatching(/^Unit loop\.service launched/),
     });
-    expect(start.stderr).toMatch(/^WARNING: unit loop\.service keeps exiting/);
+    expect(start.stderr).toMatch(/^flotilla: unit loop\.service keeps exiting/);
     expect((await one.flotilla("list-units")).stdout).toMatch(
       /^loop\.service\t+\S+\t+activating\t+auto-restart$/m,
     );

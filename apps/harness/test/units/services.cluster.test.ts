@@ -237,18 +237,21 @@ ExecStart=/bin/sh -c 'setsid sh -c "setsid sleep 1000 & exit 0" & wait; echo det
   });
 });
 
-it("warns that start does not repeat a completed job, and names the commands that do", async () => {
+it("runs a completed job again at each start and restart, but not for a plain PUT", async () => {
   const content = "[Service]\nType=oneshot\nExecStart=/bin/echo ran\n";
   await one.launch("completed.service", content);
-  await waitFor("its recorded success", async () => {
-    return (await one.member.api.unit("completed.service")).run.as === "job";
-  });
-  expect(await one.flotilla("start", "completed")).toMatchObject({
-    code: 0,
-    stderr: expect.stringMatching(/does not run again\n.*flotilla stop completed.service/),
-  });
+  const completion = () =>
+    waitFor("its recorded success", async () => {
+      const { run } = await one.member.api.unit("completed.service");
+      return run.as === "job" && run.launch;
+    });
+  const first = await completion();
+  await one.member.api.put("completed.service", { desired: "launched" });
+  expect(await completion()).toBe(first);
 
-  await one.flotilla("stop", "completed");
-  expect((await one.flotilla("start", "completed")).stderr).not.toContain("does not run again");
-  await expect.poll(() => one.written("completed.service")).toEqual(["ran", "ran"]);
+  for (const verb of ["start", "restart"]) {
+    expect(await one.flotilla(verb, "completed")).toMatchObject({ code: 0 });
+    await completion();
+  }
+  await expect.poll(() => one.written("completed.service")).toEqual(["ran", "ran", "ran"]);
 });

@@ -30,6 +30,7 @@ const PlanSchema = v.strictObject({
         name: v.string(),
         content: v.optional(v.string()),
         desired: v.optional(DesiredSchema),
+        again: v.optional(v.boolean()),
       }),
     ),
     [],
@@ -60,6 +61,7 @@ interface Goal {
   readonly name: string;
   readonly content?: string | undefined;
   readonly desired?: Desired | undefined;
+  readonly again?: boolean | undefined;
 }
 
 /**
@@ -145,7 +147,7 @@ function planUnit(
   if (!parseUnitName(name).isTemplate) {
     jobs.set(name, jobFrom(name, desired, parseUnit(name, content), view));
   }
-  const again = goal.desired === "launched" && startsAgain(runOf(view, name));
+  const again = goal.desired === "launched" && startsAgain(runOf(view, name), goal.again);
   const same = before?.hash === after.hash && before.desired === desired && !again;
   const runs = before?.desired === "launched" && desired === "launched";
   return {

@@ -45,6 +45,7 @@ const PutUnitSchema = v.strictObject({
   content: v.optional(v.string()),
   desired: v.picklist(["inactive", "loaded", "launched"]),
   replace: v.optional(v.boolean(), false),
+  again: v.optional(v.boolean(), false),
   accept: AcceptSchema,
 });
 
@@ -120,7 +121,7 @@ async function putUnit(
   const { registry, reader, view, resolvers = [], extensions = [] } = options;
   const name = unitName(call.parameters);
   const body = checked(PutUnitSchema, await readJson(call.request));
-  const { desired, replace } = body;
+  const { desired, replace, again } = body;
   refuseRunningTemplate(name, desired);
   if (desired !== "inactive") await waitForBacklog(options, call.signal);
   const content = body.content ?? templateContent(name, view);
@@ -129,7 +130,7 @@ async function putUnit(
   if (content === undefined) {
     for (const one of extensions) await one.beforeDesired?.(name.name, desired);
     warnings.push(...(await stopIfActivated(name.name, desired, options)));
-    await registry.setDesired(name.name, desired);
+    await registry.setDesired(name.name, desired, { again });
   } else {
     warnings.push(...checkUnit(name, content, { canMove: !hasOneMachine(view) }));
     const warn = (line: Warning): void => void warnings.push(line);
@@ -141,7 +142,7 @@ async function putUnit(
       refuseUnaccepted(consequencesOf(resolvers, files), body);
     }
     const fencing = fenceFor(resolvers, files, { project });
-    ({ created } = await registry.putUnit(name.name, pinned, desired, { replace, fencing }));
+    ({ created } = await registry.putUnit(name.name, pinned, desired, { replace, fencing, again }));
   }
   for (const one of extensions) await one.afterWrite?.(name.name);
   const unit = reader.info(name.name);

@@ -9,6 +9,7 @@ export interface PlanRequest {
     readonly name: string;
     readonly content?: string;
     readonly desired?: DesiredState;
+    readonly again?: boolean;
   }[];
   /** A rolling update of a unit, or of all instances of a template. */
   readonly deploy?: { readonly name: string; readonly content: string };

@@ -163,6 +163,8 @@ export interface PutUnit extends Acceptance {
   readonly desired: DesiredState;
   /** Replace an existing file that differs. Without this, the response is 409 `unit-differs`. */
   readonly replace?: boolean;
+  /** With `launched`, a unit that has completed runs again. Without this, the request is idempotent. */
+  readonly again?: boolean;
 }
 
 /** The unit after the change. */

@@ -1,6 +1,8 @@
 import type { DeploymentInfo, DeploymentPlan } from "@flotilla/client";
+import { missedBy } from "@flotilla/client/internal";
 import { callOptions, type DeployContext } from "../context.js";
 import { DeployError } from "../errors.js";
+import { requireDone } from "./require-done.js";
 
 /** A deployment of any kind that the cluster has. */
 export interface FollowedDeployment {
@@ -9,8 +11,21 @@ export interface FollowedDeployment {
   readonly plan?: DeploymentPlan;
 }
 
-/** Reports a deployment's progress and warnings until it has ended. Rejects unless it is done. */
+/**
+ * Reports a deployment's progress and warnings until it has ended. Rejects unless it is done, and has left
+ * nothing undone that the caller has not accepted.
+ */
 export async function followToEnd(
+  context: DeployContext,
+  followed: FollowedDeployment,
+): Promise<DeploymentInfo> {
+  const deployment = await followTasks(context, followed);
+  requireDone(context, deployment.undone, deployment);
+  return deployment;
+}
+
+/** Like {@link followToEnd}, for a caller that has more to do before it calls `requireDone`. */
+export async function followTasks(
   context: DeployContext,
   { deployment, plan }: FollowedDeployment,
 ): Promise<DeploymentInfo> {
@@ -33,7 +48,11 @@ export async function followToEnd(
     if (!earlyWarnings.includes(message)) warn({ code: "cluster", message });
   }
   if (latest.phase !== "done") throw errorOf(latest);
-  return latest;
+  if (latest.undone !== undefined || !plan?.reaches?.length) return latest;
+
+  // A leader of an earlier release records nothing, and a stop must not count as confirmed for that.
+  const down = await api.downMachines(callOptions(context));
+  return { ...latest, undone: missedBy(latest.action, plan.reaches, down) };
 }
 
 /** Returns the first failure of a deployment as an error. One without a failure was cancelled. */

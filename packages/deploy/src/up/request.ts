@@ -54,13 +54,14 @@ function wantedService(
   const members = deployment.members ?? [deployment];
   const names = members.map((member) => member.service);
 
-  // A completed job runs again if its exit is the command's result, or if its input has changed.
+  // A completed job runs again if it is named, if its exit is the command's result, or if its input has changed.
   const isWatched = names.some((name) => settings.watched?.includes(name));
+  const isNamed = settings.start !== false && names.some((name) => settings.named?.includes(name));
   const files = read.jobFiles.get(service);
   const hasCompleted = read.snapshot.units.some(
     ({ name, finished }) => finished && instances.includes(name),
   );
-  const rerun = hasCompleted && (isWatched || files?.haveChanged === true);
+  const rerun = hasCompleted && (isNamed || isWatched || files?.haveChanged === true);
 
   const recreate = recreatePolicy(names, read, settings);
   const restartTriggers = deployment.dependencies.filter((dependency) => dependency.restart);

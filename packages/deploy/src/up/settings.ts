@@ -18,6 +18,8 @@ export interface UpSettings extends ImageOptions {
   readonly awaited?: ReadonlySet<string>;
   /** The services whose exit is the result. They run even if they have before, and are not rolled back. */
   readonly watched?: readonly string[];
+  /** The services that the user has named. As in Docker, a job among them runs even if it has completed. */
+  readonly named?: readonly string[];
   readonly forceRecreate?: boolean;
   /** If false, containers that exist are kept even if they differ. */
   readonly recreate?: boolean;

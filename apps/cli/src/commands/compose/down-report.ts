@@ -1,5 +1,6 @@
 // Formats what `flotilla compose down` removes and keeps.
-import type { DeploymentPlan, DownRequest, KeptVolume } from "@flotilla/client";
+import type { Consequence, DeploymentPlan, DownRequest, KeptVolume } from "@flotilla/client";
+import { withoutUnitPrefix } from "@flotilla/internal/compose";
 import { printable } from "../../output/printable.js";
 import { shownName } from "../../projects/deployed.js";
 
@@ -41,8 +42,16 @@ export function plannedResult(
   };
 }
 
+/** Adds the containers that may still run to a result. */
+export function withUnconfirmed(result: DownResult, undone: readonly Consequence[]): DownResult {
+  const unconfirmed = undone
+    .filter(({ code }) => code === "may-still-run")
+    .map(({ name, code }) => withoutUnitPrefix(result.project, name.slice(code.length + 1)));
+  return unconfirmed.length === 0 ? result : { ...result, unconfirmed };
+}
+
 /** Returns the names of the volumes that a plan keeps for one reason. */
-export function volumesKeptAs(reason: KeptVolume["reason"], plan: DeploymentPlan): string[] {
+function volumesKeptAs(reason: KeptVolume["reason"], plan: DeploymentPlan): string[] {
   const { keptVolumes = [] } = plan;
   return keptVolumes.filter((volume) => volume.reason === reason).map((volume) => volume.name);
 }
@@ -80,7 +89,9 @@ export function summaryText(
 ): string {
   const binds = keptBindsText(result.kept);
   const removedCount = plan.services.length + plan.containers.length + plan.volumes.length;
-  if (removedCount === 0) return `Project ${result.project} is not deployed.\n${binds}`;
+  if (removedCount === 0 && !result.unconfirmed) {
+    return `Project ${result.project} is not deployed.\n${binds}`;
+  }
 
   const volumes = request.volumes === undefined ? " Volumes are kept." : "";
   return `${outcomeOf(result, request)}.${volumes}\n${binds}`;

@@ -1,24 +1,34 @@
-import type { DeploymentPlan, DownRequest } from "@flotilla/client";
+import {
+  ClientError,
+  type Consequence,
+  type DeploymentPlan,
+  type DownRequest,
+} from "@flotilla/client";
 import type { Project, Service } from "@flotilla/compose";
 import { ifAbsent, isForwarded } from "@flotilla/deploy/internal/light";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { shownName } from "../../projects/deployed.js";
-import { acceptPlan, fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
-import { deploy } from "../../projects/deployment/submit.js";
+import { followWork } from "../../projects/deployment/follow.js";
+import {
+  acceptPlan,
+  fetchPlan,
+  printConsequences,
+  printWarnings,
+} from "../../projects/deployment/plan.js";
+import { submitInTurn } from "../../projects/deployment/submit.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 import { loadComposeProject } from "../../projects/load-project.js";
 import { warnOfOtherDirectory } from "../../projects/source/other-directory.js";
 import { stopTimeoutOf } from "../../projects/timeout-option.js";
-import { track, warnOfUnconfirmed } from "../../projects/unreachable.js";
+import { failIfUndone } from "../../projects/undone.js";
 import {
   dryRunText,
   keptVolumeLines,
   plannedResult,
   summaryText,
-  volumesKeptAs,
+  withUnconfirmed,
 } from "./down-report.js";
 import { removedByDocker } from "./forwarded.js";
 import { scopeOf } from "./selection.js";
@@ -41,33 +51,23 @@ export async function down(
   options: DownOptions,
 ): Promise<void> {
   const { context } = invocation;
-  const { api, output } = context;
+  const { output } = context;
   const { project, request } = await readRequest(invocation, names, options);
   if (request.services?.length === 0) return context.warn("no container to remove");
 
   const plan = await fetchPlan(context, project, request);
   const planned = plannedResult(project, plan, request);
-  for (const volume of volumesKeptAs("foreign", plan)) {
-    context.warn(`warning: volume ${volume} is kept: project ${project} does not own it`);
-  }
   await acceptPlan(context, plan, options);
   if (options.dryRun) {
     printWarnings(context, plan);
+    printConsequences(context, plan.undone);
     return output.show(planned, () => dryRunText(planned, plan));
   }
 
-  await remove(context, project, request, plan);
-
-  const findUnconfirmed = track(api, plan.reaches);
-  const unconfirmed = await findUnconfirmed();
-  warnOfUnconfirmed(context, unconfirmed);
-  const mayRun = new Set(unconfirmed.map(({ container }) => container.name));
-  const result = mayRun.size === 0 ? planned : { ...planned, unconfirmed: [...mayRun] };
-
-  // JSON has the names within the project.
-  const shownNames = new Set(unconfirmed.map(({ container }) => shownName(container)));
-  const shown = shownNames.size === 0 ? planned : { ...planned, unconfirmed: [...shownNames] };
-  await output.show(result, () => summaryText(shown, plan, request));
+  const undone = await remove(context, project, request, plan);
+  const result = withUnconfirmed(planned, undone);
+  await output.show(result, () => summaryText(result, plan, request));
+  failIfUndone(context, undone);
 }
 
 /** Checks the options, and returns the project's name and the request for the cluster. */
@@ -106,18 +106,20 @@ async function readRequest(
   return { project, request };
 }
 
-/** Runs the deployment, removes the planned images, and prints what is gone. */
+/** Runs the deployment, removes the planned images, and prints what is gone. Returns the undone work. */
 async function remove(
   context: Context,
   project: string,
   request: DownRequest,
   plan: DeploymentPlan,
-): Promise<void> {
+): Promise<readonly Consequence[]> {
   const { api, output } = context;
   // A submission would create a project that does not exist.
   const isAbsent = plan.settled && !(await api.projects.get(project).catch(ifAbsent));
+  let undone = plan.undone ?? [];
   if (!isAbsent) {
-    const submitted = await deploy(context, project, request);
+    const submitted = await submitInTurn(context, project, request);
+    undone = (await followWork(context, submitted)).undone ?? [];
     for (const volume of submitted.plan.volumes) await output.say(`  volume ${volume}: deleted\n`);
   }
 
@@ -127,13 +129,15 @@ async function remove(
   }
   for (const image of plan.images ?? []) await removeImage(context, image);
   if (request.keys) await output.say("  keys in the store: deleted\n");
+  return undone;
 }
 
-/** Removes an image, or warns if the cluster keeps it, as it does one that is in use. */
+/** Removes an image. As in Docker, it only warns if the cluster keeps it, as it does one that others use. */
 async function removeImage({ api, output, warn }: Context, image: string): Promise<void> {
   try {
     await api.images.remove(image);
   } catch (error) {
+    if (!ClientError.is(error) || error.status === undefined) throw error;
     return warn(printable(`warning: ${image} is kept: ${messageOf(error)}`));
   }
   await output.say(`  image ${printable(image)}: removed\n`);

@@ -1,13 +1,10 @@
+import { missedRequests, unconfirmedStops } from "@flotilla/client/internal";
 import { parseSignal } from "@flotilla/units";
 import { CliError } from "../../errors.js";
+import { lifecycleOf } from "../../projects/cluster-lifecycle.js";
 import { fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
-import {
-  requireReached,
-  requireStopped,
-  track,
-  withoutReport,
-} from "../../projects/unreachable.js";
+import { failIfUndone } from "../../projects/undone.js";
 import { reportKill } from "./deployment/report-kill.js";
 import { readSelection } from "./selection.js";
 
@@ -28,13 +25,20 @@ export async function kill(
   // A kill selects the same containers as a stop, but does not wait for other deployments.
   const plan = await fetchPlan(context, project, { action: "stop", ...selection });
   printWarnings(context, plan);
-  const reaches = signal === "SIGKILL" ? plan.reaches : withoutReport(plan.reaches);
-  const findUnconfirmed = track(context.api, reaches);
 
   const killed = await context.api.deployments.kill(project, { signal, ...selection });
-  await reportKill(context, killed, signal, findUnconfirmed);
+  if (!killed.some(({ isSignalled }) => isSignalled)) context.warn("no container to kill");
+  const stopped = new Set(killed.flatMap(({ unit, isStopped }) => (isStopped ? unit : [])));
+  if (stopped.size > 0) await lifecycleOf(context).untilStopped(stopped);
 
-  const missed = await findUnconfirmed();
-  if (signal === "SIGKILL") requireStopped(missed);
-  else requireReached(`send ${signal} to`, missed);
+  // A kill is no deployment, so the cluster keeps no record of it.
+  const { reaches = [] } = plan;
+  const down = await context.api.downMachines();
+  const unconfirmed = reaches.filter((each) => unconfirmedStops([each], down).length > 0);
+  await reportKill(context, killed, signal, unconfirmed);
+  const undone =
+    signal === "SIGKILL"
+      ? unconfirmedStops(reaches, down)
+      : missedRequests(`send ${signal} to`, reaches, down);
+  failIfUndone(context, undone);
 }

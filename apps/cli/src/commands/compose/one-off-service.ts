@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import { type Mount, type Project, parsePort, type Service, splitCommand } from "@flotilla/compose";
 import type { Environment } from "../../options/global-options.js";
 import { assignments } from "../../options/repeatable-options.js";
@@ -84,7 +85,9 @@ function overridden(service: Service, oneOff: OneOff): Service {
     ports: [...((options.servicePorts && service.ports) || []), ...publish.flatMap(parsePort)],
     networks: Object.fromEntries(networks),
     volumes: [
-      ...(service.volumes ?? []).filter(({ target }) => !targets.includes(target)),
+      ...(service.volumes ?? []).filter(
+        ({ target }) => !targets.includes(posix.resolve("/", target)),
+      ),
       ...mounts,
     ],
     healthcheck: { disable: true },

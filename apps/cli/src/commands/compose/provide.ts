@@ -21,7 +21,6 @@ import {
   StoredFiles,
 } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
-import { printable } from "../../output/printable.js";
 import { deployContext } from "../../projects/deploy-context.js";
 import type { Invocation } from "../../projects/invocation.js";
 import { loaderOf } from "../../projects/invocation.js";
@@ -32,6 +31,8 @@ export interface OneOffRequest {
   readonly unit: string;
   /** Returns the project as the container needs it, given the treatment of its local paths. */
   readonly change: (binds: readonly BindPlan[]) => Project;
+  /** Rejects if the container must not run with that treatment. Nothing has changed by then. */
+  readonly check?: (binds: readonly BindPlan[]) => Promise<void>;
 }
 
 /** A service whose one-off container the cluster can run. */
@@ -72,6 +73,7 @@ export async function provideService(
     bindMountsOf(original).length > 0
       ? (await ProjectData.open(steps, original, state)).conversion.binds
       : [];
+  await request.check?.(treated);
   const project = change(treated);
   const data = await ProjectData.open(steps, project, { ...state, binds: treated });
   const { services } = data.conversion;
@@ -101,14 +103,6 @@ export async function provideService(
   await stored.store(service.files);
   const binds = await data.binds([service]);
   refuseRelinking(name, binds);
-  for (const { action, isShared, isWritable, isFile, shown } of binds) {
-    if (action !== "upload" || isShared || !isWritable || isFile) continue;
-    context.warn(
-      printable(
-        `warning: ${shown} is uploaded, so the service will not see this container's writes to it`,
-      ),
-    );
-  }
   // Only `up` relocates a volume, because that stops its services.
   const needed = binds.map(({ relocation: _relocation, ...bind }) => bind);
   await data.createVolumes(needed, await data.homesOf(needed));

@@ -3,7 +3,6 @@ import { deploy } from "../../projects/deployment/submit.js";
 import { warnOfUnappliedEdits } from "../../projects/edits/warnings.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 import { stopTimeoutOf } from "../../projects/timeout-option.js";
-import { requireReached, track, withoutReport } from "../../projects/unreachable.js";
 import { readRestartSelection } from "./selection.js";
 
 /** Options of `flotilla compose restart`. */
@@ -30,7 +29,5 @@ export async function restart(
   const services = plan.services.map(({ service }) => service);
   await warnOfUnappliedEdits(invocation, "restart", project, services);
 
-  const submitted = await deploy(context, project, request);
-  const findMissed = track(context.api, withoutReport(submitted.plan.reaches));
-  requireReached("restart", await findMissed());
+  await deploy(context, project, request);
 }

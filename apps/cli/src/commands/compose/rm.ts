@@ -5,7 +5,7 @@ import { shownName } from "../../projects/deployed.js";
 import { acceptPlan, fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { removePlanned } from "../../projects/deployment/remove-planned.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
-import { track, warnOfUnconfirmed } from "../../projects/unreachable.js";
+import { failIfUndone } from "../../projects/undone.js";
 import { readSelection } from "./selection.js";
 import { requestStop } from "./stop.js";
 
@@ -24,7 +24,7 @@ export async function rm(
 ): Promise<void> {
   const { context } = invocation;
   const { output, warn } = context;
-  if (options.stop) await requestStop(invocation, given, {});
+  const unstopped = options.stop ? await requestStop(invocation, given, {}) : [];
   const project = await projectNameOf(invocation);
   const selection = await readSelection(invocation, given);
   const request: RemoveRequest = {
@@ -35,15 +35,18 @@ export async function rm(
 
   const plan = await fetchPlan(context, project, request);
   printWarnings(context, plan);
-  const { containers, reaches } = plan;
-  if (containers.length === 0) return warn("No stopped containers");
+  const { containers } = plan;
+  if (containers.length === 0) {
+    if (plan.undone === undefined) warn("No stopped containers");
+    return failIfUndone(context, [...unstopped, ...(plan.undone ?? [])]);
+  }
 
   const shown = [...new Set(containers.map((container) => printable(shownName(container))))];
   await output.say(`Going to remove ${shown.join(", ")}\n`);
   const hasAnswered = await acceptPlan(context, plan);
-  if (!options.force && !hasAnswered && !(await confirm())) return;
+  if (!options.force && !hasAnswered && !(await confirm())) return failIfUndone(context, unstopped);
 
-  await removePlanned(context, project, request, plan);
+  const undone = await removePlanned(context, project, request, plan);
   for (const name of shown) await output.say(`  ${name}: removed\n`);
-  warnOfUnconfirmed(context, await track(context.api, reaches)());
+  failIfUndone(context, [...unstopped, ...undone]);
 }

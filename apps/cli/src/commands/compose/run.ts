@@ -21,6 +21,13 @@ import { containersOf, readTargets } from "../../projects/containers.js";
 import { type Invocation, loadWithSelection } from "../../projects/invocation.js";
 import { ownMachine } from "../../projects/own-machine.js";
 import { type Overrides, withOneOff } from "./one-off-service.js";
+import {
+  asCopy,
+  innerMounts,
+  type WritableUpload,
+  writableUploads,
+  writesNotReturned,
+} from "./one-off-uploads.js";
 import { type ProvidedService, provideService } from "./provide.js";
 import { up } from "./up/index.js";
 
@@ -68,18 +75,40 @@ export async function runInService(
 
   // Give the cluster the image, files and volumes that the container needs.
   const targets = all.map(({ target }) => target);
+  const taken = [...targets, ...(project.services[service]?.volumes ?? []).map(targetOf)];
+  const copiedUploads = (binds: readonly BindPlan[]): WritableUpload[] =>
+    options.detach ? [] : writableUploads(binds, service, targets);
   const change = (binds: readonly BindPlan[]): Project => {
-    const mounts = all.flatMap((mount) => asProjectMount(project, binds, mount) ?? []);
-    return withOneOff(project, { service, command, options, environment, mounts, targets });
+    const uploads = copiedUploads(binds);
+    const mounts = [
+      ...all.flatMap((mount) => asProjectMount(project, binds, mount) ?? []),
+      ...uploads.flatMap((upload) => innerMounts(upload, taken)),
+    ];
+    const replaced = [...targets, ...uploads.map(targetOf)];
+    return withOneOff(project, {
+      service,
+      command,
+      options,
+      environment,
+      mounts,
+      targets: replaced,
+    });
+  };
+  const check = async (binds: readonly BindPlan[]): Promise<void> => {
+    const uploads = options.detach ? writableUploads(binds, service, targets) : [];
+    await context.consent.require(uploads.map(writesNotReturned));
   };
   const generated = `${project.name}-${service}-run-${randomBytes(6).toString("hex")}`;
-  const request = { service, unit: `${generated}.service`, change };
+  const request = { service, unit: `${generated}.service`, change, check };
   const provided = await provideService(invocation, project, request, images);
   const { converted, binds } = provided;
 
   // Choose its machine, and write its unit.
   const others = all.filter((mount) => asProjectMount(project, binds, mount) === undefined);
-  const plan = await place(invocation, change(binds), provided, others);
+  const plan = await place(invocation, change(binds), provided, [
+    ...others,
+    ...copiedUploads(binds).map(asCopy),
+  ]);
   const content = await provided.oneOffUnit({
     command: "compose",
     useAliases: options.useAliases === true,
@@ -98,6 +127,10 @@ export async function runInService(
     options.tty !== false && process.stdin.isTTY === true && process.stdout.isTTY === true;
   const { interactive = true } = options;
   await runOneOff(context, body, { interactive, tty, copies: plan.copies });
+}
+
+function targetOf({ target }: { readonly target: string }): string {
+  return posix.resolve("/", target);
 }
 
 /** Returns the services that these need to be healthy or completed, rather than only started. */

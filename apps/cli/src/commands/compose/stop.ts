@@ -1,9 +1,10 @@
-import { follow } from "../../projects/deployment/follow.js";
+import type { Consequence } from "@flotilla/client";
+import { followWork } from "../../projects/deployment/follow.js";
 import { acceptPlan, fetchPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { submitInTurn } from "../../projects/deployment/submit.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
 import { stopTimeoutOf } from "../../projects/timeout-option.js";
-import { requireStopped, track, type Unconfirmed } from "../../projects/unreachable.js";
+import { failIfUndone } from "../../projects/undone.js";
 import { readSelection } from "./selection.js";
 
 /** Options of `flotilla compose stop`. */
@@ -17,15 +18,15 @@ export async function stop(
   names: readonly string[],
   options: StopOptions,
 ): Promise<void> {
-  requireStopped(await requestStop(invocation, names, options));
+  failIfUndone(invocation.context, await requestStop(invocation, names, options));
 }
 
-/** Stops containers. Resolves to those that may still run on a machine that is down. */
+/** Stops containers. Resolves to the work that is left undone. */
 export async function requestStop(
   invocation: Invocation,
   names: readonly string[],
   { timeout }: StopOptions,
-): Promise<Unconfirmed[]> {
+): Promise<readonly Consequence[]> {
   const { context } = invocation;
   const stopTimeout = stopTimeoutOf(timeout);
   const project = await projectNameOf(invocation);
@@ -34,14 +35,14 @@ export async function requestStop(
 
   const plan = await fetchPlan(context, project, request);
   const stopsNothing = plan.services.length === 0 && plan.containers.length === 0;
-  if (stopsNothing) {
+  // Only a deployment tells whether an earlier stop is confirmed by now.
+  if (stopsNothing && !plan.reaches?.length) {
     printWarnings(context, plan);
-    return track(context.api, plan.reaches)();
+    return [];
   }
 
   await acceptPlan(context, plan);
   const submitted = await submitInTurn(context, project, request);
-  const findUnconfirmed = track(context.api, submitted.plan.reaches);
-  await follow(context, { ...submitted, findUnconfirmed });
-  return findUnconfirmed();
+  const { undone = [] } = await followWork(context, submitted);
+  return undone;
 }

@@ -1,3 +1,4 @@
+import { Consent, missedBy } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { contextOf } from "../../../test/context.js";
 import { down } from "./down.js";
@@ -9,11 +10,8 @@ import { stop } from "./stop.js";
 const UNIT = "shop-db@1.service";
 const NOW = 1e9;
 const SERVER2 = { id: "m2", name: "server2", since: NOW };
-const WARNING =
-  "warning: cannot reach server2, so db-1 may still run there until that machine returns";
-
 /** A project with one container, whose deployments succeed. server2 is down, at the latest after a change. */
-function project({ machines = ["m2"], isReported = false, diesLater = false }) {
+function project({ machines = ["m2"], isReported = false, diesLater = false, isOld = false }) {
   const requests: string[] = [];
   const planOf = ({ action }) => ({
     services: [{ service: "db" }],
@@ -27,7 +25,8 @@ function project({ machines = ["m2"], isReported = false, diesLater = false }) {
     action,
     phase: "done",
     warnings: [],
-    containers: [],
+    containers: [{ unit: UNIT, mayStillRun: machines.includes("m2") }],
+    ...(!isOld && { undone: missedBy(action, planOf({ action }).reaches, [SERVER2]) }),
     services: [{ service: "db", action: action === "down" ? "remove" : action, state: "done" }],
   });
   const { context, printed } = contextOf({
@@ -57,6 +56,7 @@ const UNCONFIRMED = Object.entries({
   "is assigned to a machine that is down": {},
   "has failed over": FAILED_OVER,
   "loses its machine during the command": { isReported: true, diesLater: true },
+  "is led by an earlier release": { isOld: true },
 });
 
 const CONFIRMED = Object.entries({
@@ -83,21 +83,33 @@ it.for(CONFIRMED)("stops a container that %s", async ([, situation]) => {
   expect(printed).toEqual(["  db-1: stopped"]);
 });
 
-it.for(UNCONFIRMED)("removes a container that %s, and warns", async ([, situation]) => {
+it.for(UNCONFIRMED)("removes a container that %s, and fails", async ([, situation]) => {
   const { invocation, printed } = project(situation);
-  await down(invocation, [], {});
+  await expect(down(invocation, [], {})).rejects.toMatchObject({
+    code: "left-undone",
+    hint: expect.stringContaining("--accept may-still-run:db-1"),
+    exitCode: 1,
+  });
   expect(printed).toEqual([
     "  db: removed",
-    WARNING,
     "Removed project shop, but db-1 may still run. Volumes are kept.",
   ]);
 });
 
+it("succeeds with a warning if the undone work is accepted", async () => {
+  const { invocation, printed } = project({});
+  invocation.context.consent = new Consent({ accept: ["may-still-run:db-1"] });
+  await down(invocation, [], {});
+  expect(printed.at(-1)).toBe("warning: cannot confirm the stop of db-1: cannot reach server2");
+});
+
 it("removes a container with rm --stop although its stop is not confirmed", async () => {
-  const { invocation, printed, requests } = project({});
-  await rm(invocation, [], { stop: true, force: true });
+  const { invocation, requests } = project({});
+  await expect(rm(invocation, [], { stop: true, force: true })).rejects.toMatchObject({
+    message: "cannot confirm the stop of db-1: cannot reach server2",
+    details: [],
+  });
   expect(requests).toEqual(["stop", "rm"]);
-  expect(printed.at(-1)).toBe(WARNING);
 });
 
 it("fails to restart or signal a container whose machine is down", async () => {

@@ -112,7 +112,7 @@ it("keeps a container with --rm while its stop is not confirmed", async () => {
 it("does not stop a container whose machine cannot restart it", async () => {
   const { invocation, api, stopped } = withMachineDown();
   await expect(restart(invocation, ["shop-web-1"], {})).rejects.toThrow(
-    "cannot restart web-1: cannot reach server2",
+    "cannot restart shop-web-1: cannot reach server2",
   );
   expect(api.deployments.submit).not.toHaveBeenCalled();
   expect(stopped).toEqual(new Set());

@@ -1,4 +1,6 @@
+import type { Consequence } from "@flotilla/client";
 import { type ContainerChange, refusalOf } from "@flotilla/client/docker";
+import { missedRequests, unconfirmedStops } from "@flotilla/client/internal";
 import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import {
@@ -17,14 +19,7 @@ import { removePlanned } from "../../projects/deployment/remove-planned.js";
 import { destroyAndWait } from "../../projects/destroy.js";
 import { muted } from "../../projects/muted.js";
 import { stopTimeoutOf } from "../../projects/timeout-option.js";
-import {
-  reachOf,
-  requireReached,
-  requireStopped,
-  track,
-  warnOfUnconfirmed,
-  withoutReport,
-} from "../../projects/unreachable.js";
+import { failIfUndone, reachOf } from "../../projects/undone.js";
 import { warnOfLocalEdits } from "./local-edits.js";
 import { forEach, type Verb } from "./verb.js";
 
@@ -73,16 +68,16 @@ export const start: Verb = (invocation, names) =>
 /** `flotilla docker stop`. */
 export const stop: Verb<{ timeout?: string }> = ({ context }, names, { timeout }) =>
   change(context, names, "stop", async (containers) => {
-    const findUnconfirmed = track(context.api, await reachOf(context.api, containers));
+    const reaches = await reachOf(context.api, containers);
     await lifecycleOf(context).change(containers, { action: "stop", ...stopTimeoutOf(timeout) });
-    const unconfirmed = await findUnconfirmed();
+    const down = await context.api.downMachines();
+    const unconfirmed = reaches.filter((each) => unconfirmedStops([each], down).length > 0);
     // One that may still run keeps its name and its volumes, so that the stop can be repeated.
     const temporary = containers.filter(
-      (one) =>
-        one.isTemporary && !unconfirmed.some(({ container }) => container.unit === one.unit.name),
+      (one) => one.isTemporary && !unconfirmed.some(({ unit }) => unit === one.unit.name),
     );
     await removeOneOffs(context, temporary, true);
-    requireStopped(unconfirmed);
+    failIfUndone(context, unconfirmedStops(unconfirmed, down));
   });
 
 /** `flotilla docker restart`. */
@@ -91,13 +86,13 @@ export const restart: Verb<{ timeout?: string }> = (invocation, names, { timeout
   return change(context, names, "restart", async (containers) => {
     await warnOfLocalEdits(invocation, "restart", containers);
 
-    // A project's plan tells which of its containers cannot be reached.
-    const unplanned = containers.filter(({ project }) => project === undefined);
-    if (unplanned.length > 0) {
-      const findMissed = track(context.api, withoutReport(await reachOf(context.api, unplanned)));
-      requireReached("restart", await findMissed());
-    }
-    await lifecycleOf(context).change(containers, { action: "restart", ...stopTimeoutOf(timeout) });
+    // A restart would begin with a stop, which the cluster stores for a machine that is down.
+    const reaches = await reachOf(context.api, containers);
+    const down = await context.api.downMachines();
+    const missed = reaches.filter((each) => missedRequests("restart", [each], down).length > 0);
+    const reachable = containers.filter(({ name }) => !missed.some((each) => each.name === name));
+    await lifecycleOf(context).change(reachable, { action: "restart", ...stopTimeoutOf(timeout) });
+    failIfUndone(context, missedRequests("restart", missed, down));
   });
 };
 
@@ -143,12 +138,13 @@ export const rm: Verb<{ force?: boolean; volumes?: boolean }> = async (
     if (containers.some(({ unit }) => unit.compose))
       await requireUpdated(context.api, "remove the containers of a project");
     const running = containers.filter((one) => !isStopped(one));
-    const findUnconfirmed = track(context.api, await reachOf(context.api, containers));
+    const reaches = await reachOf(context.api, containers);
     await lifecycleOf(context).change(running, { action: "stop", stopTimeoutMs: 0 });
     const oneOffs = containers.filter(({ isOneOff }) => isOneOff);
     await removeOneOffs(context, oneOffs, volumes);
-    await removeReplicas(context, containers, volumes);
-    warnOfUnconfirmed(context, await findUnconfirmed());
+    const undone = await removeReplicas(context, containers, volumes);
+    const down = await context.api.downMachines();
+    failIfUndone(context, [...undone, ...unconfirmedStops(reaches, down)]);
   }
   await change(context, names, "stop", remove, check);
 };
@@ -164,15 +160,23 @@ export async function removeOneOffs(
   if (volumes && units.length > 0) await removeAnonymousVolumes(api, units);
 }
 
-async function removeReplicas(context: Context, all: Containers, volumes: boolean): Promise<void> {
+/** Removes the containers of services, and returns the work that is left undone. */
+async function removeReplicas(
+  context: Context,
+  all: Containers,
+  volumes: boolean,
+): Promise<Consequence[]> {
+  const undone: Consequence[] = [];
   const left = new Set(all.flatMap(({ unit }) => (unit.compose ? unit.name : [])));
   for (const project of new Set(all.flatMap(({ unit }) => unit.compose?.project ?? []))) {
     const request = { action: "rm", units: [...left], volumes } as const;
     const plan = await fetchPlan(context, project, request);
     printWarnings(muted(context), plan);
-    if (plan.containers.length > 0) await removePlanned(context, project, request, plan);
+    if (plan.containers.length === 0) undone.push(...(plan.undone ?? []));
+    else undone.push(...(await removePlanned(context, project, request, plan)));
     for (const { unit } of plan.containers) left.delete(unit);
   }
+  if (left.size === 0 || undone.some(({ code }) => code === "not-removed")) return undone;
   const hint = "also name the containers that need it";
-  if (left.size > 0) throw new CliError(`cannot remove ${[...left].join(", ")}`, { hint });
+  throw new CliError(`cannot remove ${[...left].join(", ")}`, { hint });
 }

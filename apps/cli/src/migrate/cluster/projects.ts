@@ -31,7 +31,6 @@ import { follow } from "../../projects/deployment/follow.js";
 import { deploy } from "../../projects/deployment/submit.js";
 import { type Invocation, loadWithSelection } from "../../projects/invocation.js";
 import { loadComposeProject, withComposeErrors } from "../../projects/load-project.js";
-import { requireStopped, track } from "../../projects/unreachable.js";
 import type { ProjectOptions } from "../journal/records.js";
 
 /** A project's files, and the number of containers of each service that has any. */
@@ -122,8 +121,7 @@ export async function stopProject(context: Context, project: string): Promise<vo
   if (units.length === 0) return;
 
   // The named units include those of inactive profiles.
-  const { plan } = await deploy(silent(context), project, { action: "stop", units, scope: {} });
-  requireStopped(await track(api, plan.reaches)());
+  await deploy(silent(context), project, { action: "stop", units, scope: {} });
 }
 
 /** Removes a project's containers. Its volumes, images and history stay. */

@@ -1,25 +1,34 @@
 import type { DeploymentInfo } from "@flotilla/client";
-import { DeployError, followToEnd } from "@flotilla/deploy/internal";
+import { DeployError, followTasks } from "@flotilla/deploy/internal";
 import type { Context } from "../../command-context.js";
 import { fromDeployError } from "../../errors.js";
 import { onInterrupt } from "../../local-process/on-interrupt.js";
 import { printable } from "../../output/printable.js";
 import { deployContext } from "../deploy-context.js";
-import { type FindUnconfirmed, stopLine } from "../unreachable.js";
+import { failIfUndone } from "../undone.js";
 import { explainFailure } from "./explain-failure.js";
 import { lastLines } from "./last-lines.js";
 import { type ProgressLine, ProgressLines, type ProgressOptions } from "./progress-lines.js";
 
 /** A deployment to follow. */
 export interface Followed extends ProgressOptions {
-  /** Finds the containers whose stop no machine has confirmed. */
-  readonly findUnconfirmed?: FindUnconfirmed;
   /** By service, the paths in place that have changed since its containers started. */
   readonly editedPaths?: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Prints a deployment's progress until it has ended. Rejects with its first failure. */
+/** Prints a deployment's progress until it has ended. Rejects with its first failure, or with its undone work. */
 export async function follow(
+  context: Context,
+  followed: Followed,
+  signal?: AbortSignal,
+): Promise<DeploymentInfo> {
+  const deployment = await followWork(context, followed, signal);
+  failIfUndone(context, deployment.undone);
+  return deployment;
+}
+
+/** Like {@link follow}, for a command that has more to do before it calls `failIfUndone`. */
+export async function followWork(
   context: Context,
   followed: Followed,
   signal?: AbortSignal,
@@ -29,7 +38,7 @@ export async function follow(
     signal,
     onEvent: (event) => (event.type === "progress" ? printer.print(event.deployment) : undefined),
   });
-  return await followToEnd(steps, followed).catch((error: unknown) => printer.rethrow(error));
+  return await followTasks(steps, followed).catch((error: unknown) => printer.rethrow(error));
 }
 
 /** Prints the states of one deployment. Until it is disposed, Ctrl-C says that the deployment continues. */
@@ -55,13 +64,14 @@ export class ProgressPrinter implements Disposable {
   /** Prints what has changed since the previous state. */
   async print(state: DeploymentInfo): Promise<void> {
     for (const line of this.#lines.next(state)) {
-      await printProgress(this.#context, line, this.#followed.findUnconfirmed);
+      await printProgress(this.#context, line);
     }
   }
 
   /** Throws an error again. If it is the deployment's failure, it is first explained. */
   async rethrow(error: unknown): Promise<never> {
     if (!DeployError.is(error) || error.deployment === undefined) throw error;
+    if (error.code === "left-undone") throw fromDeployError(error);
     const { editedPaths } = this.#followed;
     throw (
       (await explainFailure(this.#context, error.deployment, editedPaths)) ?? fromDeployError(error)
@@ -74,13 +84,8 @@ export class ProgressPrinter implements Disposable {
 }
 
 /** Prints a line of progress, followed by the journal lines that explain it. */
-async function printProgress(
-  { api, output }: Context,
-  line: ProgressLine,
-  findUnconfirmed: FindUnconfirmed | undefined,
-): Promise<void> {
-  const text = line.stopped ? await stopLine(line.stopped, findUnconfirmed) : line.text;
+async function printProgress({ api, output }: Context, line: ProgressLine): Promise<void> {
   const journal = line.journalOf ? await lastLines(api, line.journalOf, { replaced: false }) : [];
   const journalText = journal.map((entry) => `    ${entry}\n`).join("");
-  await output.say(`  ${printable(text)}\n${journalText}`);
+  await output.say(`  ${printable(line.text)}\n${journalText}`);
 }

@@ -2,7 +2,6 @@ import type {
   ContainerProgress,
   DeploymentInfo,
   DeploymentPlan,
-  PlannedContainer,
   ServiceProgress,
 } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
@@ -16,8 +15,6 @@ export interface ProgressLine {
   readonly journalOf?: string;
   /** Present if the lines of a large service can be summed up. */
   readonly event?: ReplicaEvent;
-  /** The container that it reports as stopped. */
-  readonly stopped?: PlannedContainer;
 }
 
 /** The deployment whose progress is printed. */
@@ -82,7 +79,7 @@ export class ProgressLines {
     return [
       ...this.#dataLines(info),
       ...this.#summary.condense(this.#containerLines(info), info),
-      ...info.services.flatMap((service) => this.#serviceLines(service)),
+      ...info.services.flatMap((service) => this.#serviceLines(service, info)),
       ...info.services.flatMap((service) => this.#downLines(service, info)),
     ];
   }
@@ -187,12 +184,12 @@ export class ProgressLines {
   }
 
   /** Reports a service that is rolled back or done. */
-  #serviceLines({ service, action, state }: ServiceProgress): ProgressLine[] {
+  #serviceLines({ service, action, state }: ServiceProgress, info: DeploymentInfo): ProgressLine[] {
     if (isOneOf(state, ["reverting", "reverted"])) return this.#once(`${service}: rolling back`);
     if (state !== "done") return [];
     if (action === "remove") return this.#once(`${service}: removed`);
 
-    const results = this.#showsStatus ? [] : this.#resultLines(service);
+    const results = this.#showsStatus ? [] : this.#resultLines(service, info);
     const { plan, onlyCreates } = this.#options;
     const timer = plan?.services.find((planned) => planned.service === service)?.timer;
     if (!timer || onlyCreates) return results;
@@ -202,7 +199,7 @@ export class ProgressLines {
   }
 
   /** Reports the planned actions of a service's containers as done. Restarts have their lines already. */
-  #resultLines(service: string): ProgressLine[] {
+  #resultLines(service: string, { containers }: DeploymentInfo): ProgressLine[] {
     const planned = this.#options.plan?.containers ?? [];
     const own = planned.filter(
       (container) => container.service === service && container.action !== "restart",
@@ -210,9 +207,11 @@ export class ProgressLines {
     if (isLarge(own.length) && own.every(({ action }) => RESULTS[action] === "created")) {
       return this.#once(`${service}: ${own.length} created`);
     }
+    const unconfirmed = new Set(containers.flatMap((each) => (each.mayStillRun ? each.unit : [])));
     return own.flatMap((container) => {
-      const text = `${shownName(container)}: ${RESULTS[container.action]}`;
-      return this.#once(text, container.action === "stop" ? { stopped: container } : {});
+      const isOnlyRequested = container.action === "stop" && unconfirmed.has(container.unit);
+      const result = isOnlyRequested ? "stop requested" : RESULTS[container.action];
+      return this.#once(`${shownName(container)}: ${result}`);
     });
   }
 

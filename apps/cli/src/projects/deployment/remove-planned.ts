@@ -1,17 +1,21 @@
-import type { DeploymentPlan, RemoveRequest } from "@flotilla/client";
+import type { Consequence, DeploymentPlan, RemoveRequest } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { muted } from "../muted.js";
-import { follow } from "./follow.js";
+import { followWork } from "./follow.js";
 import { submitInTurn } from "./submit.js";
 
-/** Removes exactly the containers in the plan of an `rm`. Fails if the project has changed since. */
+/**
+ * Removes exactly the containers in the plan of an `rm`, and returns the work that is left undone. Fails if
+ * the project has changed since.
+ */
 export async function removePlanned(
   context: Context,
   project: string,
   request: RemoveRequest,
   plan: DeploymentPlan,
-): Promise<void> {
+): Promise<Consequence[]> {
   const units = plan.containers.map((container) => container.unit);
   const submitted = await submitInTurn(context, project, { ...request, units }, plan.digest);
-  await follow(muted(context), submitted);
+  const { undone = [] } = await followWork(muted(context), submitted);
+  return [...(plan.undone ?? []), ...undone];
 }

@@ -52,7 +52,11 @@ export async function destroyFolder(
   const { deploy, submitInTurn } = await import("../../projects/deployment/submit.js");
   const submit = options.block ? deploy : submitInTurn;
   await submit(muted(context), project, { action: "down", folder: true });
-  await reportRemovals(context, names, options);
+  await reportRemovals(
+    context,
+    names.map((name) => ({ name })),
+    options,
+  );
 }
 
 /** Stops units in the reverse order of their start. Those that would start others again come first. */

@@ -137,11 +137,17 @@ export async function runDeployment(
   // The submission of an update pulls its images.
   await call("PUT /flotilla/v1/deployments/:name/:id", { parameters, body, timeoutMs: FOLLOW_MS });
 
-  const { phase, failure } = await follow(parameters, (deployment) =>
-    report({ project: name, plan, deployment }),
-  );
+  const {
+    phase,
+    failure,
+    undone = [],
+  } = await follow(parameters, (deployment) => report({ project: name, plan, deployment }));
   if (failure !== undefined) throw new ApiError(0, explained(failure.message, name), failure.hint);
   if (phase !== "done") throw new Error(`The deployment is ${phase}.`);
+  if (undone.length > 0) {
+    const text = undone.map(({ message }) => explained(message, name)).join("; ");
+    throw new ApiError(0, text, undone[0]?.hint);
+  }
 }
 
 /** Reports a deployment's states, and returns the last. It polls, because a proxy may buffer a stream. */

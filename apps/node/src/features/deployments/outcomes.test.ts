@@ -6,6 +6,7 @@ import { launchOf } from "../../state/runs/launch.js";
 import { whileReserved } from "../images/routes/reservation.js";
 import { reservationsOf } from "./accept/staged-images.js";
 import { killContainers } from "./controller/kill.js";
+import { DEFAULT_UPDATE } from "./plan/project-state.js";
 import { homesOfServices } from "./plan/volume-homes.js";
 
 const web = (version: number, more = {}) => service("web", { version, ...more });
@@ -177,6 +178,15 @@ it("fails an up if a container that was ready has failed by its end", async () =
   expect(services.map(({ state }) => state)).toEqual(["done", "failed"]);
 });
 
+/** Reports the worker as healthy, but with a new process every 5 s. */
+async function crashSlowly(world) {
+  const restarts = Math.floor(world.clock.ms / 5_000) + 2;
+  const state = world.view.states.get("shop-worker@1.service").get("m1").value;
+  const crashes = { count: restarts, settleMs: 20_000 };
+  const changed = { ...state, restarts, mainPid: restarts, crashes, changedAt: Date.now() };
+  await world.put("state", "shop-worker@1.service/m1", changed);
+}
+
 describe("a container that restarts while the deployment waits for another", () => {
   /** Deploys a slow database and a worker, whose state has the restarts that `countOf` returns. */
   async function upWithRestarts(countOf: (isWorkerReady: boolean) => number) {
@@ -194,12 +204,38 @@ describe("a container that restarts while the deployment waits for another", () 
     return { phase, warnings, unconfirmed };
   }
 
-  it.each([0, 3])("is reported and not confirmed, after %i earlier restarts", async (earlier) => {
-    expect(await upWithRestarts((isReady) => (isReady ? earlier + 1 : earlier))).toEqual({
-      phase: "done",
-      warnings: [expect.stringMatching(/worker has exited since it started.* logs worker$/)],
-      unconfirmed: ["worker"],
+  it.each([0, 3])(
+    "succeeds once it stays up, but is not confirmed, after %i earlier restarts",
+    async (earlier) => {
+      expect(await upWithRestarts((isReady) => (isReady ? earlier + 1 : earlier))).toEqual({
+        phase: "done",
+        warnings: [],
+        unconfirmed: ["worker"],
+      });
+    },
+  );
+
+  it("fails the deployment if it keeps crashing", async () => {
+    const world = await startWorld();
+    const slow = service("db", { act: "migrate", lines: "Volume=shop_data:/data" });
+    const { id } = await world.submit(up(slow, service("worker")));
+    const { phase, failure } = await world.finish(id, async () => {
+      if (world.info(id).services[1].state === "done") await crashSlowly(world);
     });
+    expect([phase, failure?.message]).toEqual(["failed", expect.stringContaining("shop-worker-1")]);
+  });
+
+  it.each([
+    ["up", {}, "timeout"],
+    ["deploy", { update: { ...DEFAULT_UPDATE, monitorsStarts: true } }, "service-failed"],
+  ])("fails a repeated %s that finds it between two crashes", async (_, settings, code) => {
+    const world = await startWorld();
+    const request = up(service("worker", settings));
+    await world.deploy(request);
+    await crashSlowly(world);
+    const { id, plan } = await world.submit(request);
+    expect(plan.settled).toBe(false);
+    expect((await world.finish(id, () => crashSlowly(world))).failure?.code).toBe(code);
   });
 
   it("is not confirmed by another up that finds it between two crashes", async () => {
@@ -279,6 +315,8 @@ it("removes stopped containers, except a job that a service needs", async () => 
     "warning: shop-migrate-1 is kept: shop-web-1 needs it to start",
   ]);
   expect(left()).toEqual([]);
+  const { undone } = await world.deploy({ action: "rm", services: ["migrate"] });
+  expect(undone).toMatchObject([{ name: "not-removed:shop-migrate-1" }]);
   await world.deploy({ action: "stop" });
   await world.deploy({ action: "rm" });
   expect(world.files()).toEqual({});

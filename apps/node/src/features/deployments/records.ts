@@ -1,7 +1,9 @@
 import type {
+  Consequence,
   DeploymentFailure,
   DeploymentInfo,
   ImageUpdate,
+  ReachedContainer,
   RefusalCause,
   ServicePlan,
   ServiceVersion,
@@ -94,6 +96,22 @@ const UpdatesSchema: v.GenericSchema<readonly ImageUpdate[]> = v.array(
   }),
 );
 
+const ConsequenceSchema = fields({
+  name: v.string(),
+  code: v.string(),
+  class: openCode<Consequence["class"]>(),
+  message: v.string(),
+  hint: v.exactOptional(v.string()),
+});
+
+const ReachedSchema: v.GenericSchema<ReachedContainer> = fields({
+  name: v.string(),
+  containerName: v.exactOptional(v.string()),
+  unit: v.string(),
+  machines: v.array(v.string()),
+  isReported: v.boolean(),
+});
+
 const IntentSchema = fields({
   /** The greatest change that it asks for. Starting or recreating a container is `none`. */
   change: v.picklist(["none", "replicas", "versions"]),
@@ -148,6 +166,10 @@ const DeploymentSchema = fields({
   /** What the services had when it failed. */
   versions: v.exactOptional(v.array(VersionSchema)),
   warnings: v.array(WarningSchema),
+  /** The requested work that it could not do, although it is done. */
+  undone: v.exactOptional(v.array(ConsequenceSchema)),
+  /** The containers that it has removed while their machines were down. */
+  lost: v.exactOptional(v.array(ReachedSchema)),
   /** The replacements of its containers that have outlasted the wait of clients. */
   outages: v.exactOptional(v.array(OutageSchema)),
   /** Milliseconds since the epoch. Absent in the records of earlier releases. */

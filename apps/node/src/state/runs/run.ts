@@ -48,7 +48,7 @@ export function hasBegun(view: ClusterView, unit: string, launch: string): boole
   return recorded !== undefined && isSameRun(recorded.launch, launch);
 }
 
-/** Tells whether a run is that of a batch job that has done its work. Not even `start` repeats it. */
+/** Tells whether a run is that of a batch job that has done its work. Only a request with `again` repeats it. */
 export function isCompletedJob(run: UnitRun): run is Extract<UnitRun, { as: "job" }> {
   return run.type === "succeeded" && run.as === "job";
 }
@@ -96,14 +96,14 @@ export function hasEnded({ type }: UnitRun): boolean {
 }
 
 /** Tells whether a request to start a unit that is launched already begins another run. */
-export function startsAgain(run: UnitRun): boolean {
+export function startsAgain(run: UnitRun, repeatsCompleted = false): boolean {
   switch (run.type) {
     case "failed":
       return true;
     case "stopped":
       return run.by === "machine";
     case "succeeded":
-      return run.as === "container" || run.as === "command";
+      return repeatsCompleted || run.as === "container" || run.as === "command";
     case "unknown":
     case "created":
     case "waiting":

@@ -86,6 +86,13 @@ export interface RegistryOptions {
   readonly view: ClusterView;
 }
 
+/** Options of a change to a unit's desired state. */
+export interface ChangeOptions {
+  readonly fencing?: Fencing;
+  /** A launch also repeats a run that has completed. */
+  readonly again?: boolean;
+}
+
 /** An API change to one metadata key of a machine. An empty value removes the key. */
 export interface MetadataChange {
   readonly machine: string;
@@ -113,11 +120,11 @@ export class Registry {
     name: string,
     content: string,
     desired: Desired,
-    options: { readonly replace: boolean; readonly fencing?: Fencing },
+    options: ChangeOptions & { readonly replace: boolean },
   ): Promise<{ readonly created: boolean }> {
     const hash = unitHash(content);
     let created = false;
-    await this.#change(name, desired, options.fencing, (known) => {
+    await this.#change(name, desired, options, (known) => {
       if (known !== undefined && known.value.hash !== hash && !options.replace) {
         throw new NodeError(
           "unit-differs",
@@ -135,8 +142,8 @@ export class Registry {
     return { created };
   }
 
-  async setDesired(name: string, desired: Desired): Promise<void> {
-    await this.#change(name, desired, undefined, (known) => {
+  async setDesired(name: string, desired: Desired, options: ChangeOptions = {}): Promise<void> {
+    await this.#change(name, desired, options, (known) => {
       if (known === undefined) throw unknownUnit(name);
       return [];
     });
@@ -150,7 +157,7 @@ export class Registry {
   async #change(
     name: string,
     desired: Desired,
-    fencing: Fencing | undefined,
+    { fencing, again = false }: ChangeOptions,
     also: (known: ReturnType<ClusterView["units"]["get"]>) => RequestOp[],
   ): Promise<void> {
     for (let attempt = 1; ; attempt++) {
@@ -159,7 +166,7 @@ export class Registry {
       const wanted = this.#view.desired.get(name);
       const writes = [
         ...also(known),
-        desireOp({ keys: this.#keys, view: this.#view }, name, desired),
+        desireOp({ keys: this.#keys, view: this.#view }, name, desired, { again }),
       ];
       const fence = fencing?.();
       const result = await this.#store.txn({
@@ -286,12 +293,13 @@ export function desireOp(
   { keys, view }: Omit<RegistryOptions, "store">,
   name: string,
   state: Desired,
+  { again = false }: Pick<ChangeOptions, "again"> = {},
 ): RequestOp {
   const known = view.desired.get(name)?.value;
-  const again =
-    state === "launched" && (known?.state !== "launched" || startsAgain(runOf(view, name)));
+  const isNewRun =
+    state === "launched" && (known?.state !== "launched" || startsAgain(runOf(view, name), again));
   const id = randomUUID();
-  const record = { ...known, state, ...(again && { run: id }), ...newRequest(name, id) };
+  const record = { ...known, state, ...(isNewRun && { run: id }), ...newRequest(name, id) };
   return putOp(keys.desired(name), encodeRecord("desired", record));
 }
 

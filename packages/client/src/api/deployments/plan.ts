@@ -125,7 +125,7 @@ export interface DeploymentPlan {
   readonly keptVolumes?: readonly KeptVolume[];
   /** The images that the client of a `down` is to remove afterwards. */
   readonly images?: readonly string[];
-  /** Present if the request has a `scope`. */
+  /** The containers that it stops, removes or restarts, if a machine may run them. */
   readonly reaches?: readonly ReachedContainer[];
   /** The ID of the machine on which to create each new volume of a service that is deployed. */
   readonly homes?: Readonly<Record<string, string>>;
@@ -136,6 +136,8 @@ export interface DeploymentPlan {
   readonly warnings: readonly Warning[];
   /** Absent if there are none. A submission must accept each. */
   readonly consequences?: readonly Consequence[];
+  /** The work that it is known to leave undone. That refuses nothing: see {@link DeploymentInfo.undone}. */
+  readonly undone?: readonly Consequence[];
   /** Absent if there are none. Each is also one of the warnings. */
   readonly routes?: readonly RouteChange[];
   /** Absent if there are none. The removal of a standby or a backup is also one of the warnings. */

@@ -1,5 +1,6 @@
 // The state of a deployment, and of its services and containers.
 
+import type { Consequence } from "../consequences.js";
 import type { Warning } from "../warnings.js";
 import type { ImageUpdate } from "./images.js";
 import type { ServicePlan } from "./plan.js";
@@ -41,6 +42,8 @@ export interface ContainerProgress {
   readonly warnings?: readonly Warning[];
   /** The deployment's rolling restart has restarted it. */
   readonly restarted?: boolean;
+  /** A machine that is down may have it, so a stop is not confirmed. */
+  readonly mayStillRun?: boolean;
 }
 
 /** The reason why a service or a deployment has failed. */
@@ -146,6 +149,11 @@ export interface DeploymentInfo {
   /** The project's services at the end of an `up` or `rollback` that was to change some, and has failed. */
   readonly versions?: readonly ServiceVersion[];
   readonly warnings: readonly Warning[];
+  /**
+   * The requested work that it could not do, although it is `done`. A client must not report a success unless
+   * its user accepts each. Absent in any other phase, and in the deployments of earlier releases.
+   */
+  readonly undone?: readonly Consequence[];
   /** The services that have refused clients so far. At its end, each is a warning too. Older machines report none. */
   readonly refusals?: readonly ServiceRefusal[];
   /** The revision that a rollback restores. */

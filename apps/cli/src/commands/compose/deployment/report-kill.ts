@@ -1,27 +1,21 @@
-import type { KilledContainer } from "@flotilla/client";
+import type { KilledContainer, ReachedContainer } from "@flotilla/client";
 import type { Context } from "../../../command-context.js";
 import { printable } from "../../../output/printable.js";
-import { lifecycleOf } from "../../../projects/cluster-lifecycle.js";
 import { shownName } from "../../../projects/deployed.js";
-import { type FindUnconfirmed, stopLine } from "../../../projects/unreachable.js";
 
-/** Waits until the containers that a signal stops are down, and prints a line for each. */
+/** Prints a line for each container that a kill has signalled or stopped. */
 export async function reportKill(
-  context: Context,
+  { output }: Context,
   killed: readonly KilledContainer[],
   signal: string,
-  findUnconfirmed: FindUnconfirmed,
+  unconfirmed: readonly ReachedContainer[],
 ): Promise<void> {
-  if (!killed.some(({ isSignalled }) => isSignalled)) context.warn("no container to kill");
-
-  const stopped = new Set(killed.flatMap(({ unit, isStopped }) => (isStopped ? unit : [])));
-  if (stopped.size > 0) await lifecycleOf(context).untilStopped(stopped);
+  const resultOf = ({ unit, isStopped }: KilledContainer): string => {
+    if (!isStopped) return `sent ${signal}`;
+    return unconfirmed.some((each) => each.unit === unit) ? "stop requested" : "stopped";
+  };
 
   // The containers of a global service have one name, and share a line.
-  const lines = new Set<string>();
-  for (const container of killed) {
-    if (container.isStopped) lines.add(await stopLine(container, findUnconfirmed));
-    else lines.add(`${shownName(container)}: sent ${signal}`);
-  }
-  for (const line of lines) await context.output.say(`  ${printable(line)}\n`);
+  const lines = new Set(killed.map((each) => `${shownName(each)}: ${resultOf(each)}`));
+  for (const line of lines) await output.say(`  ${printable(line)}\n`);
 }

@@ -18,7 +18,11 @@ export function upCommand(
   names: readonly string[],
   options: UpOptions,
 ): Promise<void> {
-  return up(invocation, names, withWaitSetting(options, invocation.environment));
+  return up(
+    invocation,
+    names,
+    withWaitSetting({ ...options, named: names }, invocation.environment),
+  );
 }
 
 /** Deploys services for `up`, `create` or `run`. Nothing changes before the plan is printed. */

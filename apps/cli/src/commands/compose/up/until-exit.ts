@@ -12,7 +12,7 @@ import {
 } from "../../../projects/containers.js";
 import { timerOf } from "../../../projects/deployed.js";
 import type { Invocation } from "../../../projects/invocation.js";
-import { warnOfUnconfirmed } from "../../../projects/unreachable.js";
+import { failIfUndone } from "../../../projects/undone.js";
 import type { UpOptions } from "../../../projects/up/options.js";
 import { logs } from "../logs.js";
 import { requestStop } from "../stop.js";
@@ -46,9 +46,8 @@ export async function untilExit(
   await output.say(
     `${printable(first.container.name)} exited with code ${first.code}; stopping the others\n`,
   );
-  // The exit code is the container's, so a machine that is down only causes a warning.
   const stopOptions = timeout === undefined ? {} : { timeout };
-  warnOfUnconfirmed(invocation.context, await requestStop(invocation, started, stopOptions));
+  const undone = await requestStop(invocation, started, stopOptions);
   const since = `${Math.ceil((performance.now() - began) / 1_000)}s`;
   if (!output.isData) await logs(invocation, started, { tail: "all", since, logPrefix: true });
   let { code } = first;
@@ -58,7 +57,11 @@ export async function untilExit(
     // A container that never ran has not passed its tests.
     code = (container && (await exitCodeOf(api, container))) ?? 1;
   }
-  if (code !== 0) throw new Exit(code);
+  if (code === 0) return failIfUndone(invocation.context, undone);
+
+  // The container's failure decides the exit code.
+  for (const { message } of undone) invocation.context.warn(printable(`flotilla: ${message}`));
+  throw new Exit(code);
 }
 
 /** Throws unless this `up` runs the service. Its exit code would otherwise be that of an earlier run. */

@@ -28,6 +28,8 @@ const PHASES: Readonly<Record<DeploymentInfo["phase"], Condition>> = {
   cancelled: { tone: "idle", label: "cancelled" },
 };
 
+const INCOMPLETE: Condition = { tone: "bad", label: "incomplete" };
+
 const STATES: Readonly<Record<ServiceProgress["state"], Condition>> = {
   waiting: { tone: "idle", label: "waiting" },
   applying: { tone: "busy", label: "in progress" },
@@ -67,7 +69,8 @@ export function CurrentDeployment(props: {
   readonly query: Query<DeploymentInfo[]>;
 }): VNode | null {
   const [newest] = props.query.data ?? [];
-  return newest && newest.phase !== "done" ? <Deployment info={newest} /> : null;
+  if (newest === undefined || (newest.phase === "done" && !newest.undone?.length)) return null;
+  return <Deployment info={newest} />;
 }
 
 export function Deployments(props: {
@@ -92,17 +95,19 @@ export function Deployments(props: {
 
 function Deployment({ info }: { readonly info: DeploymentInfo }): VNode {
   const { project, action, author, at, phase, services, failure, warnings, revision } = info;
+  const { undone = [] } = info;
+  const condition = undone.length > 0 ? INCOMPLETE : PHASES[phase];
   const changed = services.filter((one) => one.action !== "none" || one.state !== "done");
   const done = changed.filter(({ state }) => state === "done").length;
   const command = info.updates ? "update" : action;
   const title = info.restores ? `rollback to revision ${info.restores}` : command;
   return (
-    <article class={`card deployment ${PHASES[phase].tone}`} aria-label={`Deployment: ${title}`}>
+    <article class={`card deployment ${condition.tone}`} aria-label={`Deployment: ${title}`}>
       <div class="section-head">
         <div>
           <div class="title">
             <h2>Deployment: {title}</h2>
-            <Badge {...PHASES[phase]} />
+            <Badge {...condition} />
           </div>
           <p class="muted">
             Started <Ago time={at} /> by {authorText(author)}
@@ -134,6 +139,9 @@ function Deployment({ info }: { readonly info: DeploymentInfo }): VNode {
         </ol>
       )}
       {failure && !services.some((one) => one.failure) && <Failure {...{ failure, project }} />}
+      {undone.map((each) => (
+        <Failure key={each.name} failure={each} project={project} />
+      ))}
       {warnings.map((warning) => (
         <p key={warning} class="note busy">
           {explained(warning, project)}

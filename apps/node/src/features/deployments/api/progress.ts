@@ -5,6 +5,7 @@ import {
   type ServiceProgress,
 } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
+import { downMachines } from "../../../state/membership/roster.js";
 import type { FeatureContext } from "../../feature.js";
 import { waitingFor } from "../accept/claims.js";
 import { templateOf } from "../plan/names.js";
@@ -28,7 +29,7 @@ export function describeDeployment(
     const own = tasks.filter(({ service }) => service === name);
     return describeService(own, isActiveDeployment(record), source);
   });
-  const { checkpointOf, versions, updates, lastWorked } = record;
+  const { checkpointOf, versions, updates, lastWorked, undone } = record;
   const awaited = waitingFor(source.view, `${project}/${id}`, record);
   const data = dataProgress(record);
   const containers = source.reader ? containersOf(stored, names, source.reader, source) : [];
@@ -48,6 +49,7 @@ export function describeDeployment(
     containers,
     warnings,
     ...(failure && { failure }),
+    ...(undone && { undone }),
     ...(refusals.length > 0 && { refusals }),
     ...(versions && { versions }),
     ...(updates && { updates }),
@@ -115,7 +117,12 @@ function containersOf(
       services.has(role === "one-off" ? shortName : service),
     )
     .sort((a, b) => order.indexOf(a.service) - order.indexOf(b.service));
-  return units.flatMap((unit) => describeContainers(unit, stored, source));
+  const down = downMachines(source.view);
+  return units.flatMap((unit) => {
+    const containers = describeContainers(unit, stored, source);
+    const mayStillRun = down.some(({ id }) => unit.mayRunOn?.includes(id));
+    return mayStillRun ? containers.map((each) => ({ ...each, mayStillRun })) : containers;
+  });
 }
 
 /** Tells whether the update of a unit cannot begin because an earlier rollout is in progress. */

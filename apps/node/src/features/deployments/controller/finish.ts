@@ -1,4 +1,4 @@
-import type { ProjectRevision, Warning } from "@flotilla/client";
+import type { DeploymentFailure, ProjectRevision, Warning } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
 import { NodeError } from "../../../errors.js";
 import { keptFileWarnings } from "../../data/index.js";
@@ -14,11 +14,19 @@ import { publishTags } from "../update/publish-tags.js";
 import { failureSince } from "./await-containers.js";
 import { concludeDeclaration } from "./declarations.js";
 import { findFailedStarts, withdrawOp, withPortHints } from "./failed-starts.js";
-import { findLateRestarts, lateRestartWarnings } from "./late-restarts.js";
+import { findLateRestarts } from "./late-restarts.js";
 import type { DeploymentControllerOptions } from "./options.js";
 import { ProgressWriter } from "./progress-writer.js";
 import { withReverts } from "./reverts.js";
+import { findUndone } from "./undone.js";
 import { versionsAfter } from "./versions.js";
+
+/** The tasks of a deployment, once all have ended. */
+export interface EndedTasks {
+  readonly endedTasks: TaskRecord[];
+  /** The failures of containers that have crashed since their task found them ready, by its index. */
+  readonly lateFailures: ReadonlyMap<number, DeploymentFailure>;
+}
 
 /**
  * Ends a deployment whose tasks have all ended: stores the project's declaration, then its revision,
@@ -27,7 +35,7 @@ import { versionsAfter } from "./versions.js";
 export async function finishDeployment(
   stored: StoredDeployment,
   program: Program,
-  endedTasks: TaskRecord[],
+  { endedTasks, lateFailures }: EndedTasks,
   leadership: number,
   options: DeploymentControllerOptions,
 ): Promise<void> {
@@ -37,7 +45,7 @@ export async function finishDeployment(
   const deploysFiles = action === "up" || action === "rollback";
 
   let tasks = withReverts(project, program, endedTasks);
-  if (deploysFiles) tasks = withLateFailures(project, program, tasks, reader);
+  if (deploysFiles) tasks = withLateFailures(project, program, tasks, lateFailures, reader);
   const failedStarts = findFailedStarts(stored, tasks, options);
   tasks = withPortHints(tasks, failedStarts);
   const failure = tasks.find((task) => task.failure)?.failure;
@@ -59,8 +67,7 @@ export async function finishDeployment(
   }
 
   // Note the versions that work, so that a rollback can return to them.
-  const restarted = findLateRestarts(project, program, tasks, reader);
-  warnings.push(...lateRestartWarnings(project, restarted));
+  const restarted = [...findLateRestarts(project, program, tasks, reader).values()].flat();
   const ready = readyContainers(program, tasks).filter(
     (name) => !restarted.some((unit) => unit.name === name),
   );
@@ -82,6 +89,7 @@ export async function finishDeployment(
     phase,
     endedAt,
     warnings: [...record.warnings, ...warnings],
+    ...(phase === "done" && findUndone(stored, program, options)),
   };
   if (failure !== undefined && phase === "failed") {
     change.failure = failure;
@@ -105,12 +113,13 @@ function withLateFailures(
   project: string,
   program: Program,
   tasks: TaskRecord[],
+  known: EndedTasks["lateFailures"],
   reader: ProjectReader,
 ): TaskRecord[] {
   if (tasks.some(({ failure }) => failure)) return tasks;
   return tasks.map((task, index) => {
     const lastStep = program.tasks[index]?.steps.at(-1);
-    const failure = failureSince(lastStep, { project, reader });
+    const failure = known.get(index) ?? failureSince(lastStep, { project, reader });
     return failure ? { ...task, state: "failed", failure } : task;
   });
 }

@@ -131,7 +131,8 @@ function readinessOf(
       monitorMs: model?.service === undefined ? undefined : step.monitorMs,
     });
   run.memory.judges.set(key, readiness);
-  return readiness.judge(container, run.nowMs);
+  const ageMs = container.state ? Date.now() - container.state.changedAt : 0;
+  return readiness.judge(container, run.nowMs, ageMs);
 }
 
 /**

@@ -1,11 +1,7 @@
 // A container can pass its wait, and then exit and be restarted while the deployment waits for others.
-// That fails nothing, because the cause may be another service's update. But its version is not proven.
-
-import type { Warning } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+// The cause may be another service's update, so the deployment waits for it again. Its version is not proven.
 import type { Program } from "../plan/program.js";
 import type { ProjectReader, ProjectUnit } from "../plan/project-reader.js";
-import { deploysNewVersion } from "../plan/service-change.js";
 import type { TaskRecord } from "../records.js";
 
 /** Returns the restarts so far of those units that have any. */
@@ -14,33 +10,28 @@ export function restartsOf(units: readonly ProjectUnit[]): Record<string, number
   return Object.fromEntries(counts.filter(([, count]) => count > 0));
 }
 
-/** Returns the units with a new version that have exited, to be restarted, since their task found them ready. */
+/** Returns the units that have exited, to be restarted, since a task found them ready, by that task's index. */
 export function findLateRestarts(
   project: string,
   program: Program,
   tasks: readonly TaskRecord[],
   reader: ProjectReader,
-): ProjectUnit[] {
-  return tasks.flatMap((task, index) => {
+): Map<number, ProjectUnit[]> {
+  const found = new Map<number, ProjectUnit[]>();
+  for (const [index, task] of tasks.entries()) {
+    // A checkpoint's tasks, which have no service, wait for the old versions.
     const step = program.tasks[index]?.steps.at(-1);
-    if (task.state !== "done" || !deploysNewVersion(task)) return [];
-    if (step?.type !== "await" || step.until !== "ready") return [];
+    if (task.state !== "done" || task.service === "") continue;
+    if (step?.type !== "await" || step.until !== "ready") continue;
 
     const hasRestarted = (unit: ProjectUnit): boolean =>
       countRestarts(unit) > (task.restarts?.[unit.name] ?? 0) ||
       unit.containers.some(({ status }) => status === "restarting");
-    return step.units.flatMap((name) => reader.unit(project, name) ?? []).filter(hasRestarted);
-  });
-}
-
-/** Returns one warning for each service of these units. */
-export function lateRestartWarnings(project: string, units: readonly ProjectUnit[]): Warning[] {
-  const services = new Set(units.map(({ service }) => service));
-  return [...services].map((service) =>
-    harmless(
-      `warning: ${service} has exited since it started, and may keep crashing; see flotilla compose -p ${project} logs ${service}`,
-    ),
-  );
+    const units = step.units.flatMap((name) => reader.unit(project, name) ?? []);
+    const restarted = units.filter(hasRestarted);
+    if (restarted.length > 0) found.set(index, restarted);
+  }
+  return found;
 }
 
 function countRestarts({ containers }: ProjectUnit): number {

@@ -11,6 +11,7 @@ import type { StoredDeployment } from "../queue/deployment-log.js";
 import type { TaskRecord } from "../records.js";
 import { awaitDependencies } from "./await-dependencies.js";
 import { finishDeployment } from "./finish.js";
+import { findLateRestarts } from "./late-restarts.js";
 import type { DeploymentControllerOptions } from "./options.js";
 import { collectOutages } from "./outages.js";
 import { ProgressWriter } from "./progress-writer.js";
@@ -87,12 +88,41 @@ export class TaskRunner {
       pass.stored = written;
     }
 
-    if (tasks.every(hasEnded) && !this.#awaitsFiles(stored, tasks)) {
-      await finishDeployment(pass.stored, this.#program, tasks, this.#leadership, this.#options);
+    const hasAllEnded = tasks.every(hasEnded) && !this.#awaitsFiles(stored, tasks);
+    const lateFailures = hasAllEnded ? this.#judgeLateRestarts(pass.stored, tasks) : "waiting";
+    if (lateFailures !== "waiting") {
+      const ended = { endedTasks: tasks, lateFailures };
+      await finishDeployment(pass.stored, this.#program, ended, this.#leadership, this.#options);
     } else if (tasks !== pass.stored.record.tasks) {
       await this.#writer.write(pass.stored, { tasks });
     }
     return pass.waitMs;
+  }
+
+  /**
+   * Repeats the wait of each task whose containers have crashed since, unless the deployment has failed anyway.
+   * Returns the failures by task. The repeated step keeps its memory, so the task's time limit bounds it.
+   */
+  #judgeLateRestarts(
+    stored: StoredDeployment,
+    tasks: readonly TaskRecord[],
+  ): Map<number, DeploymentFailure> | "waiting" {
+    const failures = new Map<number, DeploymentFailure>();
+    if (tasks.some(({ failure }) => failure)) return failures;
+
+    const { project } = stored;
+    const { reader, deployments } = this.#options;
+    const givesWay = deployments.queue.list(project).length > 0;
+    let isWaiting = false;
+    for (const index of findLateRestarts(project, this.#program, tasks, reader).keys()) {
+      const work = this.#workOf(this.#program.tasks[index]!, tasks);
+      const outcome = this.#attemptStep(stored, work, index, work.task.steps.length - 1);
+      if (outcome.type === "fail") failures.set(index, outcome.failure);
+      if (outcome.type !== "wait") continue;
+      if (givesWay && outcome.ifSuperseded) failures.set(index, outcome.ifSuperseded);
+      isWaiting = true;
+    }
+    return isWaiting && failures.size === 0 ? "waiting" : failures;
   }
 
   /**

@@ -1,7 +1,7 @@
 // Decides what `down` deletes besides containers.
 
-import type { DownRequest, KeptVolume, Warning } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import type { Consequence, DownRequest, KeptVolume, Warning } from "@flotilla/client";
+import { consequence, harmless } from "@flotilla/client/internal";
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import type { ProjectUnit } from "./project-reader.js";
 import type { ProjectState } from "./project-state.js";
@@ -57,6 +57,17 @@ export function volumesToDelete(
   for (const name of external) keptVolumes.push({ name, reason: "external" });
   for (const name of foreign) keptVolumes.push({ name, reason: "foreign" });
   return { volumes, keptVolumes };
+}
+
+/** Returns the work that `down -v` leaves undone: the file's volumes that the project does not own. */
+export function undeletedVolumes(project: string, kept: readonly KeptVolume[] = []): Consequence[] {
+  return kept
+    .filter(({ reason }) => reason === "foreign")
+    .map(({ name }) => {
+      const message = `volume ${name} is kept: project ${project} does not own it`;
+      const hint = "give the volume another name, or declare it as external";
+      return consequence("not-removed", name, message, hint);
+    });
 }
 
 /** Returns the images of `--rmi`. A copy shares the names of some with its source, which may need them. */

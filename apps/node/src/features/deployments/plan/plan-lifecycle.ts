@@ -53,7 +53,7 @@ export function planLifecycle(request: LifecycleRequest, state: ProjectState): P
 
   const reached = [...services.flatMap(({ containers }) => containers), ...oneOffs];
   const warnings = action === "stop" ? omittedWarnings(request, state) : [];
-  return builder.build({ warnings, ...reachOf(request, reached) });
+  return builder.build({ warnings, reaches: reachOf(reached) });
 }
 
 function addCompletions(

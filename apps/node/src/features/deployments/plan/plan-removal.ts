@@ -24,7 +24,7 @@ export function planDown(request: DownRequest, state: ProjectState): Program {
 
   const settled = builder.tasks.length === 0 && volumes.length === 0 && !keys;
   builder.cleanUp(volumes, keys);
-  return builder.build({ volumes, settled, ...reachOf(request, selected) });
+  return builder.build({ volumes, settled, reaches: reachOf(selected) });
 }
 
 /** Throws NodeError if a container is selected without its pod. */

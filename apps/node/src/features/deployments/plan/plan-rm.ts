@@ -1,5 +1,5 @@
-import type { RemoveRequest, Warning } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import type { Consequence, RemoveRequest, Warning } from "@flotilla/client";
+import { consequence, harmless } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { templateOf } from "./names.js";
 import { addRemovals, anonymousVolumesOf, withPodContainers } from "./plan-removal.js";
@@ -21,14 +21,17 @@ export function planRm(request: RemoveRequest, state: ProjectState): Program {
       isStopped(unit, state),
   );
 
-  // A stopped container stays if one that is not removed needs it.
+  // A stopped container stays if one that is not removed needs it. Unless it is named, it is no leftover.
   const replicas = containers.filter(({ role }) => role !== "one-off");
   const staying = replicas.filter((unit) => !chosen.includes(unit));
   const warnings: Warning[] = [];
+  const undone: Consequence[] = [];
+  const isNamed = request.services !== undefined || request.units !== undefined;
   const removable: ProjectUnit[] = [];
   for (const unit of chosen) {
     const reason = whyKept(unit, staying);
     if (reason === undefined) removable.push(unit);
+    else if (isNamed) undone.push(notRemoved(unit, reason));
     else warnings.push(harmless(`warning: ${unit.shown} is kept: ${reason}`));
   }
 
@@ -50,7 +53,17 @@ export function planRm(request: RemoveRequest, state: ProjectState): Program {
 
   const volumes = request.volumes ? anonymousVolumesOf(removed, state) : [];
   if (removed.length > 0) builder.cleanUp(volumes);
-  return builder.build({ volumes, warnings, ...reachOf(request, removed) });
+  return builder.build({
+    volumes,
+    warnings,
+    reaches: reachOf(removed),
+    ...(undone.length > 0 && { undone }),
+  });
+}
+
+function notRemoved({ shown }: ProjectUnit, reason: string): Consequence {
+  const hint = "also stop and name the containers that need it";
+  return consequence("not-removed", shown, `cannot remove ${shown}: ${reason}`, hint);
 }
 
 function isStopped(unit: ProjectUnit, { units }: ProjectState): boolean {

@@ -17,6 +17,7 @@ import type { UnattendedUp } from "./request.js";
 import { findStoppedJobs } from "./required-jobs.js";
 import { findDisabled, findEnabled, Retirement } from "./retirement.js";
 import { withTakersFirst } from "./route-moves.js";
+import { reachOf } from "./selection.js";
 import {
   mustBecomeReady,
   publicAction,
@@ -130,8 +131,15 @@ export function planUp(target: Target, present: ProjectState): Program {
   }
 
   const settled = !changesServices && changes.every((change) => isSettled(change, state));
-  const warnings = [...(target.warnings ?? []), ...stranded.map(({ warning }) => warning)];
-  const program = builder.build({ settled, restores, warnings });
+  const reaches = reachOf([...orphans, ...retired]);
+  const undone = stranded.map((each) => each.undone);
+  const program = builder.build({
+    settled,
+    restores,
+    warnings: target.warnings ?? [],
+    ...(reaches.length > 0 && { reaches }),
+    ...(undone.length > 0 && { undone }),
+  });
   refuseLostPodMembers(program.plan.containers, names, target, state);
   return program;
 }
@@ -226,5 +234,6 @@ function isStarted({ status, state }: Container): boolean {
 function isStable({ status, state }: Container, member: Member): boolean {
   if (status === "completed") return true;
   if (isJob(member)) return false;
-  return status === "healthy" || (status === "running" && state?.restarts === 0);
+  if (status === "healthy") return state?.crashes === undefined;
+  return status === "running" && state?.restarts === 0;
 }

@@ -75,7 +75,7 @@ export class ProgramBuilder {
     restores,
     settled = this.tasks.length === 0,
     ...more
-  }: Partial<Pick<DeploymentPlan, "warnings" | "reaches">> & {
+  }: Partial<Pick<DeploymentPlan, "warnings" | "reaches" | "undone">> & {
     volumes?: readonly string[];
     restores?: number | undefined;
     settled?: boolean;

@@ -14,6 +14,10 @@ export const UNPLACED = "cannot be placed";
 
 /** A container without a health check must stay up this long. */
 export const STABLE_MS = 1_000;
+/** A container that has been restarted must stay up this long, unless its crashes call for more. */
+const RECOVERED_MS = 10_000;
+/** A deployment watches it for at most this long. Crashes that are further apart are left to the findings. */
+const WATCH_MS_MAX = 60_000;
 /** How long a container may lack a machine. One may be about to register, or to get room. */
 export const UNPLACED_MS = 10_000;
 /**
@@ -27,6 +31,11 @@ export function keepsCrashing({ status, state }: Container): boolean {
   return status === "restarting" && (state?.restarts ?? 0) >= RESTARTS_MAX;
 }
 
+/** Returns how long a container must be up before its earlier crashes count as over, in milliseconds. */
+export function recoveryMsOf({ state }: Container): number {
+  return state?.restarts ? (state.crashes?.settleMs ?? RECOVERED_MS) : 0;
+}
+
 /** The rules for one container. */
 export interface ReadinessOptions {
   /** It ran before, or an update has monitored it, so it is known to stay up. */
@@ -34,7 +43,7 @@ export interface ReadinessOptions {
   readonly isJob: boolean;
   /** It may be unhealthy until the deadline. */
   readonly isPatient: boolean;
-  /** Unless it is known, it must stay up and healthy for this long, and fails once it keeps crashing. */
+  /** It fails once it keeps crashing. Unless it is known, it must also stay up and healthy for this long. */
   readonly monitorMs?: number | undefined;
 }
 
@@ -49,8 +58,12 @@ export class Readiness {
     this.#options = options;
   }
 
-  /** Records an observation, and returns the verdict. `nowMs` is the time of a monotonic clock. */
-  judge({ status, state }: Container, nowMs: number): Verdict {
+  /**
+   * Records an observation, and returns the verdict. `nowMs` is the time of a monotonic clock, and `ageMs` the
+   * age of the container's state according to its machine.
+   */
+  judge(container: Container, nowMs: number, ageMs = 0): Verdict {
+    const { status, state } = container;
     const { isKnown, isJob, isPatient } = this.#options;
     const monitorMs = isKnown ? undefined : this.#options.monitorMs;
 
@@ -74,7 +87,7 @@ export class Readiness {
     if (state !== undefined && status !== "pending") {
       this.#restartsAtFirst ??= state.restarts;
       const restarts = state.restarts - this.#restartsAtFirst;
-      if (monitorMs !== undefined && restarts >= RESTARTS_MAX) {
+      if (this.#options.monitorMs !== undefined && restarts >= RESTARTS_MAX) {
         return { type: "failed", reason: "keeps exiting" };
       }
       if (status === "restarting" && restarts > 0) return { type: "looping" };
@@ -85,7 +98,11 @@ export class Readiness {
 
     // A container also looks exited for a moment between two restarts.
     const isProven = status === "healthy" || (isKnown && !state?.restarts);
-    const leftMs = Math.max(isProven ? 0 : STABLE_MS, monitorMs ?? 0) - lastedMs;
+    const unprovenMs = Math.max(isProven ? 0 : STABLE_MS, monitorMs ?? 0) - lastedMs;
+
+    // One that has crashed may only be between two crashes.
+    const recoveryMs = status === "exited" ? 0 : Math.min(recoveryMsOf(container), WATCH_MS_MAX);
+    const leftMs = Math.max(unprovenMs, recoveryMs - Math.max(lastedMs, ageMs));
     return leftMs > 0 ? { type: "waiting", leftMs } : { type: "ready" };
   }
 }

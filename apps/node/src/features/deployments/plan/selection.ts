@@ -80,13 +80,9 @@ export function omittedWarnings(selection: ServiceSelection, { units }: State): 
   return [...new Set(omitted)].map((name) => harmless(`warning: ${name} keeps running: ${reason}`));
 }
 
-/** Returns the containers among these units that a machine may run, for a client that sends a `scope`. */
-export function reachOf(
-  { scope }: ServiceSelection,
-  units: readonly ProjectUnit[],
-): { readonly reaches?: ReachedContainer[] } {
-  if (scope === undefined) return {};
-  const reaches = units.filter(isContainer).flatMap((container) => {
+/** Returns the containers among these units that a machine may run. */
+export function reachOf(units: readonly ProjectUnit[]): ReachedContainer[] {
+  return units.filter(isContainer).flatMap((container) => {
     const {
       name: unit,
       shortName: name,
@@ -98,7 +94,6 @@ export function reachOf(
     const isReported = !global && containers.every(({ state }) => state !== undefined);
     return machines.length === 0 ? [] : { name, containerName: shown, unit, machines, isReported };
   });
-  return { reaches };
 }
 
 /** Tells whether a unit runs a container, and is no template, pod or timer. */

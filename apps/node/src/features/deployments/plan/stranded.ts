@@ -1,5 +1,5 @@
-import type { Warning } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import type { Consequence } from "@flotilla/client";
+import { consequence } from "@flotilla/client/internal";
 import type { ProjectUnit } from "./project-reader.js";
 import { hasStatus, type ProjectState } from "./project-state.js";
 import { publicAction, type ServiceChange } from "./service-change.js";
@@ -7,11 +7,11 @@ import { publicAction, type ServiceChange } from "./service-change.js";
 /** A container that has had no machine since its own went down. */
 export interface Stranded {
   readonly unit: string;
-  readonly warning: Warning;
+  readonly undone: Consequence;
 }
 
 /**
- * Returns the stranded containers of unchanged services. They must not fail the change of another service.
+ * Returns the stranded containers of unchanged services. They must not block the change of another service.
  * A deployment that changes nothing only checks the project, so it waits for them as usual.
  */
 export function findStranded(changes: readonly ServiceChange[], state: ProjectState): Stranded[] {
@@ -28,8 +28,7 @@ export function findStranded(changes: readonly ServiceChange[], state: ProjectSt
 function strandedOf({ name, shown, pod }: ProjectUnit, state: ProjectState): Stranded | undefined {
   const machine = state.lostMachineOf(pod ?? name);
   if (machine === undefined) return undefined;
-  const warning = harmless(
-    `warning: not waiting for ${shown}, because ${machine} is down; flotilla explain ${name} shows more`,
-  );
-  return { unit: name, warning };
+  const message = `${shown} does not run, because ${machine} is down`;
+  const hint = `flotilla explain ${name} shows more`;
+  return { unit: name, undone: consequence("unreachable", shown, message, hint) };
 }

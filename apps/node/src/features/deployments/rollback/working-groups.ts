@@ -3,10 +3,7 @@ import { isActive } from "../../../state/rollouts/rollout-history.js";
 import type { FeatureContext } from "../../feature.js";
 import { deployedGroups, type Projects, type UnitGroup, versionOf } from "../../projects/index.js";
 import type { Container, ProjectReader, ProjectUnit } from "../plan/project-reader.js";
-import { STABLE_MS } from "../plan/readiness.js";
-
-/** A container that has been restarted must stay up this long, unless its crashes call for more. */
-const RECOVERED_MS = 10_000;
+import { recoveryMsOf, STABLE_MS } from "../plan/readiness.js";
 
 /** The parts of the daemon that {@link workingGroups} uses. */
 export interface WorkingGroupsOptions
@@ -52,11 +49,12 @@ export function workingGroups(
  * Tells whether a container works. After a restart or without a health check its state must have
  * lasted, because one that keeps crashing also looks healthy, running or exited for a moment.
  */
-function isUp({ status, state }: Container, nowMs: number): boolean {
+function isUp(container: Container, nowMs: number): boolean {
+  const { status, state } = container;
   if (status === "completed") return true;
   if (!isOneOf(status, ["healthy", "running", "exited"])) return false;
 
   const lastedMs = nowMs - (state?.changedAt ?? 0);
-  if (state?.restarts) return lastedMs >= (state.crashes?.settleMs ?? RECOVERED_MS);
+  if (state?.restarts) return lastedMs >= recoveryMsOf(container);
   return status === "healthy" || lastedMs >= STABLE_MS;
 }

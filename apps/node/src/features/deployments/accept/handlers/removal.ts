@@ -5,7 +5,7 @@ import { deleteOp, putOp } from "../../../../state/writes/registry.js";
 import { lastFilesKey, listData, loadDeclaration, ownedVolumes } from "../../../projects/index.js";
 import { withData } from "../../checkpoints/plan/index.js";
 import { planCopy, saveCopy } from "../../copies/plan-copy.js";
-import { imagesToRemove, volumesToDelete } from "../../plan/down-scope.js";
+import { imagesToRemove, undeletedVolumes, volumesToDelete } from "../../plan/down-scope.js";
 import { planDeployment } from "../../plan/index.js";
 import type { Program } from "../../plan/program.js";
 import type { ProjectState } from "../../plan/project-state.js";
@@ -70,7 +70,7 @@ async function keepStoredFiles(
   await parts.writer.commit([{ compare: [], success: [write] }]);
 }
 
-type Notes = Partial<Pick<DeploymentPlan, "keptVolumes" | "images" | "warnings">>;
+type Notes = Partial<Pick<DeploymentPlan, "keptVolumes" | "images" | "warnings" | "undone">>;
 
 /** Returns the request with all volumes that it deletes, and the plan's notes on volumes and images. */
 function resolveDown(
@@ -87,9 +87,14 @@ function resolveDown(
   };
   const { volumes, ...kept } = volumesToDelete(given, state, facts);
   const removed = units.filter(({ service }) => given.services?.includes(service) ?? true);
+  const undone = undeletedVolumes(project, kept.keptVolumes);
   return {
     request: { ...given, ...(volumes && { volumes }) },
-    notes: { ...kept, ...imagesToRemove(given, removed, project, facts) },
+    notes: {
+      ...kept,
+      ...imagesToRemove(given, removed, project, facts),
+      ...(undone.length > 0 && { undone }),
+    },
   };
 }
 
