@@ -41,4 +41,18 @@ export const FOLDER_SITUATIONS: Record<string, Scenario> = {
       command(`compose -p ${FOLDER_NAME} rollback`, true),
     ],
   },
+  "a deploy is repeated while an unchanged server keeps crashing": {
+    seed: 1,
+    machines: 1,
+    isLocal: false,
+    projects: {},
+    steps: [
+      write(SITE),
+      command("deploy ./", true),
+      write({ ...SITE, extra: server(3, { crashes: true }) }),
+      command("deploy ./", false),
+      command("deploy ./", false),
+      command("deploy ./", false),
+    ],
+  },
 };

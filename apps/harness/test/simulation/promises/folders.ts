@@ -73,7 +73,8 @@ export function watchFolders(world: World): void {
     }
     hasFailed = true;
     // The deployment of an interrupted command may still be in the queue.
-    const isUncertain = command.sawFault || command.wasInterrupted;
+    // One that has waited there reads the files again, which may have been edited meanwhile.
+    const isUncertain = command.sawFault || command.wasInterrupted || world.folder !== folder;
     if (isUncertain) lastGood = undefined;
     else if (!isBroken) world.report("4/a deploy of working files failed", command.output);
 
