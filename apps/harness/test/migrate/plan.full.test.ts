@@ -169,6 +169,20 @@ describe.runIf(canRunLightServer)("two engines on one directory", LONG, () => {
   });
 });
 
+it.runIf(canRunLightServer)("a folder gets Docker's volume, and no empty one", LONG, async () => {
+  const server = await start();
+  await server.sh(`docker tag ${NOTES} localhost/notes
+    docker save localhost/notes | flotilla image load
+    docker run --rm -v rows:/rows --entrypoint sh ${NOTES} -c 'echo kept >/rows/file'
+    mkdir site
+    printf '[Container]\\nImage=localhost/notes\\nExec=serve site\\nVolume=rows:/rows\\n' >site/db.container`);
+
+  const refusal = await server.fails("flotilla start site/");
+  expect(refusal).toContain("--accept data-in-docker:rows");
+  await server.sh(`${/tar -C .* rows -/.exec(refusal)[0]}; flotilla start site/`);
+  expect(await server.sh("flotilla exec db -- cat /rows/file")).toBe("kept");
+});
+
 it.runIf(canRunLightServer)(
   "refuses a port that only the host's firewall may close",
   LONG,
