@@ -65,7 +65,7 @@ The other machines are up to date: they run VERSION.`,
 });
 
 it("warns that an update in progress keeps its own options", async () => {
-  const running = policyOf(POLICY);
+  const running = { selector: {}, windows: [], ...policyOf(POLICY) };
   expect(await applied([["waiting", "0.9.0"]], { running })).not.toContain("warning");
   expect(
     await applied([["waiting", "0.9.0"]], {
