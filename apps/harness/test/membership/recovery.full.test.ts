@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
@@ -235,6 +235,36 @@ it("lets a running worker follow the only voter to another address", async () =>
   const token = await voter.init();
   expect(await worker.setUp("join", token)).toMatchObject({ code: 0 });
   await worker.sees("voter up", "worker up");
+});
+
+it("runs nothing on a copy of the only manager while the original answers", async () => {
+  const site = untilFinished(new Site());
+  const [original, copy] = [await site.local("n1"), await site.local("copy")];
+  await original.init();
+  await original.api.put("all.service", { content: GLOBAL_UNIT, desired: "launched" });
+  await original.pidsOf("all.service", 1);
+  await original.stop();
+  cpSync(original.data, copy.data, { recursive: true });
+
+  // With the original off, the copy is a machine that has another address.
+  const listeners = copy.flags.filter((flag) => flag.startsWith("--listen"));
+  const flags = listeners.map((flag) => flag.replace("127.0.0.1", "127.0.0.2"));
+  expect(await move(copy, "init", ...flags)).toMatchObject({ code: 0 });
+  copy.start();
+  const pid = await waitFor("the copy's own process", async () => {
+    const [one] = Object.values(await copy.pidsOf("all.service", 1));
+    return existsSync(`/proc/${one}`) && one;
+  });
+
+  original.start();
+  await copy.printed(/is in use by n1/);
+  expect(existsSync(`/proc/${pid}`)).toBe(false);
+  const again = await copy.flotillad(`--data-dir=${copy.data}`);
+  expect(again.stderr).toMatch(/is in use by n1.*\n.*stop and disable flotillad there/);
+
+  await original.stop();
+  copy.start();
+  await copy.pidsOf("all.service", 1);
 });
 
 it("names the command for a machine that has lost its address", async () => {

@@ -24,6 +24,8 @@ export interface EnrollmentState {
   /** The addresses that the cluster has on record for this machine. */
   readonly addresses: MachineAddresses;
   readonly managers: readonly ManagerAddresses[];
+  /** The APIs that a manager has left while no other manager could record that, newest first. */
+  readonly formerApis?: readonly string[];
   /** The machine creates the cluster's store. Cleared after its first start. */
   readonly bootstrap?: boolean;
   /** The machine was added to the store, and its member has not come up yet. */
@@ -38,6 +40,7 @@ const StateSchema: v.GenericSchema<unknown, EnrollmentState> = v.looseObject({
   role: v.picklist(["manager", "worker"]),
   addresses: AddressesSchema,
   managers: v.array(v.object({ api: v.string(), clientUrl: v.string() })),
+  formerApis: v.exactOptional(v.array(v.string())),
   bootstrap: v.exactOptional(v.boolean()),
   joiningStore: v.exactOptional(v.boolean()),
   externalStore: v.exactOptional(v.boolean()),

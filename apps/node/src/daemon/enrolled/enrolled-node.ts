@@ -91,6 +91,11 @@ export class EnrolledNode implements FlotillaNode {
       for (;;) {
         reason = await this.#runOnce(reason === "removed from the store");
         if (reason === undefined || signal.aborted) return;
+        if (reason === "the original answers") {
+          // The next start is refused, and says why.
+          await this.#takeNode()?.drain();
+          continue;
+        }
         log.info({ reason }, "restarting the node; its units keep running");
         await this.#takeNode()?.handOver();
       }

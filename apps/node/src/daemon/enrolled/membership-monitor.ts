@@ -15,6 +15,7 @@ import { checkBindable } from "../setup/network.js";
 import { adoptAccess } from "./adopt-access.js";
 import { checkIn } from "./check-in.js";
 import { hasBetterAddress } from "./follow-address.js";
+import { waitForOriginal } from "./original.js";
 import type { EnrolledOptions } from "./prepare-start.js";
 import { StoreSilence } from "./store-silence.js";
 import { waitForSuccessor } from "./successor.js";
@@ -30,6 +31,7 @@ const BACKOFF_MS_MAX = 5_000;
 export type RestartReason =
   | "role changed"
   | "address changed"
+  | "the original answers"
   | "removed from the store"
   | "managers changed"
   | "access to etcd changed"
@@ -58,6 +60,8 @@ export class MembershipMonitor {
   #problem: string | undefined;
   /** The API of the manager that has replaced this machine's store. Only its answers count. */
   #successor: string | undefined;
+  /** The former API of this machine at which its original has answered. */
+  #original: string | undefined;
 
   constructor(options: EnrolledOptions, config: Config, machineId: string) {
     this.#options = options;
@@ -70,8 +74,10 @@ export class MembershipMonitor {
   /** Resolves when the node has to restart or the signal aborts. Rejects on {@link isExpulsion}. */
   async run(signal: AbortSignal): Promise<RestartReason | undefined> {
     void this.#watchForSuccessor(signal);
+    void this.#watchForOriginal(signal);
     let pauseMs = INTERVAL_MS;
     while (!signal.aborted) {
+      if (this.#original !== undefined) return "the original answers";
       let hasAsked = true;
       try {
         if (await this.#hasMoved()) return "address changed";
@@ -134,6 +140,17 @@ export class MembershipMonitor {
       ({ value }) => !value.removed,
     );
     return members.length === 1 && (await hasBetterAddress(this.#config));
+  }
+
+  async #watchForOriginal(signal: AbortSignal): Promise<void> {
+    const { enrollment, log } = this.#options;
+    if (this.#role !== "manager") return;
+    this.#original = await waitForOriginal(enrollment, this.#machineId, signal);
+    if (this.#original === undefined) return;
+    log.error(
+      { api: this.#original },
+      "this machine is a copy of one that runs; stopping its units",
+    );
   }
 
   async #watchForSuccessor(signal: AbortSignal): Promise<void> {

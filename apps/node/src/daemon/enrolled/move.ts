@@ -4,10 +4,10 @@ import { NodeError } from "../../errors.js";
 import type { Enrollment } from "../../pki/enrollment.js";
 import { isUnreachable } from "../../pki/manager-client.js";
 import { isSameAddresses } from "../../pki/protocol.js";
-import { probeMachine } from "../../probe-machine.js";
 import { hasAddress } from "../setup/network.js";
 import { checkIn } from "./check-in.js";
 import { addressesOf } from "./enrolled-config.js";
+import { formerApisAfter, refuseIfOriginalAnswers } from "./original.js";
 
 /** Throws if the machine's listeners are configured with an IP address that it no longer has. */
 export async function checkOwnAddress(enrollment: Enrollment, config: Config): Promise<void> {
@@ -22,7 +22,7 @@ export async function checkOwnAddress(enrollment: Enrollment, config: Config): P
 /**
  * Gives a manager the addresses of its configuration, if they have changed. The other managers record
  * them. A manager that may be the store's only voter signs its own certificate if none answers, and
- * records them once its store is up.
+ * records them once its store is up. Throws `duplicate-machine` if it is a copy whose original answers.
  */
 export async function moveManager(
   enrollment: Enrollment,
@@ -32,15 +32,12 @@ export async function moveManager(
 ): Promise<void> {
   const addresses = addressesOf(config);
   const { state, authority, otherManagers } = enrollment;
-  const old = state.addresses;
-  if (state.role !== "manager" || isSameAddresses(old, addresses)) return;
+  if (state.role !== "manager") return;
+  const hasMoved = !isSameAddresses(state.addresses, addresses);
   // The cluster cannot tell a partitioned original from one that is down.
-  if ((await probeMachine({ id: machineId, api: old.api }, enrollment.credentials)) === "answers") {
-    const message = `machine ID ${machineId} is in use by ${config.name} (${old.api})`;
-    throw new NodeError("duplicate-machine", message, {
-      hint: "if this data directory is a copy, give another --data-dir and run `flotillad join TOKEN`",
-    });
-  }
+  const apis = [...(hasMoved ? [state.addresses.api] : []), ...(state.formerApis ?? [])];
+  await refuseIfOriginalAnswers(enrollment, machineId, config.name, apis);
+  if (!hasMoved) return;
   try {
     return enrollment.accept(await checkIn(enrollment, addresses, signal), addresses);
   } catch (error) {
@@ -57,5 +54,6 @@ export async function moveManager(
   // The certificate comes first, so that an interrupted move is repeated.
   await enrollment.selfIssue(authority, machineId, config["certificate-lifetime"], addresses);
   const managers = [{ api: addresses.api, clientUrl: addresses.clientUrl }, ...otherManagers];
-  enrollment.saveState({ ...state, addresses, managers });
+  const formerApis = formerApisAfter(enrollment, addresses.api);
+  enrollment.saveState({ ...state, addresses, managers, formerApis });
 }
