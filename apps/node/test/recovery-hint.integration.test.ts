@@ -34,6 +34,21 @@ async function followDoctor(world, roundsMax: number): Promise<string[]> {
   return commands;
 }
 
+it("leaves the failover to the operator if it would lose an anonymous volume", async () => {
+  const world = await startLostDataWorld();
+  await world.reset("m1", "m2", "m3");
+  await world.unit("db.service", ["data"], []);
+  await world.volume("data", "m1");
+  await world.standby("data", "m2", 1);
+  await world.put("volumeCopy", `anon@${"0".repeat(16)}/m1`, {
+    unit: "db.service",
+    destination: "/cache",
+  });
+  await world.put("sticky", "db.service", { machine: "m1", machineName: "m1", anonymous: true });
+  await world.remove("machine", "m1");
+  expect(await followDoctor(world, 1)).toEqual(["volume promote --force data"]);
+});
+
 it("leads to the best data for each backup method, standby and set of lost machines", async () => {
   const world = await startLostDataWorld();
   const cases = [...METHODS, "off"].flatMap((method) =>

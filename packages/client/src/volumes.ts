@@ -158,7 +158,7 @@ export class VolumeClient {
     return this.#move(pathOf("POST /flotilla/v1/volumes/:name/move", { name }), body, options);
   }
 
-  /** Moves a unit that has Sticky=yes or named volumes, in the same way. */
+  /** Moves a unit that its data ties to a machine, in the same way. */
   moveUnit(name: string, body: PostMove, options?: CallOptions): Promise<MoveResult> {
     return this.#move(pathOf("POST /flotilla/v1/units/:name/move", { name }), body, options);
   }

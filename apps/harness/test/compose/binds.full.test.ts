@@ -230,7 +230,7 @@ describe.runIf(canRunNetworkCluster).concurrent("bind mounts", { timeout: 600_00
     );
   });
 
-  it("warn about anonymous volumes in the terms of the Compose file", async () => {
+  it("name once the anonymous volumes that tie a service", async () => {
     const app = project("anon", () => cluster.client, {
       Dockerfile: `FROM ${BUSYBOX}\nVOLUME /blog`,
     });
@@ -240,7 +240,7 @@ describe.runIf(canRunNetworkCluster).concurrent("bind mounts", { timeout: 600_00
     expect(text).toContain("site keeps /var/site in an anonymous volume");
     expect(text).toMatch(/site keeps \/var\/site, \/blog .*x-flotilla\.sticky/);
     expect(text).not.toContain("kept keeps");
-    expect((await cluster.flotilla("doctor")).stdout).toMatch(/anon-site-1.*x-flotilla\.sticky/s);
+    expect(await app.ok("up")).not.toContain("anonymous");
     await app.ok("down");
   });
 

@@ -114,7 +114,7 @@ describe.skipIf(!canRunSmallDisks)("three machines with small disks", () => {
     const prefersN3 = "[X-Flotilla]\nAffinity=flotilla.name=n3";
     await start("db", "Volume=data:/data\nExec=sleep 9999", prefersN3);
     await start("cache", 'Volume=/data\nExec=sh -c "touch /data/row; exec sleep 9999"', prefersN3);
-    await start("blank", "Volume=/data\nExec=sleep 9999", prefersN3);
+    await start("blank", "Volume=/data\nExec=sleep 9999", `${prefersN3}\nSticky=no`);
     await until("", "n3 n3 n3");
     const plan = await waitFor("the volumes to be examined", async () => {
       const text = await cluster.ok("plan", "drain", "n3");
@@ -125,9 +125,8 @@ describe.skipIf(!canRunSmallDisks)("three machines with small disks", () => {
 
     const refused = await cluster.flotilla("drain", "n3");
     expect(refused.code).toBe(1);
-    expect(refused.stderr).toContain("n3 keeps the anonymous volume of cache.service at /data");
+    expect(refused.stderr).toContain("cache.service stays: its anonymous volume is on n3");
     expect(await placesOf("cache")).toBe("n3");
-    await cluster.flotilla("drain", "--force", "n3");
     await waitFor("only the empty volume to be discarded", async () => {
       const left = (await cluster.api.volumes.list()).filter((one) => one.machineName === "n3");
       return `${left.map(({ name }) => name.replace(/-\w{12}$/, "")).sort()}` === "anon-cache,data";

@@ -73,6 +73,7 @@ export interface Service {
   readonly restart?: string;
   readonly autoUpdate?: boolean;
   readonly schedule?: string;
+  readonly sticky?: boolean;
   readonly isRemoved?: boolean;
 }
 
@@ -173,6 +174,7 @@ function definitionOf(project: string, name: string, services: Record<string, Se
       ),
       "auto-update": service.autoUpdate && image === "pulled" ? "*:*:0/30" : undefined,
       schedule: service.schedule,
+      sticky: service.sticky,
     }),
   });
 }

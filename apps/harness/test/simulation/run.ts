@@ -57,7 +57,7 @@ export async function run(
 ): Promise<World> {
   const world = new World(product, scenario, log);
   const hasFolder = scenario.steps.some(({ type }) => type === "write-folder");
-  for (const watch of hasFolder ? FOLDER_WATCHERS : WATCHERS) watch(world);
+  for (const watch of hasFolder ? FOLDER_WATCHERS : WATCHERS) watch(world, scenario);
   watchTimers(world, scenario);
 
   function onError(error): void {

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
+import { ANONYMOUS_SITUATIONS } from "./anonymous-situations.js";
 import { FOLDER_SITUATIONS } from "./folder-situations.js";
 import { generate } from "./generate.js";
 import { generateFolders } from "./generate-folders.js";
@@ -16,6 +17,7 @@ import { LIMIT, simulate } from "./spawn.js";
 
 const SITUATIONS = {
   ...OTHER_SITUATIONS,
+  ...ANONYMOUS_SITUATIONS,
   ...FOLDER_SITUATIONS,
   ...POD_SITUATIONS,
   ...ROUTE_SITUATIONS,

@@ -30,13 +30,13 @@ ${flotilla}
     cluster.api.put(`${name}.service`, { content: unit(name, flotilla), desired: "launched" });
   const stateOf = async (name: string) => (await cluster.api.unit(`${name}.service`)).states[0];
 
-  it("are warned about at submission and by doctor if they can move", async () => {
+  it("stay with their files, which a move does not copy", async () => {
     const content = "[Service]\nStateDirectory=redis\nExecStart=/bin/true\n";
     const file = join(cluster.root, "redis.service");
     writeFileSync(file, content);
     const { stderr } = await cluster.flotilla("load", file);
-    expect(stderr).toMatch(/StateDirectory=redis.*without it on another.*Sticky=yes/s);
-    await doctorNames(cluster.api, "stateful-unit-can-move", "redis.service");
+    expect(stderr).toBe("");
+    await waitFor("its home", async () => (await cluster.api.explain("redis.service")).stays);
     const sticky = {
       content: `${content}[X-Flotilla]\nSticky=yes\n`,
       desired: "loaded",

@@ -141,7 +141,7 @@ export class NodeRoutes {
       sendJson(response, 200, await doctor.run(signal));
     });
     downMachineRoutes(router, { store, keys, view });
-    rebalanceRoute(router, { store, keys, view, models, planner });
+    rebalanceRoute(router, { store, keys, view, planner });
     eventRoutes(router, { store, keys, view, events, times: this.#options.eventTimes });
     machineRoutes(router, {
       lifetimeOf: (name, hash) => units.lifetimeOf(name, hash),

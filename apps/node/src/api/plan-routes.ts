@@ -3,9 +3,7 @@ import type { Changes, Strategy, UnitJob } from "@flotilla/scheduler";
 import { parseUnitName } from "@flotilla/units";
 import * as v from "valibot";
 import { dryRun } from "../engine/placement/dry-run.js";
-import { mayRebalance } from "../engine/placement/rebalance.js";
 import { NodeError } from "../errors.js";
-import { hasOneMachine } from "../state/membership/roster.js";
 import { clusterState, jobFrom, machineOf } from "../state/placement/cluster-state.js";
 import type { Desired } from "../state/records.js";
 import { runOf, startsAgain } from "../state/runs/run.js";
@@ -95,7 +93,7 @@ export function planRoutes(router: Router, options: PlanRoutesOptions): void {
     const state = { ...clusterState(view, models), strategy };
     const plan = {
       units: planned,
-      ...dryRun(state, changes, rebalance?.atMost, mayRebalance(view, models)),
+      ...dryRun(state, changes, rebalance?.atMost),
     };
     const drained = machines.flatMap(({ id, availability }) =>
       availability === "draining" ? id : [],
@@ -139,8 +137,7 @@ function planUnit(
   refuseRunningTemplate(unit, desired);
   // Warnings and errors about a stored template can quote parts of its lines.
   const checkable = goal.content ?? visibleContent(content, caller);
-  const canMove = !hasOneMachine(view);
-  const found = content === known ? [] : checkUnit(unit, checkable, { canMove });
+  const found = content === known ? [] : checkUnit(unit, checkable);
   // A redacted value causes warnings that the real one does not.
   const warnings = checkable === content ? found : [];
   const after = { hash: unitHash(content), desired };

@@ -1,5 +1,5 @@
 import type { PlanResult, SideEffect } from "@flotilla/client";
-import { type DataItem, MachineData } from "../state/data/machine-data.js";
+import { MachineData } from "../state/data/machine-data.js";
 import { nameOfMachine } from "../state/membership/roster.js";
 import { withDependents } from "../state/ordering/dependencies.js";
 import { modelOf, whyItStays } from "../state/placement/ties.js";
@@ -24,7 +24,7 @@ export function sideEffectsOf(
   return [
     ...drained.flatMap((machine) => stayingUnits(plan, machine, cluster)),
     ...stoppedDependents(plan, cluster),
-    ...dataLeftBehind(plan, drained, cluster),
+    ...dataLeftBehind(drained, cluster),
   ];
 }
 
@@ -75,26 +75,13 @@ function stoppedDependents({ units, moves }: Plan, { view, models }: Cluster): S
   });
 }
 
-function dataLeftBehind(
-  { moves }: Plan,
-  drained: readonly string[],
-  cluster: Cluster,
-): SideEffect[] {
-  const { view, models } = cluster;
+function dataLeftBehind(drained: readonly string[], { view, models }: Cluster): SideEffect[] {
   const data = new MachineData(view, models);
   const effects = new Map<string, SideEffect>();
-  const add = ({ machine, what, unit, isHostPath }: DataItem, isMoved: boolean): void => {
-    const place = `${nameOfMachine(view, machine)} keeps ${what}`;
-    if (effects.has(place)) return;
-    const kind = isMoved && !isHostPath ? "abandons" : "data";
-    const text = isMoved ? `${place}; the unit starts elsewhere without that data` : place;
-    effects.set(place, { kind, ...(unit !== undefined && { unit }), text });
-  };
-  for (const { unit, from, to } of moves) {
-    if (from !== undefined) for (const item of data.leftBy(unit)) add(item, to !== undefined);
-  }
-  for (const item of drained.flatMap((machine) => data.on(machine))) {
-    if (!item.followsDrain) add(item, false);
+  for (const { machine, what, unit, followsDrain } of drained.flatMap((id) => data.on(id))) {
+    if (followsDrain) continue;
+    const text = `${nameOfMachine(view, machine)} keeps ${what}`;
+    effects.set(text, { kind: "data", ...(unit !== undefined && { unit }), text });
   }
   return [...effects.values()];
 }

@@ -31,10 +31,3 @@ it("names the .container file in a container's errors and warnings", () => {
   expect(() => checkContainer("Pod=web.pod")).toThrow("web@.container is a container of web.pod");
   expect(check("a.service", "Typo=1")).toEqual([expect.stringMatching(/^a\.service:3:1/)]);
 });
-
-it("warns of data that a failover would leave behind, unless the unit cannot move", () => {
-  const name = parseUnitName("a.service");
-  const content = "[Service]\nExecStart=/bin/true\nStateDirectory=a\n";
-  expect(checkUnit(name, content)).toEqual([expect.stringContaining("stateful-unit-can-move")]);
-  expect(checkUnit(name, content, { canMove: false })).toEqual([]);
-});

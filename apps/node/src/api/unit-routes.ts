@@ -1,5 +1,5 @@
 import type { Explanation, PutUnitResult, UnitDetail, Warning } from "@flotilla/client";
-import { harmless, requested } from "@flotilla/client/internal";
+import { harmless } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import { whyUnsupported } from "@flotilla/supervisor";
 import {
@@ -16,11 +16,10 @@ import {
 import * as v from "valibot";
 import { waitForBacklog } from "../engine/placement/backlog.js";
 import { NodeError } from "../errors.js";
-import { dataLossWarning, standbyWarnings, stickyHint } from "../state/data/local-data.js";
-import { hasOneMachine } from "../state/membership/roster.js";
+import { standbyWarnings } from "../state/data/local-data.js";
 import type { ClusterPlanner } from "../state/placement/cluster-planner.js";
 import { departuresOf } from "../state/placement/departures.js";
-import { staysPut, whyItStays } from "../state/placement/ties.js";
+import { whyItStays } from "../state/placement/ties.js";
 import { refuseDashboardUnit } from "../state/units/reserved-units.js";
 import { parseUnit, type UnitModels } from "../state/units/unit-models.js";
 import {
@@ -132,7 +131,7 @@ async function putUnit(
     warnings.push(...(await stopIfActivated(name.name, desired, options)));
     await registry.setDesired(name.name, desired, { again });
   } else {
-    warnings.push(...checkUnit(name, content, { canMove: !hasOneMachine(view) }));
+    warnings.push(...checkUnit(name, content));
     const warn = (line: Warning): void => void warnings.push(line);
     const { project } = call.caller;
     const pinned = await resolveUnit(resolvers, name.name, content, warn, { project });
@@ -159,10 +158,9 @@ function templateContent(name: UnitName, view: ClusterView): string | undefined 
 
 /**
  * Checks a file that a client submits. Throws NodeError `bad-unit` with every diagnostic when the
- * cluster could not run the unit, and `not-allowed` if its name is reserved. Without `canMove`, it
- * does not warn of data that a failover would leave behind.
+ * cluster could not run the unit, and `not-allowed` if its name is reserved.
  */
-export function checkUnit(name: UnitName, content: string, { canMove = true } = {}): Warning[] {
+export function checkUnit(name: UnitName, content: string): Warning[] {
   refuseDashboardUnit("write", name.name);
   const { model, warnings } = checkFile(name, content);
   const pod = model.container?.pod?.unit;
@@ -187,19 +185,7 @@ export function checkUnit(name: UnitName, content: string, { canMove = true } = 
   for (const one of [{ model, content }, ...containers]) {
     warnings.push(...standbyWarnings(one.model, one.content));
   }
-  if (!canMove) return warnings;
-  // A unit with MachineOf= may follow one that stays; `doctor` can tell.
-  if (model.fleet.machineOf.length > 0 || model.flotilla.sticky !== undefined || staysPut(model))
-    return warnings;
-  const risks = [{ model, content, file: fileOf(name, content) }, ...containers].flatMap((one) => {
-    const risk = dataLossWarning(one.model, one.content);
-    return risk
-      ? requested(
-          `${one.file}: warning: ${risk} [stateful-unit-can-move]\n  hint: ${stickyHint(one.content)}`,
-        )
-      : [];
-  });
-  return [...warnings, ...risks];
+  return warnings;
 }
 
 /** The cluster knows a container or pod by its service's name, but the lines are in another file. */

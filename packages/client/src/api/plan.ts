@@ -49,7 +49,8 @@ export interface SideEffect {
   /**
    * - `stays`: the unit remains on a machine that is drained
    * - `stops`: the unit stops or restarts with one that it depends on, or moves to its volume's standby
-   * - `abandons`: the unit starts on another machine without the data of an anonymous volume
+   * - `abandons`: the unit starts on another machine without the data of an anonymous volume (only
+   *   from a manager of 0.7.0 or earlier)
    * - `data`: other data remains on a machine
    */
   readonly kind: "stays" | "stops" | "abandons" | "data";

@@ -412,7 +412,7 @@ export interface VolumeRoutes {
   };
   /** Deletes a snapshot. */
   "DELETE /flotilla/v1/volume-snapshots/:id": { role: "deploy"; gives: null };
-  /** Moves a unit that has Sticky=yes or named volumes, in the same way. */
+  /** Moves a unit that its data ties to a machine, in the same way. */
   "POST /flotilla/v1/units/:name/move": {
     role: "deploy";
     takes: PostMove;

@@ -6,7 +6,6 @@ import type { FindingCode } from "./codes.js";
 const ADVICE: readonly FindingCode[] = [
   "no-backups",
   "backup-stops-services",
-  "stateful-unit-can-move",
   "replicas-on-one-machine",
   "path-ties-service",
   "context-outdated",

@@ -34,7 +34,6 @@ export const FINDING_CODES = {
     "grant-revoked": "A service still names a resource that its project may no longer use.",
   },
   Data: {
-    "stateful-unit-can-move": "A unit keeps data on its machine, but is not tied to it.",
     "replicas-on-one-machine": "A shared volume keeps all replicas of a service on one machine.",
     "data-machine-down": "A unit waits for the machine that has its data.",
     "data-split": "A unit needs data that lies on different machines.",

@@ -1,22 +1,26 @@
 import type { Client } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { concurrently } from "@flotilla/internal";
-import { anonymousWarning, mayLeaveData } from "./anonymous.js";
+import { mayFailOver, newTieNote } from "./anonymous.js";
 import type { DataFacts, DataGroup } from "./groups.js";
 import { hasStandby, standbyLosses } from "./standby-loss.js";
 
-/** Describes the data that a failover of these services would leave behind. */
+/** Describes the data that keeps these services from failing over, or that their standby lacks. */
 export async function failoverWarnings(
   api: Client,
   { groups, facts }: { readonly groups: readonly DataGroup[]; readonly facts: DataFacts },
   services: readonly ConvertedService[],
+  changing: readonly string[],
   hasImage: (reference: string) => boolean,
 ): Promise<string[]> {
   const names = new Set(services.map(({ service }) => service));
   const movable = groups
     .flatMap((group) => group.services.map((member) => ({ member, group })))
     .filter(({ member }) => names.has(member.service))
-    .filter(({ member, group }) => hasStandby(group) || mayLeaveData(member, group));
+    .filter(
+      ({ member, group }) =>
+        hasStandby(group) || (changing.includes(member.service) && mayFailOver(member, group)),
+    );
 
   const imageVolumes = new Map<string, string[]>();
   const references = new Set(movable.map(({ member }) => member.image.reference));
@@ -34,7 +38,7 @@ export async function failoverWarnings(
       ofStandbys.push(...standbyLosses(member, group, paths));
       continue;
     }
-    const warning = anonymousWarning(member, paths);
+    const warning = newTieNote(member, paths, facts);
     if (warning !== undefined) ofOthers.push(warning);
   }
 

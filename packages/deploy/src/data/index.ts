@@ -6,6 +6,7 @@ import type { DeployContext, Environment } from "../context.js";
 import { DeployError } from "../errors.js";
 import { hasMoved } from "../project/remembered.js";
 import type { StoredFiles } from "../project/stored-files.js";
+import { anonymousVolumes, placementProblem } from "./anonymous.js";
 import { problemOf, splitPathWarning } from "./check.js";
 import type { ClusterConversion } from "./cluster-conversion.js";
 import { type ClusterState, convertForCluster } from "./convert.js";
@@ -88,13 +89,27 @@ export class ProjectData extends PathData<Conversion> {
   /** Throws if one of these services would find no machine that has all of its data. */
   async check(services: readonly string[]): Promise<void> {
     const { facts } = this.#cluster;
-    const groups = this.#cluster.groups
-      .filter(({ volumes }) => volumes.length > 0)
-      .filter((group) => group.services.some(({ service }) => services.includes(service)));
+    const changing = this.#cluster.groups.filter((group) =>
+      group.services.some(({ service }) => services.includes(service)),
+    );
+    const isTied = (one: ConvertedService): boolean =>
+      services.includes(one.service) &&
+      one.mode === "replicated" &&
+      one.facts.sticky !== false &&
+      anonymousVolumes(one, facts).length > 0;
+    const groups = changing.filter(
+      (group) => group.volumes.length > 0 || group.services.some(isTied),
+    );
     const members = groups.flatMap((group) => group.services);
     const isEligible = await fetchEligibility(this.context.api, placementUnitsOf(members), facts);
 
-    const problems = groups.flatMap((group) => problemOf(group, facts, isEligible) ?? []);
+    const problems = groups.flatMap((group) =>
+      group.volumes.length > 0
+        ? (problemOf(group, facts, isEligible) ?? [])
+        : group.services
+            .filter(isTied)
+            .flatMap((one) => placementProblem(one, facts, isEligible) ?? []),
+    );
     if (problems.length === 0) return;
     const details = problems.flatMap(({ message, hint }) => [message, `  hint: ${hint}`]);
     throw new DeployError("cannot-run", `cannot run project ${facts.project} on this cluster`, {
@@ -167,12 +182,19 @@ export class ProjectData extends PathData<Conversion> {
     }
   }
 
-  /** Warns about data that a failover would leave behind. Call it again after images were fetched. */
-  async warnOfAnonymousVolumes(
+  /** Says which data holds back a failover of these services. Call it again after images were fetched. */
+  async warnOfFailovers(
     services: readonly ConvertedService[],
+    changing: readonly string[],
     hasImage: (reference: string) => boolean,
   ): Promise<void> {
-    const warnings = await failoverWarnings(this.context.api, this.#cluster, services, hasImage);
+    const warnings = await failoverWarnings(
+      this.context.api,
+      this.#cluster,
+      services,
+      changing,
+      hasImage,
+    );
     for (const warning of warnings) this.warnOnce(warning);
   }
 }

@@ -8,7 +8,7 @@ it.each([
   [`Volume=rows:${OLD}`, OLD, []],
   [`Volume=rows:${NEW}`, NEW, []],
   [`Volume=rows:${NEW}`, OLD, [`keeps ${OLD} in an anonymous volume and not in rows`]],
-  [`Volume=rows:${OLD}`, NEW, [`keeps ${NEW} in an anonymous volume, which a failover loses`]],
+  [`Volume=rows:${OLD}`, NEW, [`keeps ${NEW} in an anonymous volume, so no failover happens`]],
   [
     `Volume=rows:${OLD}\nVolume=logs:/logs\nVolume=/srv/a:/a\nVolume=/srv/b:/b:ro\nVolume=/run/c:/c`,
     OLD,

@@ -23,14 +23,15 @@ export function standbyLosses(
   const { volumes = [], binds = [] } = loadUnit(unit, parseUnitFile(content)).unit?.container ?? {};
   const standbys = standbyVolumes(group.services);
   const covered = volumes.filter(({ name = "" }) => standbys.has(name));
-  const anonymous = anonymousPaths(converted, imageVolumes).map((path) => {
+  const anonymous = anonymousPaths(converted, imageVolumes).flatMap((path) => {
     const outer = covered.find(({ destination }) =>
       path.startsWith(`${posix.resolve("/", destination)}/`),
     );
     const advice = `mount a volume with a standby at ${path}; copy any files that are there first`;
-    return outer === undefined
-      ? `${service} keeps ${path} in an anonymous volume, which a failover loses; ${advice}`
-      : `${service} keeps ${path} in an anonymous volume and not in ${outer.name}, so a failover would lose it, and none happens by itself while it has files; ${advice}`;
+    if (outer === undefined && converted.facts.sticky === false) return [];
+    const place = outer === undefined ? "" : ` and not in ${outer.name}`;
+    const choice = outer === undefined ? ", or set x-flotilla.sticky: false to give them up" : "";
+    return `${service} keeps ${path} in an anonymous volume${place}, so no failover happens by itself while that has files; ${advice}${choice}`;
   });
   const named = volumes.flatMap(({ name }) =>
     name === undefined || standbys.has(name)

@@ -38,7 +38,7 @@ export async function checkPlan(
   const changed = services.filter(({ service }) => changing.includes(service));
   consequences.push(...(await data.dataInDocker(changed, context.environment ?? {})));
 
-  await data.warnOfAnonymousVolumes(services, (image) => digestOf(image, images) !== undefined);
+  await data.warnOfFailovers(services, changing, (image) => digestOf(image, images) !== undefined);
   await data.warnOfSplitPaths(services);
   data.warnOfUnsentPaths(plan.binds);
   if (plan.orphans.length > 0 && !settings.removeOrphans) {

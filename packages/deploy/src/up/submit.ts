@@ -60,7 +60,7 @@ async function sendAndSubmit(
     const imageOptions = { ...settings, project, deployment: id };
     await fetchImages({ ...context, signal }, plan.images, services, imageOptions);
     await abortable(
-      data.warnOfAnonymousVolumes(services, () => true),
+      data.warnOfFailovers(services, changingServices(plan), () => true),
       signal,
     );
   }

@@ -5,7 +5,7 @@ import {
   type Rebalancing,
   type UnitInfo,
 } from "@flotilla/client";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { getMachine } from "../../cluster/find-machine.js";
 import { untilArrived } from "../../cluster-units/replaced.js";
 import { poll, type WaitOptions } from "../../cluster-units/wait.js";
@@ -32,7 +32,7 @@ export function addAvailability(parent: Command, context: ContextOf): void {
   withFormat(blocking(parent.command("drain <machine...>")))
     .description("cordon a machine and move its units to others; undo with uncordon")
     .option("--at-once <n>", "maximum number of units to move concurrently", "1")
-    .option("--force", "also move units that leave data behind in anonymous volumes", false)
+    .addOption(new Option("--force").default(false).hideHelp())
     .action(
       (
         names: string[],
@@ -115,7 +115,10 @@ async function drain(
   }
 }
 
-/** Warns about data that moved units leave behind. Data in an anonymous volume requires `force`. */
+/**
+ * Warns about the data that units with Sticky=no leave behind. A manager of 0.7.0 would also move other
+ * units off their anonymous volumes, which requires `force`.
+ */
 async function checkData(
   { api, warn }: Context,
   machines: readonly MachineInfo[],

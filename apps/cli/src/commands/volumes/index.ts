@@ -111,11 +111,11 @@ export function addVolumes(program: Command, context: ContextOf): void {
     .description(
       "copy and verify a volume and its units' other volumes, and restart the units there; NAME@ID switches to that orphaned copy",
     )
-    .option("--unit", "NAME is a unit that has Sticky=yes or named volumes");
+    .option("--unit", "NAME is a unit that its data ties to a machine");
   addMove(ofVolume, context);
   const ofUnit = program
     .command("move <unit> <machine>")
-    .description("move a unit that has Sticky=yes or named volumes, with its volumes")
+    .description("move a unit that its data ties to a machine, with its volumes")
     .setOptionValue("unit", true);
   addMove(ofUnit, context);
 }

@@ -3,7 +3,7 @@ import type { Container } from "../application.js";
 import type { Command } from "../command.js";
 import type { Inode } from "../kernel/disk.js";
 import { MAX_LOSS_SECONDS } from "../project.js";
-import { isCopy } from "../scenario.js";
+import { isCopy, type Scenario } from "../scenario.js";
 import type { World } from "../world.js";
 
 /** The deployment of a command that did not succeed may take effect this much later. */
@@ -67,7 +67,7 @@ function hasRow({ entries }: Inode, row: string): boolean {
   );
 }
 
-export function watchRows(world: World): void {
+export function watchRows(world: World, { keepsContainers }: Scenario): void {
   const { applications, clock } = world;
   const datasets = new Map<string, Dataset>();
   const written = new Map<string, Row>();
@@ -84,8 +84,9 @@ export function watchRows(world: World): void {
 
   function checkLoss(dataset: Dataset, present: ReadonlySet<string>): void {
     const lost = rowsOf(dataset.text).filter((row) => isAcknowledged(row) && !present.has(row));
-    // Copies expire, and anonymous volumes stay behind when their containers move or are removed.
-    if (isCopy(dataset.project) || kindOf(dataset) === "anonymous") return;
+    // Copies expire, and each container has its own anonymous volume.
+    if (isCopy(dataset.project)) return;
+    if (kindOf(dataset) === "anonymous" && !keepsContainers) return;
     if (lost.length === 0 || dataset.permits.length > 0) return;
     const spanMs = dataset.seenAt - (written.get(lost[0])?.at ?? 0);
     const mayFailOver = kindOf(dataset) === "standby" && faultAt >= dataset.seenAt - 60_000;

@@ -14,7 +14,7 @@ export function survivesDaemon(model: UnitModel, view: ClusterView, models: Unit
   const placed = container?.pod ? modelOf(container.pod.unit, view, models) : model;
   if (placed === undefined) return false;
   if (name.type !== "service" && name.type !== "mount") return false;
-  if (flotilla.whenCutOff === "stop" || !staysPut(placed)) return false;
+  if (flotilla.whenCutOff === "stop" || !staysPut(placed, view)) return false;
   const namesakes = [...view.machines.values()].filter(
     ({ value }) => value.name === placed.flotilla.machines?.[0],
   );
@@ -27,7 +27,7 @@ export function survivesDaemon(model: UnitModel, view: ClusterView, models: Unit
   // The next daemon would unmount a mount that has not survived.
   const losesMount = namedBy(model, NEEDS).some((unit) => {
     const mount = /\.(?:auto)?mount$/.test(unit) ? modelOf(unit, view, models) : undefined;
-    return mount !== undefined && (mount.name.type === "automount" || !staysPut(mount));
+    return mount !== undefined && (mount.name.type === "automount" || !staysPut(mount, view));
   });
   return !isActivated && !losesMount;
 }

@@ -56,14 +56,16 @@ export class UnitStops implements Disposable {
    * in a shutdown, until the services that may still write to it have stopped.
    */
   async beforeStop(name: string): Promise<void> {
-    const { supervisor, files, saveState } = this.#options;
+    const { supervisor, files, view, saveState } = this.#options;
     const model = files.loadedWithData(name);
     if (model && this.#isShuttingDown()) {
       await workersHaveStopped(model, supervisor, (unit) => files.loaded(unit)?.model);
     }
 
     const prepared = this.#prepare(name, this.#plannedStop(name));
-    const saved = model && hasHome(model) ? saveState?.() : undefined;
+    // No file shows the volumes of an image.
+    const owner = model ?? files.wanted(name)?.model;
+    const saved = owner && hasHome(owner, view) ? saveState?.() : undefined;
     await Promise.all([prepared, saved]);
   }
 

@@ -23,12 +23,7 @@ export interface DryRun {
  * that `changes` removes stand for destroyed units. Finally, up to `rebalanced` units move to even
  * out the machines.
  */
-export function dryRun(
-  state: ClusterState,
-  changes: Changes,
-  rebalanced = 0,
-  mayMove?: (unit: string) => boolean,
-): DryRun {
+export function dryRun(state: ClusterState, changes: Changes, rebalanced = 0): DryRun {
   const scheduler = Scheduler.of(state);
   const places = new Map(state.placements);
   settle(scheduler, places);
@@ -39,7 +34,7 @@ export function dryRun(
   scheduler.apply(changes);
   const reasons = settle(scheduler, places);
   if (rebalanced > 0) {
-    carryOut(scheduler.rebalance(rebalanced, mayMove), scheduler, places, reasons);
+    carryOut(scheduler.rebalance(rebalanced), scheduler, places, reasons);
     settle(scheduler, places, reasons);
   }
   const moves: Move[] = [];

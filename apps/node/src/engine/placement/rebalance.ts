@@ -1,8 +1,5 @@
 import type { KeyValue } from "@flotilla/kv";
-import { MachineData } from "../../state/data/machine-data.js";
 import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
-import type { UnitModels } from "../../state/units/unit-models.js";
-import type { ClusterView } from "../../state/view/cluster-view.js";
 import { nested, outcomes, transactions } from "../../state/writes/guarded-writes.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import { type DecisionContext, decisions } from "./decisions.js";
@@ -12,12 +9,6 @@ export interface Move {
   readonly unit: string;
   readonly from: string;
   readonly to: string;
-}
-
-/** Returns a test for the units that can move without leaving data behind. */
-export function mayRebalance(view: ClusterView, models: UnitModels): (unit: string) => boolean {
-  const data = new MachineData(view, models);
-  return (unit) => data.leftBy(unit).length === 0;
 }
 
 /**
@@ -30,11 +21,10 @@ export async function rebalance(
   context: DecisionContext & {
     readonly store: KeyValue;
     readonly planner: ClusterPlanner;
-    readonly models: UnitModels;
   },
 ): Promise<Move[]> {
   const { store, planner, view } = context;
-  const actions = planner.current().rebalance(atMost, mayRebalance(view, context.models));
+  const actions = planner.current().rebalance(atMost);
   const to = new Map(
     actions.flatMap(({ type, unit, machine }) => (type === "schedule" ? [[unit, machine]] : [])),
   );

@@ -127,7 +127,7 @@ function protectionOf(
     if (value.to === id && value.failure === undefined) return "data is being moved to it";
   }
   for (const [unit, { value }] of sticky) {
-    const model = value.machine === id ? modelOf(unit, view, models) : null;
+    const model = value.machine === id && !value.anonymous ? modelOf(unit, view, models) : null;
     // The record outlives a destroyed unit, whose data is still there.
     if (model === undefined || (model && isSticky(model)))
       return `it holds the sticky unit ${unit}`;

@@ -76,9 +76,7 @@ it("waits while another replica is out of service", async () => {
 
 it("leaves a replica with the data of its anonymous volume", async () => {
   const { movedAfter, put } = await setUp(COMPOSE);
-  const key = (i: number) => `anon-${i}@${"0".repeat(16)}/m1`;
-  await put("volumeCopy", key(1), { unit: "web@1.service", destination: "/data" });
-  await put("volumeCopy", key(2), { unit: "web@2.service", destination: "/data", empty: true });
+  await put("sticky", "web@1.service", { machine: "m1", machineName: "m1", anonymous: true });
   expect(await movedAfter(STABLE_MS)).toEqual(["web@2.service"]);
 });
 

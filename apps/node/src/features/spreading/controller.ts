@@ -1,5 +1,4 @@
 import type { Controller, Engine } from "../../engine/engine.js";
-import { mayRebalance } from "../../engine/placement/rebalance.js";
 import { modelOf } from "../../state/placement/ties.js";
 import { launchOf } from "../../state/runs/launch.js";
 import { runOf, staysFinished } from "../../state/runs/run.js";
@@ -76,7 +75,6 @@ export class SpreadController implements Controller {
 
   #movableReplicas(): (unit: string) => boolean {
     const { view, models } = this.#options;
-    const keepsNoData = mayRebalance(view, models);
     const settled = new Map<string, boolean>();
     return (unit) => {
       const model = modelOf(unit, view, models);
@@ -88,7 +86,7 @@ export class SpreadController implements Controller {
       const isChecked = view.states.get(unit)?.get(machine)?.value.health !== undefined;
       if (!(model.flotilla.rebalance ?? (isCompose && isChecked))) return false;
       if (!settled.has(template)) settled.set(template, this.#isSettled(template));
-      return settled.get(template) === true && keepsNoData(unit);
+      return settled.get(template) === true;
     };
   }
 

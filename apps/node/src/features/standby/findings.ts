@@ -75,7 +75,7 @@ function missingHint({ view }: StandbyContext, group: StandbyGroup, facts: Group
     return `install btrfs-progs on ${primary}, and restart flotillad there`;
   }
   if (group.unprotected.length > 0) {
-    return "give all volumes of its units a standby; flotilla volume ls shows where an anonymous one is mounted";
+    return "give all volumes of its units a standby; flotilla volume ls shows where an anonymous one is mounted, and Sticky=no (x-flotilla.sticky: false) gives that up";
   }
   const standby = facts.standby?.machine;
   if (standby !== undefined && facts.obstacleOn(standby) === undefined) {

@@ -1,13 +1,15 @@
 import { posix } from "node:path";
 import { modelOf } from "../../state/placement/ties.js";
+import { withContainers } from "../../state/units/pods.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import {
   allModels,
+  anonymousCopies,
   connectedGroup,
   copyKey,
-  keptCopies,
   moveGroups,
+  stillMounted,
   usersByVolume,
 } from "../volumes/index.js";
 import { standbyVolumes } from "./state.js";
@@ -22,7 +24,7 @@ export interface StandbyGroup {
   readonly finished: readonly string[];
   /**
    * Further volumes of these units that have data, but no standby or another machine. An anonymous one
-   * counts if it is mounted inside a standby volume, which then only seems to have its files.
+   * counts if it ties its unit, or is mounted inside a standby volume, which then only seems to have its files.
    */
   readonly unprotected: readonly string[];
   /** Further volumes of these units that their machine has yet to create. */
@@ -46,6 +48,7 @@ export class StandbyGroups {
       "finished",
       "volume",
       "volumeCopy",
+      "sticky",
     );
     if (version !== this.#version) this.#groups = this.#find();
     this.#version = version;
@@ -84,30 +87,35 @@ export class StandbyGroups {
         volumes: volumes.sort(),
         units: required.units,
         finished: required.finished ?? [],
-        unprotected: [...others.filter(hasData), ...this.#hiddenIn(volumes, primary, unfinished)],
+        unprotected: [
+          ...others.filter(hasData),
+          ...this.#anonymousOf(volumes, primary, unfinished),
+        ],
         empty: others.filter((name) => !hasData(name)),
       });
     }
     return groups;
   }
 
-  /** Lists the anonymous volumes with files that these units mount inside these volumes. */
-  #hiddenIn(volumes: readonly string[], primary: string, units: readonly string[]): string[] {
+  /** Lists the anonymous volumes with files that a failover of these units must not leave behind. */
+  #anonymousOf(volumes: readonly string[], primary: string, units: readonly string[]): string[] {
     const { view, models } = this.#known;
-    const hidden = keptCopies(view).filter(({ machine, unit, destination = "", empty }) => {
-      if (machine !== primary || unit === undefined || empty) return false;
-      if (!units.includes(unit)) return false;
-      const { volumes: mounts = [], binds = [] } = modelOf(unit, view, models)?.container ?? {};
-      // A later version of the unit may have mounted something else there.
-      const named = mounts.filter(({ name }) => name !== undefined);
-      if ([...named, ...binds].some((one) => posix.resolve("/", one.destination) === destination))
-        return false;
-      return named.some(
-        (one) =>
-          volumes.includes(one.name!) &&
-          destination.startsWith(`${posix.resolve("/", one.destination)}/`),
+    const byUnit = anonymousCopies(view);
+    const owners = units
+      .flatMap((unit) => modelOf(unit, view, models) ?? [])
+      .flatMap(withContainers);
+    const names = owners.flatMap((model) => {
+      const unit = model.name.name;
+      const mounts = (model.container?.volumes ?? []).filter(({ name = "" }) =>
+        volumes.includes(name),
       );
+      const isNested = (path: string): boolean =>
+        mounts.some(({ destination }) => path.startsWith(`${posix.resolve("/", destination)}/`));
+      return stillMounted(byUnit.get(unit) ?? [], model)
+        .filter(({ machine, empty }) => machine === primary && !empty)
+        .filter(({ destination = "" }) => view.records.sticky.has(unit) || isNested(destination))
+        .map(({ name }) => name);
     });
-    return [...new Set(hidden.map(({ name }) => name))];
+    return [...new Set(names)];
   }
 }

@@ -1,10 +1,9 @@
-// MachineOf= keeps units on one machine, as in a folder's group. A move takes only the units that share
-// volumes, so another unit with data of its own could then run nowhere.
-import type { UnitModel } from "@flotilla/units";
+// MachineOf= keeps units on one machine, as in a folder's group. A move takes along only their anonymous
+// volumes, so a unit with other data of its own could then run nowhere.
 import { tieOf } from "../../state/placement/ties.js";
 import { allModels } from "./catalog.js";
 import type { VolumeContext } from "./context.js";
-import { hasFinished } from "./move-group.js";
+import { companionsOf, hasFinished } from "./move-group.js";
 
 type Known = Pick<VolumeContext, "view" | "models">;
 
@@ -22,18 +21,4 @@ export function strandedCompanions(known: Known, units: readonly string[], to: s
     const staysBehind = machine !== undefined && machine !== to && left.includes(machine);
     return staysBehind && !hasFinished(known, model) ? `${model.name.name} (${reason})` : [];
   });
-}
-
-/** Returns the other units that MachineOf= joins to `start`, directly or through others. */
-function companionsOf(start: readonly UnitModel[], all: readonly UnitModel[]): UnitModel[] {
-  const joined = new Set(start);
-  // The loop also visits the units that it adds.
-  for (const model of joined) {
-    for (const other of all) if (follows(model, other) || follows(other, model)) joined.add(other);
-  }
-  return [...joined].filter((model) => !start.includes(model));
-}
-
-function follows(follower: UnitModel, leader: UnitModel): boolean {
-  return follower.fleet.machineOf.includes(leader.name.name);
 }

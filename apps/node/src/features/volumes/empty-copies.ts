@@ -10,8 +10,8 @@ import { activeMove } from "./placement.js";
 const INTERVAL_MS = 5_000;
 
 /**
- * Marks this machine's anonymous volumes that are empty, so that they hold back no drain and no
- * pool. On a draining machine, it discards those that are still empty after their unit has left.
+ * Marks this machine's anonymous volumes that are empty, so that they keep no machine in a pool unless
+ * they tie a unit. On a draining machine, it discards those that are still empty after their unit has left.
  */
 export function watchEmptyCopies(context: VolumeContext, local: LocalVolumes): AsyncDisposable {
   const { view, store, keys, machineId, log } = context;

@@ -1,8 +1,7 @@
 import { type KnownFinding, machineDown, unitDown, type VolumeInfo } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
-import { dataLossWarning, stickyHint } from "../../state/data/local-data.js";
-import { hasOneMachine, nameOfMachine } from "../../state/membership/roster.js";
-import { modelOf, staysPut, tieOf, volumesOf } from "../../state/placement/ties.js";
+import { nameOfMachine } from "../../state/membership/roster.js";
+import { tieOf } from "../../state/placement/ties.js";
 import {
   allModels,
   findVolume,
@@ -14,34 +13,18 @@ import {
 import type { VolumeContext } from "./context.js";
 import { keptCopies } from "./copies.js";
 import type { LocalVolumes } from "./local-volumes.js";
-import { hasFinished } from "./move-group.js";
+import { hasFinished, startOfMove } from "./move-group.js";
 import { activeMove } from "./placement.js";
 import { type AdviceContext, homesOf, recoveryHint } from "./recovery-hint.js";
 import { replicaFindings } from "./replica-findings.js";
 
-/** Finds units that may lose their data or wait for it, failed moves and orphaned copies. */
+/** Finds units that wait for their data, failed moves and orphaned copies. */
 export function clusterFindings(context: VolumeContext & AdviceContext): KnownFinding[] {
   const { view } = context;
   const findings: KnownFinding[] = [];
-  const anonymous = keptCopies(view).filter(({ unit }) => unit !== undefined);
-  const canMove = !hasOneMachine(view);
   for (const model of allModels(context)) {
-    const where = model.name.name;
-    if ((view.desired.get(where)?.value.state ?? "inactive") === "inactive") continue;
+    if ((view.desired.get(model.name.name)?.value.state ?? "inactive") === "inactive") continue;
     findings.push(...tieFindings(model, context));
-    const paths = anonymous.flatMap(({ unit, destination = [] }) =>
-      unit === where ? destination : [],
-    );
-    const content = view.units.get(where)?.value.content ?? "";
-    const what = dataLossWarning(model, content, paths);
-    if (what === undefined || !canMove || followsFixedUnit(model, context)) continue;
-    findings.push({
-      severity: "warning",
-      code: "stateful-unit-can-move",
-      where,
-      what,
-      hint: stickyHint(content),
-    });
   }
   for (const { value: move } of view.records.volumeMove.values()) {
     if (move.failure === undefined) continue;
@@ -81,7 +64,7 @@ function tieFindings(model: UnitModel, context: AdviceContext): KnownFinding[] {
   const where = model.name.name;
   const tie = tieOf(model, view);
   if (tie === undefined || view.machines.has(tie.machine ?? "")) return [];
-  const group = { units: [where], volumes: volumesOf(model) };
+  const group = startOfMove(context, model);
   // Other features hold units back too, for reasons of their own.
   const homes = new Set(homesOf(context, group));
   if (activeMove(view, group) || (tie.machine === undefined && homes.size < 2)) return [];
@@ -95,13 +78,6 @@ function tieFindings(model: UnitModel, context: AdviceContext): KnownFinding[] {
   const causedBy = [machineDown(nameOfMachine(view, tie.machine))];
   const explains = [unitDown(where)];
   return [{ severity: "error", code: "data-machine-down", where, what, hint, causedBy, explains }];
-}
-
-function followsFixedUnit({ fleet }: UnitModel, { view, models }: VolumeContext): boolean {
-  return fleet.machineOf.some((name) => {
-    const leader = modelOf(name, view, models);
-    return leader !== undefined && !leader.fleet.global && staysPut(leader);
-  });
 }
 
 /** Finds volumes that this machine has reported and no longer has. */

@@ -3,12 +3,13 @@
 
 import type { UnitModel } from "@flotilla/units";
 import { hostDataOf } from "../../state/data/local-data.js";
-import { isSticky, volumesOf } from "../../state/placement/ties.js";
+import { modelOf, volumesOf } from "../../state/placement/ties.js";
 import { timedRunOf } from "../../state/runs/launch.js";
 import { runOf, staysFinished } from "../../state/runs/run.js";
 import { allModels } from "./catalog.js";
 import type { VolumeContext } from "./context.js";
 import { connectedGroup, type DataGroup, usersByVolume } from "./placement.js";
+import { declaresHome, homesOfUnit } from "./unit-homes.js";
 
 type Known = Pick<VolumeContext, "view" | "models">;
 
@@ -26,6 +27,50 @@ export function moveGroups(
   start: DataGroup,
   all: readonly UnitModel[] = allModels(known),
 ): MoveGroups {
+  const { required, preferred } = sharersOf(known, start, all);
+  return {
+    required: withCompanions(known, required, all),
+    preferred: withCompanions(known, preferred, all),
+  };
+}
+
+/** Adds the units that MachineOf= joins to a group, and that only anonymous volumes tie to its machine. */
+function withCompanions(known: Known, group: DataGroup, all: readonly UnitModel[]): DataGroup {
+  const { sticky } = known.view.records;
+  if (sticky.size === 0) return group;
+  const placed = all.filter(({ fleet }) => !fleet.global);
+  const members = placed.filter(({ name }) => group.units.includes(name.name));
+  const added = companionsOf(members, placed).filter((model) => {
+    const homes = homesOfUnit(model, known.view);
+    return volumesOf(model).length === 0 && homes.length > 0 && homes.every((one) => one.anonymous);
+  });
+  if (added.length === 0) return group;
+
+  const namesOf = (models: UnitModel[]): string[] => models.map(({ name }) => name.name);
+  const finished = added.filter((model) => hasFinished(known, model));
+  return {
+    units: [...group.units, ...namesOf(added)],
+    volumes: group.volumes,
+    finished: [...(group.finished ?? []), ...namesOf(finished)],
+  };
+}
+
+/** Returns the other units that MachineOf= joins to `start`, directly or through others. */
+export function companionsOf(start: readonly UnitModel[], all: readonly UnitModel[]): UnitModel[] {
+  const joined = new Set(start);
+  // The loop also visits the units that it adds.
+  for (const model of joined) {
+    for (const other of all) if (follows(model, other) || follows(other, model)) joined.add(other);
+  }
+  return [...joined].filter((model) => !start.includes(model));
+}
+
+function follows(follower: UnitModel, leader: UnitModel): boolean {
+  return follower.fleet.machineOf.includes(leader.name.name);
+}
+
+/** Returns the groups of units that share named volumes with `start`. */
+function sharersOf(known: Known, start: DataGroup, all: readonly UnitModel[]): MoveGroups {
   const named = start.units.filter((unit) => !start.finished?.includes(unit));
   const connectThrough = (models: readonly UnitModel[]): DataGroup =>
     connectedGroup({ units: named, volumes: start.volumes }, usersByVolume(models));
@@ -49,6 +94,13 @@ export function moveGroups(
     required: withFinished(known, narrow, [...finished]),
     preferred: withFinished(known, wide, [...finished]),
   };
+}
+
+/** Returns where the move of a unit starts. A container that no named volume joins to its pod goes with that. */
+export function startOfMove({ view, models }: Known, model: UnitModel): DataGroup {
+  const pod = volumesOf(model).length === 0 ? model.container?.pod?.unit : undefined;
+  const moved = (pod === undefined ? undefined : modelOf(pod, view, models)) ?? model;
+  return { units: [moved.name.name], volumes: volumesOf(moved) };
 }
 
 /** Tells whether a unit runs again only on a command. A pod has finished once all its containers have. */
@@ -83,10 +135,10 @@ function withFinished(known: Known, group: DataGroup, candidates: readonly UnitM
   return { units: [...units], volumes: group.volumes, finished };
 }
 
-/** Tells whether a unit is sticky and has files outside volumes. It must not start elsewhere without them. */
+/** Tells whether a unit is tied to files outside volumes. It must not start elsewhere without them. */
 function keepsMachine({ view }: Known, model: UnitModel): boolean {
   const content = view.units.get(model.name.name)?.value.content ?? "";
-  return isSticky(model) && hostDataOf(model, content).length > 0;
+  return declaresHome(model, content) && hostDataOf(model, content).length > 0;
 }
 
 function isOneOff({ view, models }: Known, { name }: UnitModel): boolean {

@@ -1,3 +1,4 @@
+import { shellWord } from "@flotilla/internal";
 import type { Tie } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
 import { upMachinesWithout } from "../../state/capabilities/queries.js";
@@ -5,10 +6,11 @@ import { downMachines, nameOfMachine } from "../../state/membership/roster.js";
 import type { PlacementConstraint } from "../../state/placement/placement-constraint.js";
 import { hasHome, isSticky, volumesOf } from "../../state/placement/ties.js";
 import type { Records } from "../../state/records.js";
+import { withContainers } from "../../state/units/pods.js";
 import type { ResolveRequest } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { conflict } from "./context.js";
-import { firstStartTie } from "./first-start.js";
+import { anonymousCopies, homesOfUnit, stillMounted, type UnitHome } from "./unit-homes.js";
 
 /** A move or restore of volumes, or a move of sticky units. */
 export type VolumeMove = Records["volumeMove"];
@@ -23,7 +25,8 @@ export interface DataGroup {
 
 /** Keeps a unit with its data, and stops it while the data moves. */
 export const dataConstraint: PlacementConstraint = {
-  tie: (model, view) => dataTie(model, view) ?? firstStartTie(model, view),
+  tie: dataTie,
+  hasHome: (model, view) => homesOfUnit(model, view).length > 0,
   movesOnDrain: (model, view) => volumesOf(model).some((name) => hasActiveStandby(view, name)),
   tiedUnits: (view) => [...view.records.volumeMove.values()].flatMap(({ value }) => value.units),
 };
@@ -76,8 +79,12 @@ function staysOnMachine({ to, volumes }: VolumeMove): boolean {
 
 function dataTie(model: UnitModel, view: ClusterView): Tie | undefined {
   const { records, machines, schedule } = view;
-  if (records.volumeMove.size === 0 && !hasHome(model)) return undefined;
   const unit = model.name.name;
+  const owners = withContainers(model).map(({ name }) => name.name);
+  const isHomeKnown = owners.every(
+    (name) => records.sticky.has(name) || view.isAbsent("sticky", name),
+  );
+  if (records.volumeMove.size === 0 && isHomeKnown && !hasHome(model, view)) return undefined;
   const volumes = volumesOf(model);
   const move = activeMove(view, { units: [unit], volumes });
   if (move !== undefined && !move.warming && (move.stopsFirst?.includes(unit) ?? true)) {
@@ -87,7 +94,7 @@ function dataTie(model: UnitModel, view: ClusterView): Tie | undefined {
   }
   const damaged = view
     .unreadableRecords("volume", "sticky")
-    .find(({ kind, name }) => (kind === "volume" ? volumes.includes(name) : name === unit));
+    .find(({ kind, name }) => (kind === "volume" ? volumes.includes(name) : owners.includes(name)));
   if (damaged !== undefined) {
     const machine = schedule.get(unit)?.value.machine;
     return { ...(machine && { machine }), reason: `the record ${damaged.key} cannot be read` };
@@ -98,12 +105,26 @@ function dataTie(model: UnitModel, view: ClusterView): Tie | undefined {
       ? [{ machine: home.machine, reason: `volume ${name} is on ${home.machineName}` }]
       : [];
   });
-  const own = isSticky(model) ? records.sticky.get(unit)?.value : undefined;
-  if (own)
-    homes.push({ machine: own.machine, reason: `Sticky=yes keeps it on ${own.machineName}` });
+  for (const home of homesOfUnit(model, view)) {
+    homes.push({ machine: home.machine, reason: reasonOf(home, model) });
+  }
   const [first] = homes;
   const other = homes.find(({ machine }) => machine !== first?.machine);
   return other === undefined ? first : { reason: `${first?.reason}, but ${other.reason}` };
+}
+
+function reasonOf(
+  { unit, machineName, anonymous, untilStart }: UnitHome,
+  model: UnitModel,
+): string {
+  if (anonymous || untilStart) {
+    return unit === model.name.name
+      ? `its anonymous volume is on ${machineName}`
+      : `the anonymous volume of ${unit} is on ${machineName}`;
+  }
+  return isSticky(model)
+    ? `Sticky=yes keeps it on ${machineName}`
+    : `it keeps files on ${machineName}`;
 }
 
 /** Refuses a new file for a running unit if its volumes are apart: the unit would stop and not start. */
@@ -113,15 +134,29 @@ export function refuseSplitUpdate({ name, model }: ResolveRequest, view: Cluster
     return home ? { ...home, volume } : [];
   });
   const [first] = homes;
-  const other = homes.find(({ machine }) => machine !== first?.machine);
-  if (first === undefined || other === undefined) return;
-  const isAffected = (unit: string): boolean =>
-    unit === name || unit.replace(/@.+\./, "@.") === name;
-  if (![...view.schedule.keys()].some(isAffected)) return;
-  throw conflict(
-    `cannot update ${name}: volume ${first.volume} is on ${first.machineName}, but ${other.volume} is on ${other.machineName}`,
-    `run flotilla volume move ${other.volume} ${first.machineName} first`,
+  if (first === undefined) return;
+  const affected = [...view.schedule.keys()].filter(
+    (unit) => unit === name || unit.replace(/@.+\./, "@.") === name,
   );
+  if (affected.length === 0) return;
+
+  const split = `cannot update ${name}: volume ${first.volume} is on ${first.machineName}, but`;
+  const other = homes.find(({ machine }) => machine !== first.machine);
+  if (other !== undefined) {
+    throw conflict(
+      `${split} ${other.volume} is on ${other.machineName}`,
+      `run flotilla volume move ${other.volume} ${first.machineName} first`,
+    );
+  }
+  for (const unit of model.flotilla.sticky === false ? [] : affected) {
+    const home = view.records.sticky.get(unit)?.value;
+    if (!home?.anonymous || home.machine === first.machine) continue;
+    if (stillMounted(anonymousCopies(view).get(unit) ?? [], model).length === 0) continue;
+    throw conflict(
+      `${split} the anonymous volume of ${unit} is on ${home.machineName}`,
+      `run flotilla volume move --unit ${shellWord(unit)} ${first.machineName} first`,
+    );
+  }
 }
 
 /** Returns the units that name each volume. */

@@ -29,12 +29,12 @@ export function homeToContainers(
 
 /** Returns the write that gives a new sticky pod the machine on which its containers have kept data. */
 export function homeFromContainers(pod: UnitModel | undefined, source: Source): RequestOp[] {
-  const [first] = pod ? homesOfContainers(pod, source.view) : [];
+  const [first] = pod && isSticky(pod) ? homesOfContainers(pod, source.view) : [];
   if (pod === undefined || first === undefined) return [];
   return [putOp(source.keys.of("sticky", pod.name.name), encodeRecord("sticky", first.home))];
 }
 
-/** Refuses a sticky pod whose containers have kept data on different machines. */
+/** Refuses a pod whose containers have kept data on different machines. */
 export function refuseSplitPod({ name, content, model }: ResolveRequest, view: ClusterView): void {
   const templates = model.pod?.containers.map((one) => one.model.name.name) ?? [];
   const numbers = [...(templates.length > 0 ? view.records.sticky.keys() : [])].flatMap((unit) => {
@@ -62,12 +62,14 @@ function placeOf({ name }: UnitModel, view: ClusterView): Home[] {
 
 /** A container without mounts may have only the record of an earlier pod, and counts only if none has any. */
 function homesOfContainers(pod: UnitModel, view: ClusterView): Home[] {
-  const all = ((isSticky(pod) && pod.pod?.containers) || []).map(({ model }) => model);
-  const mounting = all.filter(
-    ({ container }) => container?.binds.length || container?.volumes.length,
-  );
-  return (mounting.length > 0 ? mounting : all).flatMap(({ name }) => {
-    const home = view.records.sticky.get(name.name)?.value;
-    return home && !home.untilStart ? { unit: name.name, home } : [];
+  const all = pod.flotilla.sticky === false ? [] : (pod.pod?.containers ?? []);
+  const hasMounts = ({ container }: UnitModel): boolean =>
+    Boolean(container?.binds.length || container?.volumes.length);
+  const isAnyMounting = all.some(({ model }) => hasMounts(model));
+  return all.flatMap(({ model }) => {
+    const home = view.records.sticky.get(model.name.name)?.value;
+    if (home === undefined || home.untilStart) return [];
+    const counts = home.anonymous || (isSticky(pod) && (hasMounts(model) || !isAnyMounting));
+    return counts ? { unit: model.name.name, home } : [];
   });
 }

@@ -99,7 +99,9 @@ const sticky = fields({
   machineName: v.string(),
   /** Differs if the machine was reinstalled under the same ID. */
   directoryId: v.exactOptional(v.string()),
-  /** The unit need not be sticky. It is tied until it has started on the anonymous volume that waits there. */
+  /** The unit has this home only because of its anonymous volumes, and loses it with them. */
+  anonymous: v.exactOptional(v.boolean()),
+  /** An anonymous volume was filled for the unit. It is tied until it has started, even with Sticky=no. */
   untilStart: v.exactOptional(v.boolean()),
 });
 
@@ -137,7 +139,7 @@ export const VOLUME_KINDS = {
     writer: "machine",
     followers: "machine",
   },
-  /** By unit: the machine of a unit with Sticky=yes. */
+  /** By unit: its home. See `unit-homes.ts`. */
   sticky: {
     folder: "sticky",
     schema: sticky,

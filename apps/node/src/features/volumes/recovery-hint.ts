@@ -2,11 +2,11 @@ import { hasCapability, shellWord } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
 import type { DataAdvice, Rescue } from "../../state/data/data-advice.js";
 import { nameOfMachine } from "../../state/membership/roster.js";
-import { isSticky, modelOf, volumesOf } from "../../state/placement/ties.js";
+import { modelOf } from "../../state/placement/ties.js";
 import { attempt } from "./context.js";
-import { type MoveKnown, obstaclesOn, planMove } from "./controller/plan-move.js";
+import { type MoveKnown, obstaclesOn, planMove, unitHomes } from "./controller/plan-move.js";
 import { keptCopies, timeOfId, type VolumeCopy } from "./copies.js";
-import { moveGroups } from "./move-group.js";
+import { moveGroups, startOfMove } from "./move-group.js";
 import { activeMove, type DataGroup, refuseLosingStandby } from "./placement.js";
 
 /** The parts that advice about data depends on. */
@@ -41,7 +41,7 @@ export function recoveryHint(known: AdviceContext, start: DataGroup): string {
 export function dataHint(known: AdviceContext, unit: string): string | undefined {
   const { view, models } = known;
   const model = modelOf(unit, view, models);
-  const group = { units: [unit], volumes: model ? volumesOf(model) : [] };
+  const group = model ? startOfMove(known, model) : { units: [unit], volumes: [] };
   const [home, other] = new Set(homesOf(known, group));
   if (home === undefined || activeMove(view, group)) return undefined;
   const machine = view.machines.get(home)?.value;
@@ -172,16 +172,12 @@ function toCopy(
   };
 }
 
-/** Returns the machines of a group's sticky units, and then those of its volumes. */
-export function homesOf({ view, models }: MoveKnown, { units, volumes }: DataGroup): string[] {
-  const sticky = units.filter((unit) => {
-    const model = modelOf(unit, view, models);
-    return model !== undefined && isSticky(model);
-  });
+/** Returns the homes of a group's units, and then the machines of its volumes. */
+export function homesOf(known: MoveKnown, { units, volumes }: DataGroup): string[] {
   return [
-    ...sticky.map((unit) => view.records.sticky.get(unit)),
-    ...volumes.map((name) => view.records.volume.get(name)),
-  ].flatMap((home) => home?.value.machine ?? []);
+    ...unitHomes(known, units).map(({ machine }) => machine),
+    ...volumes.flatMap((name) => known.view.records.volume.get(name)?.value.machine ?? []),
+  ];
 }
 
 function volume(name: string): DataGroup {

@@ -4,13 +4,14 @@ import type { ClusterView } from "../../state/view/cluster-view.js";
 import { keptCopies } from "./copies.js";
 import { hasActiveStandby } from "./placement.js";
 
-/** Lists the volumes that hold data, users' snapshots, and the machines of sticky units. */
+/** Lists the volumes that hold data, users' snapshots, and the homes of units. */
 export function storedVolumes(view: ClusterView): StoredData[] {
   const { volume, sticky } = view.records;
   const copies = keptCopies(view).flatMap((copy): StoredData[] => {
     const { name, id, machine, unit, destination = "", empty } = copy;
     if (unit !== undefined) {
-      if (empty || isTemporaryPath(destination)) return [];
+      const isHome = view.units.has(unit) && sticky.get(unit)?.value.machine === machine;
+      if ((empty && !isHome) || isTemporaryPath(destination)) return [];
       const path = destination.replaceAll(/\p{Cc}/gu, "?");
       return [{ machine, unit, what: `the anonymous volume of ${unit} at ${path}` }];
     }
@@ -21,7 +22,9 @@ export function storedVolumes(view: ClusterView): StoredData[] {
     return [{ machine, what, isUnused: !isInEffect, ...(followsDrain && { followsDrain }) }];
   });
   const homes = [...sticky].flatMap(([unit, { value }]) =>
-    view.units.has(unit) ? [{ machine: value.machine, what: `the data of ${unit}` }] : [],
+    view.units.has(unit) && !value.anonymous
+      ? [{ machine: value.machine, what: `the data of ${unit}` }]
+      : [],
   );
   const snapshots = [...view.records.volumeSnapshots].flatMap(([machine, { value }]) =>
     value.volumes.map((name) => ({

@@ -1,7 +1,6 @@
 import type { Warning } from "@flotilla/client";
 import { requested } from "@flotilla/client/internal";
 import { parseUnitFile, type UnitModel } from "@flotilla/units";
-import { staysPut } from "../placement/ties.js";
 import { isFromCompose } from "../units/unit-models.js";
 
 /**
@@ -23,13 +22,6 @@ export function isTemporaryPath(path: string): boolean {
   return TEMPORARY.test(path);
 }
 
-/** Returns the advice for a unit that would leave its data behind, in the terms of its source file. */
-export function stickyHint(content: string): string {
-  return isFromCompose(content)
-    ? "mount a named volume under the service's volumes, or set its x-flotilla.sticky to true to wait for the machine, or to false to accept this"
-    : "add Sticky=yes to [X-Flotilla] to wait for the machine, or Sticky=no to accept this";
-}
-
 /** Describes the directories of the host that a unit keeps data in. Flotilla never copies them. */
 export function hostDataOf(model: UnitModel, content: string): string[] {
   const given = content.includes("StateDirectory")
@@ -40,31 +32,6 @@ export function hostDataOf(model: UnitModel, content: string): string[] {
     .filter(({ source, readOnly }) => !readOnly && isDataPath(source))
     .map(({ source }) => source);
   return [...state, ...binds];
-}
-
-/**
- * Returns a warning if a unit has data on its machine and can be moved away from it.
- * `imageVolumes` are the VOLUME paths of its image, if they are known.
- */
-export function dataLossWarning(
-  model: UnitModel,
-  content: string,
-  imageVolumes: readonly string[] = [],
-): string | undefined {
-  if (model.flotilla.sticky !== undefined || staysPut(model)) return undefined;
-  const declared = ((model.pod ?? model.container)?.volumes ?? []).map(
-    ({ destination }) => destination,
-  );
-  const anonymous = [...new Set([...declared, ...imageVolumes])].filter(
-    (path) => !isTemporaryPath(path),
-  );
-  const places = [
-    ...hostDataOf(model, content),
-    ...anonymous.map((path) => `an anonymous volume at ${path}`),
-  ];
-  if (places.length === 0) return undefined;
-  const printable = places.join(", ").replaceAll(/\p{Cc}/gu, "?");
-  return `it keeps data on its machine (${printable}) and would start without it on another`;
 }
 
 /** States what the failover of a unit's standby volumes can lose. Compose's plan has its own line. */

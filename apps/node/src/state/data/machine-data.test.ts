@@ -38,8 +38,6 @@ it("shortens the restart grace only for units that are known to have no data", a
   const units = {
     web: CONTAINER,
     disposable: `${SERVICE}[X-Flotilla]\nSticky=no`,
-    cache: CONTAINER,
-    files: `${CONTAINER}Volume=/srv/files:/files`,
     plain: SERVICE,
   };
   const { view, models, put } = await setUp(units, "m1");
@@ -54,7 +52,7 @@ it("shortens the restart grace only for units that are known to have no data", a
   };
   expect(movedAt(14_000)).toEqual([]);
   expect(movedAt(15_000)).toEqual(["disposable.service", "web.service"]);
-  expect(movedAt(120_000)).toHaveLength(5);
+  expect(movedAt(120_000)).toHaveLength(3);
 });
 
 it("lists what would be lost with a machine", async () => {
@@ -97,7 +95,7 @@ it("names what a plan stops or leaves behind", async () => {
   expect(sideEffectsOf({ units: [], moves }, ["m2"], cluster)).toMatchObject([
     { kind: "stays", text: "pinned.service stays on m2: it has Machine=m2" },
     { kind: "stays", text: "user.service stays on m2: no other machine can run it" },
-    { kind: "abandons", unit: "cache.service" },
+    { kind: "data", unit: "cache.service" },
   ]);
   const stop = {
     name: "pinned.service",

@@ -27,8 +27,3 @@ export function downMachines(view: ClusterView): DownMachine[] {
   }
   return down.sort((a, b) => a.name.localeCompare(b.name));
 }
-
-/** Tells whether the cluster is known to have no second machine, not even one that is down. */
-export function hasOneMachine(view: ClusterView): boolean {
-  return !view.isPartial && view.machines.size + downMachines(view).length <= 1;
-}

@@ -7,12 +7,11 @@ import {
   type UnitJob,
 } from "@flotilla/scheduler";
 import { podNameOf, type UnitModel } from "@flotilla/units";
-import { MachineData } from "../data/machine-data.js";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import type { UnseenChanges, ViewChanges } from "../view/view-changes.js";
 import { clusterState, jobOf, machineOf } from "./cluster-state.js";
-import { leadersOf } from "./followed.js";
+import { followerTie, isFollowed, leadersOf } from "./followed.js";
 import { GlobalUnits } from "./global-units.js";
 import type { RestartGrace } from "./restart-grace.js";
 import { hasHome, modelOf, waitsFor, withLeaders } from "./ties.js";
@@ -42,9 +41,9 @@ export class ClusterPlanner {
   readonly #inGrace = new Set<string>();
   /** Units that wait for an absent machine only because a unit that they follow does. */
   readonly #following = new Set<string>();
+  /** Tied units that others follow. The tie may be that of a follower, which can be destroyed. */
+  readonly #leading = new Set<string>();
   #scheduler = new Scheduler();
-  /** Valid during one call of `current`. */
-  #data: MachineData | undefined;
 
   constructor(
     view: ClusterView,
@@ -78,7 +77,6 @@ export class ClusterPlanner {
   /** Returns the scheduler, updated to the current view. */
   current(): Scheduler {
     const changed = this.#unseen.take();
-    this.#data = undefined;
     if (changed.everything) this.#rebuild();
     else {
       const names = this.#affectedBy(changed);
@@ -108,6 +106,7 @@ export class ClusterPlanner {
     this.#withData.clear();
     this.#inGrace.clear();
     this.#following.clear();
+    this.#leading.clear();
     const units = state.units.map((job) => this.#track(job));
     const placements = new Map([...state.placements].filter(([name]) => this.#placementOf(name)));
     this.#scheduler = Scheduler.of({ ...state, units, placements, strategy: this.#strategy });
@@ -117,8 +116,7 @@ export class ClusterPlanner {
   #affectedBy({ units, machines, schedule, ties }: UnseenChanges): ReadonlySet<string> {
     const view = this.#view;
     const names = new Set(units);
-    const leaders = [...units].flatMap((name) => leadersOf(name, view, this.#models));
-    for (const name of leaders) if (view.finished.has(name)) names.add(name);
+    if (units.size > 0) for (const name of this.#leading) names.add(name);
     for (const name of this.#inGrace) {
       if (schedule.has(name) || this.#graceTie(name) === undefined) names.add(name);
     }
@@ -131,6 +129,12 @@ export class ClusterPlanner {
     for (const name of [...names].filter((one) => one.endsWith(".timer"))) {
       const job = modelOf(name, view, this.#models)?.timer?.unit;
       if (job !== undefined) names.add(job);
+    }
+    // A unit's data also ties its pod and its leaders. The loop visits the units that it adds.
+    for (const name of names) {
+      const pod = modelOf(name, view, this.#models)?.container?.pod?.unit;
+      if (pod !== undefined) names.add(pod);
+      for (const leader of leadersOf(name, view, this.#models)) names.add(leader);
     }
     for (const name of [...names].filter((one) => podNameOf(one) !== undefined)) {
       const containers = modelOf(name, view, this.#models)?.pod?.containers ?? [];
@@ -154,6 +158,7 @@ export class ClusterPlanner {
         if (!view.units.has(name)) models.forget(name);
         this.#withData.delete(name);
         this.#inGrace.delete(name);
+        this.#leading.delete(name);
         const job = jobOf(name, view, models);
         return job && this.#track(job);
       }),
@@ -165,8 +170,9 @@ export class ClusterPlanner {
 
   #graceTie(name: string): Tie | undefined {
     const tie = this.grace?.tieOf(name, () => {
-      this.#data ??= new MachineData(this.#view, this.#models);
-      return this.#data.isStateless(name);
+      // A container with data has a tie of its own, whereas a plain service may write anywhere.
+      const { container, pod, flotilla } = modelOf(name, this.#view, this.#models) ?? {};
+      return (container ?? pod) !== undefined || flotilla?.sticky === false;
     });
     return tie ?? this.#brake?.tieOf(name);
   }
@@ -175,7 +181,9 @@ export class ClusterPlanner {
   #track(job: UnitJob): UnitJob {
     const { name, desired, finished } = job;
     const model = modelOf(name, this.#view, this.#models);
-    if (job.tie !== undefined || (model && hasHome(model))) this.#withData.add(name);
+    if (job.tie !== undefined || (model && hasHome(model, this.#view))) this.#withData.add(name);
+    if (job.tie !== undefined && isFollowed(name, this.#view, this.#models))
+      this.#leading.add(name);
     const mayWait = job.tie === undefined && desired !== "inactive" && !finished;
     const tie = mayWait && !job.fleet.global ? this.#graceTie(name) : undefined;
     if (tie === undefined) return job;
@@ -196,7 +204,9 @@ export class ClusterPlanner {
     // A pod decides for its containers.
     const waits = (model: UnitModel): boolean =>
       this.#inGrace.has(model.name.name) ||
-      (!model.container?.pod && waitsFor(model, machine, view));
+      (!model.container?.pod && waitsFor(model, machine, view)) ||
+      (!hasHome(model, view) &&
+        followerTie(model.name.name, view, this.#models)?.machine === machine);
     if (own !== undefined && waits(own)) return undefined;
     if (!leaders.some(waits)) return machine;
     this.#following.add(name);

@@ -17,7 +17,7 @@ import {
 import { portClaimsOf } from "../units/port-claims.js";
 import type { ParsedUnit, UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
-import { isFollowed } from "./followed.js";
+import { followerTie, isFollowed } from "./followed.js";
 import { tieOf } from "./ties.js";
 import { rulingTimer, withTimerRules } from "./timer-rules.js";
 
@@ -101,9 +101,11 @@ export function jobOf(
   const pod = parsed.model.container?.pod?.unit;
   const podFile = pod && view.units.get(pod)?.value;
   const priority = podFile ? models.get(pod, podFile).placement.priority : undefined;
+  const tie = job.tie ?? (job.fleet.global ? undefined : followerTie(name, view, models));
   return {
     ...(isOver ? withoutReservations(job) : withRequestTime(job, excludesSiblings, view)),
     ...(isOver && (excludesSiblings || isNeeded) && { exited: true }),
+    ...(tie && { tie }),
     ...(priority === undefined ? {} : { priority }),
     ...(failedOn.length === 0 ? {} : { failedOn }),
     ...(finished ? { finished } : {}),

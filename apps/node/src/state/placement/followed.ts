@@ -1,6 +1,7 @@
+import type { Tie } from "@flotilla/scheduler";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
-import { modelOf } from "./ties.js";
+import { modelOf, tieOf } from "./ties.js";
 
 interface Known {
   readonly version: ReturnType<ClusterView["versionOf"]>;
@@ -27,6 +28,22 @@ export function followersOf(
     known.set(view, entry);
   }
   return entry.followers.get(unit) ?? [];
+}
+
+/**
+ * Returns the tie of a unit that follows this one, directly or through others. If the leader failed over
+ * alone, a follower that waits for its data would never find it again.
+ */
+export function followerTie(unit: string, view: ClusterView, models: UnitModels): Tie | undefined {
+  const followers = new Set(followersOf(unit, view, models));
+  // The loop also visits the units that it adds.
+  for (const name of followers) {
+    const model = modelOf(name, view, models);
+    const { machine, reason } = (model && tieOf(model, view)) ?? {};
+    if (machine !== undefined) return { machine, reason: `it runs with ${name}: ${reason}` };
+    for (const next of followersOf(name, view, models)) followers.add(next);
+  }
+  return undefined;
 }
 
 function followersByLeader(view: ClusterView, models: UnitModels): Map<string, string[]> {

@@ -25,6 +25,8 @@ export interface StoredData {
 export interface PlacementConstraint extends ClaimSource {
   /** Returns the machine that the unit must wait for, or the reason why it can run nowhere now. */
   tie?(model: UnitModel, view: ClusterView): Tie | undefined;
+  /** Tells whether the feature has recorded a machine for data that the unit's file need not show. */
+  hasHome?(model: UnitModel, view: ClusterView): boolean;
   /** Tells whether the feature itself moves the unit and its data off a drained machine. */
   movesOnDrain?(model: UnitModel, view: ClusterView): boolean;
   /** Tells whether the feature may add a machine for a unit that has none. */

@@ -20,16 +20,17 @@ export function isSticky({ flotilla, fleet }: UnitModel): boolean {
   return flotilla.sticky === true && !fleet.global;
 }
 
-/** Tells whether the cluster records a machine for the unit's data. */
-export function hasHome(model: UnitModel): boolean {
-  return isSticky(model) || volumesOf(model).length > 0;
+/** Tells whether data ties the unit to a machine, or will as soon as the unit is placed. */
+export function hasHome(model: UnitModel, view: ClusterView): boolean {
+  if (isSticky(model) || volumesOf(model).length > 0) return true;
+  return view.constraints.some((rule) => rule.hasHome?.(model, view));
 }
 
 /** Tells whether the unit waits for its machine instead of failing over. */
-export function staysPut(model: UnitModel): boolean {
+export function staysPut(model: UnitModel, view: ClusterView): boolean {
   const { fleet, flotilla } = model;
   const isPinned = fleet.machineId !== undefined || flotilla.machines?.length === 1;
-  return fleet.global || isPinned || hasHome(model);
+  return fleet.global || isPinned || hasHome(model, view);
 }
 
 /** Returns why a unit must not run on a machine that has lost the store, or undefined if it may. */
@@ -68,7 +69,7 @@ export function tieOf(model: UnitModel, view: ClusterView): Tie | undefined {
 /** Tells whether a unit is wanted and can run on this machine only. */
 export function waitsFor(model: UnitModel, machine: string, view: ClusterView): boolean {
   const { name, fleet, flotilla } = model;
-  if (!isWanted(name.name, view) || fleet.global || !staysPut(model)) return false;
+  if (!isWanted(name.name, view) || fleet.global || !staysPut(model, view)) return false;
   if (isCompletedJob(runOf(view, name.name))) return false;
   const tie = tieOf(model, view);
   if (tie !== undefined && tie.machine !== machine) return false;

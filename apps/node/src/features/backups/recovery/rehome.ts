@@ -205,7 +205,7 @@ async function editUnits(
     const wanted = desired.get(unit);
     if (home !== undefined && !lacksPath) {
       const { id, name: machineName, directoryId } = machine;
-      await records.put("sticky", unit, { machine: id, machineName, directoryId });
+      await records.put("sticky", unit, { ...home, machine: id, machineName, directoryId });
     } else if (home !== undefined) {
       awaited.add(home.machine);
       notes.push(

@@ -13,7 +13,7 @@ type Context = Pick<FeatureContext, "view" | "keys" | "models">;
  * condition that neither the record nor any volume has changed.
  *
  * The staged volume copies take effect. A volume's previous copy is discarded if the record has its data
- * as a part, and is left as an orphan otherwise. `followers` lists, by machine, the sticky units that get
+ * as a part, and is left as an orphan otherwise. `followers` lists, by machine, the units that get
  * that machine as their home, besides the owners of anonymous volumes.
  */
 export function commitWrites(
@@ -85,7 +85,7 @@ function firstStartWrites(
   for (const [unit, machine] of machineOfUnit) {
     const model = modelOf(unit, view, models);
     const home = view.records.sticky.get(unit)?.value;
-    const hasLastingHome = model ? isSticky(model) : home !== undefined && !home.untilStart;
+    const hasLastingHome = (model && isSticky(model)) || (home !== undefined && !home.untilStart);
     const isThere = view.schedule.get(unit)?.value.machine === machine;
     if (hasLastingHome || isThere) continue;
 

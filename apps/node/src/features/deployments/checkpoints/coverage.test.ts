@@ -48,7 +48,7 @@ describe("an anonymous volume", () => {
     while (world.deployments.get("try", id).record.phase !== "done") await world.tick();
   }
 
-  it("draws the container of a copy to its machine, until that has started there", async () => {
+  it("draws the container of a copy to its machine, and keeps it there", async () => {
     const world = await startWithCache();
     const own = "try-cache@1.service";
     await copy(world, ["cache"]);
@@ -56,7 +56,10 @@ describe("an anonymous volume", () => {
     expect(machineFor(world, own)).toBe("m2");
     await world.put("state", `${own}/m2`, world.view.states.get(own).get("m1").value);
     await bind(world);
-    expect(machineFor(world, own)).toBeUndefined();
+    expect(world.view.records.sticky.get(own).value).toMatchObject({
+      machine: "m2",
+      anonymous: true,
+    });
   });
 
   it("is copied for a service that the copy starts later, and belongs to the copy", async () => {

@@ -5,18 +5,28 @@ import { commit } from "../../../engine/commit.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import type { ClusterPlanner } from "../../../state/placement/cluster-planner.js";
-import { hasHome, isSticky, modelOf, volumesOf } from "../../../state/placement/ties.js";
+import { modelOf, volumesOf } from "../../../state/placement/ties.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
+import { isExtraInstance } from "../../../state/rollouts/surge.js";
 import { isLeftOver } from "../../../state/units/pods.js";
 import type { UnitModels } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { TrackedNames } from "../../../state/view/tracked-names.js";
 import { unreadableOfUnit } from "../../../state/view/unreadable.js";
 import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
-import { keptCopies, newCopyId } from "../copies.js";
-import { awaitsFirstStart } from "../first-start.js";
+import { keptCopies, newCopyId, type VolumeCopy } from "../copies.js";
 import { activeMove } from "../placement.js";
+import {
+  anonymousCopies,
+  anonymousHome,
+  awaitsFirstStart,
+  declaresHome,
+  hasStagedData,
+  stillMounted,
+} from "../unit-homes.js";
 import { chooseHome } from "./homes.js";
+
+type Home = Records["sticky"];
 
 /** The parts that the volume controllers depend on. */
 export interface VolumeControllerOptions {
@@ -28,8 +38,8 @@ export interface VolumeControllerOptions {
   readonly log: Logger;
 }
 
-/** Returns the record that keeps a sticky unit on a machine. */
-export function stickyRecord(view: ClusterView, machine: string): Records["sticky"] {
+/** Returns the record that keeps a unit on a machine. */
+export function stickyRecord(view: ClusterView, machine: string): Home {
   const directoryId = view.machines.get(machine)?.value.directoryId;
   return {
     machine,
@@ -39,36 +49,105 @@ export function stickyRecord(view: ClusterView, machine: string): Records["stick
 }
 
 /**
- * Records the machine of each new volume and sticky unit once the scheduler has chosen one. It runs
- * before each plan, so no plan moves such a unit first. The unit does not start until the record names
- * its machine. If units that share a volume were placed apart, the next plan brings them together.
+ * Records the machine of each new volume, and the home of each unit with data of its own. It runs before
+ * each plan, so no plan moves such a unit first. A unit with a named volume or Sticky=yes does not start
+ * until the record names its machine. If units that share a volume were placed apart, the next plan
+ * brings them together.
  */
 export class Binder {
   readonly #options: VolumeControllerOptions;
   readonly #withHome: TrackedNames;
+  /** The version of the records at which the homes were last found to be right. */
+  #settled = -1;
 
   constructor(options: VolumeControllerOptions) {
     this.#options = options;
     this.#withHome = new TrackedNames(options.view, "units", (name) => {
       const model = this.#model(name);
-      return model !== undefined && hasHome(model);
+      return model !== undefined && (volumesOf(model).length > 0 || this.#declaresHome(model));
     });
   }
 
   async run(leadership: number): Promise<void> {
-    const { view, keys } = this.#options;
+    const { view } = this.#options;
+    // This comes first, so that a unit's new named volume joins its anonymous ones.
+    await this.#updateHomes(leadership);
     for (const name of [...this.#withHome.current()]) await this.#bind(name, leadership);
-    for (const [name, { value, modRevision }] of [...view.records.sticky]) {
-      if (unreadableOfUnit(view, name) !== undefined) continue;
-      const model = this.#model(name);
-      const isGone =
-        model === undefined || isLeftOver(view.units.get(name)?.value.content ?? "", view);
-      const isPermanent = isGone ? !value.untilStart : isSticky(model);
-      if (isPermanent || awaitsFirstStart(name, value, view)) continue;
-      const key = keys.of("sticky", name);
-      const compare = [unchanged(key, modRevision), view.lookup("unit", name).unchanged];
-      await commit(this.#options, leadership, { compare, success: [deleteOp(key)] });
+    for (const [name, { value }] of [...view.records.sticky]) {
+      if (!value.untilStart || awaitsFirstStart(name, value, view)) continue;
+      await this.#updateHome(name, anonymousCopies(view).get(name) ?? [], leadership);
     }
+  }
+
+  async #updateHomes(leadership: number): Promise<void> {
+    const { view } = this.#options;
+    const version = view.versionOf(
+      "unit",
+      "desired",
+      "schedule",
+      "member",
+      "sticky",
+      "volumeCopy",
+      "volumeMove",
+    );
+    if (version === this.#settled) return;
+
+    const copies = anonymousCopies(view);
+    for (const unit of new Set([...copies.keys(), ...view.records.sticky.keys()])) {
+      await this.#updateHome(unit, copies.get(unit) ?? [], leadership);
+    }
+    // After a write, the version is another, and the next run checks the result.
+    this.#settled = version;
+  }
+
+  async #updateHome(
+    unit: string,
+    copies: readonly VolumeCopy[],
+    leadership: number,
+  ): Promise<void> {
+    const { view, keys } = this.#options;
+    const { value: recorded, modRevision = 0 } = view.records.sticky.get(unit) ?? {};
+    if (recorded === undefined && !view.isAbsent("sticky", unit)) return;
+    if (unreadableOfUnit(view, unit) !== undefined) return;
+    const home = this.#homeFor(unit, copies, recorded);
+    if (home === recorded) return;
+
+    const key = keys.of("sticky", unit);
+    const { succeeded } = await commit(this.#options, leadership, {
+      compare: [unchanged(key, modRevision), view.lookup("unit", unit).unchanged],
+      success: [home === undefined ? deleteOp(key) : putOp(key, encodeRecord("sticky", home))],
+    });
+    // No plan may follow without the record.
+    if (!succeeded && recorded === undefined)
+      throw new Error(`cannot bind ${unit}: a concurrent change came first`);
+  }
+
+  /** Returns the record that a unit should have. That is `recorded` itself if nothing is to change. */
+  #homeFor(unit: string, all: readonly VolumeCopy[], recorded: Home | undefined): Home | undefined {
+    const { view } = this.#options;
+    if (recorded && awaitsFirstStart(unit, recorded, view)) return recorded;
+    const isLeft = isLeftOver(view.units.get(unit)?.value.content ?? "", view);
+    const model = isLeft ? undefined : this.#model(unit);
+    const isLasting = recorded !== undefined && !recorded.anonymous && !recorded.untilStart;
+    if (model === undefined && isLasting) return recorded;
+    if (model !== undefined && this.#declaresHome(model) && recorded !== undefined) {
+      const { anonymous: _anonymous, untilStart: _untilStart, ...lasting } = recorded;
+      return isLasting ? recorded : lasting;
+    }
+
+    // A pod decides for its containers.
+    const pod = model?.container?.pod?.unit;
+    const { flotilla, fleet } = (pod === undefined ? model : this.#model(pod)) ?? {};
+    if (isExtraInstance(pod ?? unit, view)) return recorded;
+    if (flotilla?.sticky === false || fleet?.global) return undefined;
+    if (recorded?.anonymous && hasStagedData(unit, view)) return recorded;
+
+    const copies = model === undefined ? all : stillMounted(all, model);
+    const placed = view.schedule.get(pod ?? unit)?.value.machine;
+    const machine = anonymousHome({ copies, recorded, placed, isGone: model === undefined }, view);
+    if (machine === undefined) return undefined;
+    const isRecorded = recorded?.anonymous && recorded.machine === machine;
+    return isRecorded ? recorded : { ...stickyRecord(view, machine), anonymous: true };
   }
 
   async #bind(unit: string, leadership: number): Promise<void> {
@@ -77,7 +156,7 @@ export class Binder {
     const placed = view.schedule.get(unit)?.value.machine;
     if (model === undefined || placed === undefined) return;
     const volumes = volumesOf(model).filter((name) => view.isAbsent("volume", name));
-    const isNewlySticky = isSticky(model) && view.isAbsent("sticky", unit);
+    const isNewlySticky = view.isAbsent("sticky", unit) && this.#declaresHome(model);
     if (volumes.length === 0 && !isNewlySticky) return;
     if (activeMove(view, { units: [unit], volumes }) !== undefined) return;
     // Data without a record is from an earlier cluster, or newer than a restored store.
@@ -115,6 +194,10 @@ export class Binder {
     });
     if (!succeeded) throw new Error(`cannot bind ${name}: a concurrent change came first`);
     log.info({ kind, name, machine: record.machine }, "bound to its machine");
+  }
+
+  #declaresHome(model: UnitModel): boolean {
+    return declaresHome(model, this.#options.view.units.get(model.name.name)?.value.content ?? "");
   }
 
   #model(name: string): UnitModel | undefined {

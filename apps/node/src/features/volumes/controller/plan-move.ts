@@ -1,12 +1,12 @@
 import type { PostMove } from "@flotilla/client";
-import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { isUpWith } from "../../../state/capabilities/queries.js";
 import { requireUpdated } from "../../../state/capabilities/require-updated.js";
 import { hostDataOf } from "../../../state/data/local-data.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { workersAmong } from "../../../state/ordering/stop-order.js";
-import { isSticky, modelOf } from "../../../state/placement/ties.js";
+import { isSticky, modelOf, staysPut } from "../../../state/placement/ties.js";
+import { withContainers } from "../../../state/units/pods.js";
 import { allModels } from "../catalog.js";
 import { attempt, conflict } from "../context.js";
 import { convertedBy } from "../conversion.js";
@@ -15,13 +15,14 @@ import { moveGroups } from "../move-group.js";
 import type { DataGroup, VolumeMove } from "../placement.js";
 import { needsConversion } from "../policy.js";
 import { withPrecopies } from "../precopy/warming.js";
+import { homesOfUnit, type UnitHome } from "../unit-homes.js";
 import type { VolumeControllerOptions } from "./binder.js";
 
 /** The parts that the plan of a move depends on. */
 export type MoveKnown = Pick<VolumeControllerOptions, "view" | "models" | "planner">;
 type MovedVolume = VolumeMove["volumes"][number];
 
-/** The switch is one transaction, with two writes per volume and one per sticky unit. */
+/** The switch is one transaction, with two writes per volume and one per home of a unit. */
 const WRITES_MAX = 100;
 
 /** A request to move. `id` selects the target's orphaned copy of the first volume, and rules out `copy`. */
@@ -60,7 +61,7 @@ function planGroupMove(
   const canShip = isUpWith(view, to, "snapshots");
   const switched = copy ? new Map<string, string>() : switches(known, start, group, to, wanted);
   const volumes: MovedVolume[] = [];
-  let from = view.records.sticky.get(start.units[0] ?? "")?.value.machine;
+  let from = unitHomes(known, start.units)[0]?.machine;
   for (const name of group.volumes) {
     const home = view.records.volume.get(name)?.value;
     const own = copies.filter((one) => one.name === name);
@@ -75,23 +76,27 @@ function planGroupMove(
       volumes.push({ ...fetched(known, source), ...(snapshot && { snapshot }) });
     else volumes.push({ name, id: id ?? newCopyId(), fetch: false });
   }
-  for (const source of copy && from !== to ? copies : []) {
-    const isOwn = source.machine === from && group.units.includes(source.unit ?? "");
+  const owners = members.flatMap(withContainers).map(({ name }) => name.name);
+  for (const source of copy ? copies : []) {
+    const home = view.records.sticky.get(source.unit ?? "")?.value.machine ?? from;
+    const isOwn = source.machine === home && home !== to && owners.includes(source.unit ?? "");
     if (isOwn && !volumes.some(({ name }) => name === source.name))
       volumes.push(fetched(known, source));
   }
-  const sticky = members.filter(isSticky);
-  if (2 * volumes.length + sticky.length > WRITES_MAX) {
+  const homes = unitHomes(known, group.units);
+  const homeless = members.filter(
+    (one) => isSticky(one) && !view.records.sticky.has(one.name.name),
+  );
+  const tied = homes.length + homeless.length;
+  if (2 * volumes.length + tied > WRITES_MAX) {
     throw conflict(
-      `cannot move ${volumes.length} volumes and ${sticky.length} sticky units at once`,
+      `cannot move ${volumes.length} volumes and ${tied} sticky units at once`,
       `the limit is ${WRITES_MAX / 2} volumes; a sticky unit counts as half of one`,
     );
   }
-  const isHome = ({ name }: UnitModel): boolean => {
-    const home = view.records.sticky.get(name.name)?.value;
-    return home?.machine === to && home.directoryId === view.machines.get(to)?.value.directoryId;
-  };
-  const isDone = volumes.length === 0 && sticky.every(isHome);
+  const isHome = ({ machine, directoryId }: UnitHome): boolean =>
+    machine === to && directoryId === view.machines.get(to)?.value.directoryId;
+  const isDone = volumes.length === 0 && homeless.length === 0 && homes.every(isHome);
   const units = isDone ? [] : [...group.units];
   const move = withPrecopies(view, { to, volumes, units });
   const converted = convertedBy(move);
@@ -106,15 +111,28 @@ function planGroupMove(
   return { ...move, ...(warming && { warming }), ...(hasOrder && { stopsFirst }) };
 }
 
+/** Returns the homes that tie these units, each once. */
+export function unitHomes(
+  { view, models }: Pick<MoveKnown, "view" | "models">,
+  units: readonly string[],
+): UnitHome[] {
+  const homes = units.flatMap((unit) => {
+    const model = modelOf(unit, view, models);
+    return model === undefined ? [] : homesOfUnit(model, view);
+  });
+  return [...new Map(homes.map((home) => [home.unit, home])).values()];
+}
+
 /** Returns the copies that take effect without copying, by volume. A new ID stands for an empty one. */
 function switches(
-  { view }: MoveKnown,
+  known: MoveKnown,
   start: DataGroup,
   group: DataGroup,
   to: string,
   wanted: string | undefined,
 ): Map<string, string> {
-  const { volume: homes, sticky } = view.records;
+  const { view } = known;
+  const homes = view.records.volume;
   const copies = keptCopies(view);
   const currentOf = (name: string) =>
     homes.get(name)?.value ?? copies.find((one) => one.name === name);
@@ -122,10 +140,7 @@ function switches(
     copies.filter(
       (one) => one.name === name && one.machine === to && one.id !== currentOf(name)?.id,
     );
-  const places = [
-    ...start.volumes.map(currentOf),
-    ...start.units.map((unit) => sticky.get(unit)?.value),
-  ];
+  const places = [...start.volumes.map(currentOf), ...unitHomes(known, start.units)];
   // A unit that comes to its data takes that as it is.
   const isArriving = places.some((place) => place !== undefined && place.machine !== to);
   const switched = new Map<string, string>();
@@ -200,11 +215,14 @@ export function obstaclesOn(
     .find(({ machine }) => machine === to);
   if (model === undefined || verdict?.current) return { refusals: [], left: [] };
   const { machineId, machineOf } = model.fleet;
+  // A leader that nothing else holds goes where its follower's data is.
+  const staysBehind = (name: string): boolean => {
+    const leader = modelOf(name, view, models);
+    return !group.units.includes(name) && (leader === undefined || staysPut(leader, view));
+  };
   const refusals = (verdict?.refusals ?? [])
     .filter(({ option }) => option !== "MachineID" && option !== "Failures")
-    .filter(
-      ({ option }) => option !== "MachineOf" || machineOf.some((one) => !group.units.includes(one)),
-    )
+    .filter(({ option }) => option !== "MachineOf" || machineOf.some(staysBehind))
     .map(({ reason }) => reason);
   if (!to.startsWith(machineId ?? "")) refusals.push(`it has MachineID=${machineId}`);
   return { refusals, left: hostDataOf(model, view.units.get(unit)?.value.content ?? "") };

@@ -1,6 +1,7 @@
 import type { RequestOp } from "@flotilla/kv";
 import { isSticky, modelOf } from "../../../state/placement/ties.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
+import { withContainers } from "../../../state/units/pods.js";
 import { putOp } from "../../../state/writes/registry.js";
 import type { VolumeContext } from "../context.js";
 import { type CopyName, copyKey } from "../copies.js";
@@ -28,7 +29,7 @@ type Predecessor =
   | { readonly type: "none" };
 
 /**
- * Returns the writes that put a move's new copies into effect, and give its sticky units their new machine.
+ * Returns the writes that put a move's new copies into effect, and give its units their new home.
  * Moves, failovers, restores and data rollbacks all switch through this.
  *
  * The writes must be in one transaction. Before it, every unit that uses the volumes must have stopped, and
@@ -83,10 +84,17 @@ function homeWrites(
 }
 
 function stickyWrites({ view, keys, models }: Known, { to, units }: VolumeMove): RequestOp[] {
-  const home = encodeRecord("sticky", stickyRecord(view, to));
-  return units.flatMap((unit) => {
+  const owners = units.flatMap((unit) => {
     const model = modelOf(unit, view, models);
-    return model !== undefined && isSticky(model) ? putOp(keys.of("sticky", unit), home) : [];
+    return model === undefined ? unit : withContainers(model).map(({ name }) => name.name);
+  });
+  return [...new Set(owners)].flatMap((unit) => {
+    const model = modelOf(unit, view, models);
+    const { anonymous, untilStart } = view.records.sticky.get(unit)?.value ?? {};
+    const hasLasting = model !== undefined && view.records.sticky.has(unit) && !untilStart;
+    if (!anonymous && !hasLasting && !(model && isSticky(model))) return [];
+    const home = { ...stickyRecord(view, to), ...(anonymous && { anonymous }) };
+    return putOp(keys.of("sticky", unit), encodeRecord("sticky", home));
   });
 }
 

@@ -106,7 +106,7 @@ async function importCopy(
   await readOutcome(await peers.open(machine, { route, body, signal }));
 }
 
-/** Keeps a unit from starting elsewhere with an empty anonymous volume. See `firstStartTie`. */
+/** Keeps a unit from starting elsewhere with an empty anonymous volume. */
 async function startFirstOn(
   { view, store, keys }: ImportContext,
   unit: string,
@@ -114,7 +114,9 @@ async function startFirstOn(
 ): Promise<void> {
   const key = keys.of("sticky", unit);
   const record = encodeRecord("sticky", { ...stickyRecord(view, machine), untilStart: true });
-  await store.txn({ compare: [unchanged(key, 0)], success: [putOp(key, record)] });
+  const home = view.records.sticky.get(unit);
+  const replaced = home?.value.anonymous ? home.modRevision : 0;
+  await store.txn({ compare: [unchanged(key, replaced)], success: [putOp(key, record)] });
 }
 
 async function directoryOn(

@@ -11,7 +11,7 @@ import type { Compare, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
 import { claimFence, claimsOn } from "../../../state/data/claims.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
-import { hasHome, modelOf, volumesOf } from "../../../state/placement/ties.js";
+import { hasHome, modelOf } from "../../../state/placement/ties.js";
 import { encodeRecord } from "../../../state/records.js";
 import { isCompletedJob, runOf } from "../../../state/runs/run.js";
 import { isFromCompose } from "../../../state/units/unit-models.js";
@@ -36,7 +36,7 @@ import { strandedCompanions } from "../companions.js";
 import { attempt, conflict, type VolumeContext, waitUntil } from "../context.js";
 import { type MoveOptions, planMove } from "../controller/plan-move.js";
 import { allCopies, copyKey, newCopyId, recordOf } from "../copies.js";
-import { moveGroups } from "../move-group.js";
+import { moveGroups, startOfMove } from "../move-group.js";
 import { activeMove, type DataGroup, refuseLosingStandby, type VolumeMove } from "../placement.js";
 import { type AdviceContext, homesOf, recoveryHint } from "../recovery-hint.js";
 
@@ -71,7 +71,7 @@ export function moveVolume(
   return move(context, { units: [], volumes: [name] }, options, signal);
 }
 
-/** Moves a unit that has Sticky=yes or named volumes. */
+/** Moves a unit that its data ties to a machine. The container of a pod takes the pod along. */
 export function moveUnit(
   context: ChangeContext,
   unit: string,
@@ -80,16 +80,17 @@ export function moveUnit(
 ): Promise<MoveResult> {
   const model = modelOf(unit, context.view, context.models);
   if (model === undefined) throw unknownUnit(unit);
-  if (!hasHome(model)) {
+  const start = startOfMove(context, model);
+  if (!hasHome(model, context.view) && homesOf(context, start).length === 0) {
     const hint = isFromCompose(context.view.units.get(unit)?.value.content ?? "")
       ? "set the service's x-flotilla.sticky: true, or choose its machine with x-flotilla.machine"
       : "add Sticky=yes to [X-Flotilla], or choose its machine with Machine=";
     throw conflict(
-      `cannot move ${unit}: only units with Sticky=yes or a named volume stay where they are put`,
+      `cannot move ${unit}: no data ties it to a machine, so it would not stay there`,
       hint,
     );
   }
-  return move(context, { units: [unit], volumes: volumesOf(model) }, request, signal);
+  return move(context, start, request, signal);
 }
 
 function move(

@@ -1,0 +1,176 @@
+import { pino } from "pino";
+import { describe, expect, it } from "vitest";
+import { startBackupState } from "../../../test/support/backup-state.js";
+import { parseUnit } from "../../state/units/unit-models.js";
+import { Binder } from "./controller/binder.js";
+import { planMove } from "./controller/plan-move.js";
+import { switchWrites } from "./controller/switch-writes.js";
+import { clusterFindings } from "./findings.js";
+import { refuseSplitUpdate } from "./placement.js";
+
+const [OLD, NEW] = ["0".repeat(16), "1".repeat(16)];
+const ADDRESSES = { keyFingerprint: "", ip: "", api: "", peerUrl: "", clientUrl: "" };
+const REMOVED = { name: "m2", role: "worker", joinedAt: 0, removed: true, ...ADDRESSES };
+
+/** Units are placed on m2. None has a home yet, as after an update from 0.7.0. */
+async function startWorld() {
+  const state = await startBackupState();
+  const { view, planner, put } = state;
+  const binder = new Binder({ ...state, log: pino({ enabled: false }) });
+  // The fence of a leader holds while no other has been elected.
+  const bind = () => binder.run(0);
+  return {
+    ...state,
+    bind,
+    /** Reports a volume, as a machine does that has started a container with it. */
+    copy: (name, machine = "m2", fields = {}, id = OLD) =>
+      put("volumeCopy", `anon-${name}@${id}/${machine}`, {
+        unit: `${name}.service`,
+        destination: "/data",
+        ...fields,
+      }),
+    /** Returns the machines that the leader's next plan gives to units. */
+    async placed() {
+      await bind();
+      const actions = planner
+        .current()
+        .plan()
+        .actions.filter(({ type }) => type === "schedule");
+      return Object.fromEntries(actions.map(({ unit, machine }) => [unit.split(".")[0], machine]));
+    },
+    async destroy(name) {
+      for (const kind of ["unit", "desired", "schedule"])
+        await state.remove(kind, `${name}.service`);
+      await bind();
+    },
+    async submit(name) {
+      await state.unit(name, "");
+      await state.remove("schedule", `${name}.service`);
+    },
+    homeOf: (name) => view.records.sticky.get(`${name}.service`)?.value.machine,
+  };
+}
+
+describe("a unit whose machine is down", () => {
+  it.each([
+    ["an image's volume", "", "", {}, true],
+    ["a volume that is still empty", "Volume=/data", "", { empty: true }, true],
+    ["a path of the host", "Volume=/srv/app:/app", "", undefined, true],
+    ["a StateDirectory=", "[Service]\nStateDirectory=app", "", undefined, true],
+    ["Sticky=no", "Volume=/data\nVolume=/srv/app:/app", "Sticky=no", {}, false],
+    ["a volume for sockets", "Volume=/run/app", "", { destination: "/run/app" }, false],
+    ["a volume that it no longer mounts", "Tmpfs=/data", "", {}, false],
+    ["an upload", "Volume=%C/flotilla-compose/%n/0/content:/app", "", undefined, false],
+  ])("with %s", async (_, lines, policy, copy, waits) => {
+    const world = await startWorld();
+    await world.unit("db", lines, policy);
+    if (copy) await world.copy("db", "m2", copy);
+    await world.remove("machine", "m2");
+    expect(Object.keys(await world.placed())).toEqual(waits ? [] : ["db"]);
+  });
+
+  it("holds back the units that it follows, until it is destroyed", async () => {
+    const world = await startWorld();
+    await world.unit("leader", "");
+    await world.unit("web", "[X-Fleet]\nMachineOf=leader.service");
+    await world.unit("db", "[X-Fleet]\nMachineOf=web.service");
+    await world.placed();
+    await world.copy("db");
+    await world.placed();
+    await world.remove("machine", "m2");
+    expect(await world.placed()).toEqual({});
+    await world.destroy("db");
+    expect(Object.keys(await world.placed()).sort()).toEqual(["leader", "web"]);
+  });
+
+  it("starts elsewhere with its leader after the command that doctor prints", async () => {
+    const world = await startWorld();
+    await world.unit("web", "");
+    await world.unit("db", "[X-Fleet]\nMachineOf=web.service");
+    await world.copy("db");
+    await world.remove("machine", "m2");
+    await world.bind();
+    const [{ what, hint }] = clusterFindings({ ...world, advice: {} });
+    expect(what).toBe("it waits: its anonymous volume is on m2, which is down");
+    expect(hint).toContain("run flotilla volume move --unit --no-copy db.service m1 ");
+
+    const move = planMove(world, { units: ["db.service"], volumes: [] }, "m1", { copy: false });
+    const { revision } = await world.store.txn({ compare: [], success: switchWrites(world, move) });
+    await world.view.reaches(revision);
+    expect(await world.placed()).toEqual({ db: "m1", web: "m1" });
+  });
+});
+
+it("is neither drained nor rebalanced", async () => {
+  const world = await startWorld();
+  for (const name of ["a", "b", "c", "d"]) await world.unit(name, "");
+  for (const name of ["a", "b", "c"]) await world.copy(name);
+  await world.bind();
+  const unitsOf = (actions) => [...new Set(actions.map(({ unit }) => unit))];
+  expect(unitsOf(world.planner.current().rebalance(4))).toEqual(["d.service"]);
+  const { value } = world.view.machines.get("m2");
+  await world.put("machine", "m2", { ...value, availability: "draining" });
+  expect(unitsOf(world.planner.current().drain(4))).toEqual(["d.service"]);
+});
+
+describe("a unit that is destroyed and submitted again", () => {
+  it("returns to the volume that it used last, which need not be the newest", async () => {
+    const world = await startWorld();
+    await world.unit("db", "", "", "m3");
+    await world.copy("db", "m3");
+    await world.copy("db", "m1", {}, NEW);
+    await world.bind();
+    await world.destroy("db");
+    await world.submit("db");
+    expect(await world.placed()).toEqual({ db: "m3" });
+  });
+
+  it("finds the newest volume with files, if it has never had a home", async () => {
+    const world = await startWorld();
+    await world.copy("db", "m3");
+    await world.copy("db", "m1", { empty: true }, NEW);
+    await world.submit("db");
+    expect(await world.placed()).toEqual({ db: "m3" });
+  });
+
+  it.each([
+    ["its volume is deleted", (world) => world.copy("db", "m2", { discard: true })],
+    ["its machine is removed", (world) => world.put("member", "m2", REMOVED)],
+  ])("is free once %s", async (_, change) => {
+    const world = await startWorld();
+    await world.unit("db", "");
+    await world.copy("db");
+    await world.bind();
+    await world.destroy("db");
+    expect(world.homeOf("db")).toBe("m2");
+    await world.remove("machine", "m2");
+    await change(world);
+    await world.bind();
+    expect(world.homeOf("db")).toBeUndefined();
+  });
+});
+
+it("moves with the named volume of a unit that it follows", async () => {
+  const world = await startWorld();
+  await world.unit("db", "Volume=rows:/rows");
+  await world.unit("web", "[X-Fleet]\nMachineOf=db.service");
+  await world.copy("web");
+  await world.bind();
+  const { units, volumes } = planMove(world, { units: [], volumes: ["rows"] }, "m1", {});
+  expect(units).toEqual(["db.service", "web.service"]);
+  expect(volumes.map(({ name, fetch }) => fetch && name)).toEqual(["rows", "anon-web"]);
+});
+
+it("refuses a named volume of another machine, unless that replaces the anonymous one", async () => {
+  const world = await startWorld();
+  await world.unit("other", "Volume=rows:/rows", "", "m1");
+  await world.unit("db", "");
+  await world.copy("db");
+  await world.bind();
+  const update = (line) => () => {
+    const { model } = parseUnit("db.service", `[Container]\nImage=localhost/a\n${line}\n`);
+    refuseSplitUpdate({ name: "db.service", model }, world.view);
+  };
+  expect(update("Volume=rows:/rows")).toThrow("the anonymous volume of db.service is on m2");
+  expect(update("Volume=rows:/data")).not.toThrow();
+});
