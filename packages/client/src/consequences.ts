@@ -3,6 +3,7 @@ import type { Consequence, ConsequenceClass } from "./api/consequences.js";
 
 /** The class of every consequence, by its code, in alphabetical order. The manual describes each. */
 const CLASSES = {
+  "abandoned-data": "loses-data",
   crashing: "leaves-undone",
   "data-in-docker": "loses-data",
   "ignored-restriction": "opens-access",
@@ -10,6 +11,7 @@ const CLASSES = {
   "not-removed": "leaves-undone",
   "not-restored": "leaves-undone",
   "older-backup": "loses-data",
+  "overwritten-data": "loses-data",
   "partial-backup": "loses-data",
   "partial-checkpoint": "leaves-undone",
   "project-stays": "leaves-undone",
@@ -17,6 +19,7 @@ const CLASSES = {
   "second-writer": "loses-data",
   "shared-data": "loses-data",
   "shorter-retention": "loses-data",
+  "unapplied-edit": "leaves-undone",
   "unprotected-data": "loses-data",
   "unprotected-route": "opens-access",
   unreachable: "leaves-undone",

@@ -14,6 +14,7 @@ export type {
   MountingService,
   MountOptions,
   RequestedMount,
+  VolumeOrigin,
 } from "./mounts/inputs.js";
 export { linesOf, type MountLine, volumeLine } from "./mounts/lines.js";
 export { type HostTie, MountPlan } from "./mounts/mount-plan.js";

@@ -39,7 +39,12 @@ export {
 export { checkPoolAddress, formatPool, parsePool } from "./container/pool.js";
 export { expandKeyVariables } from "./container/translate/variables.js";
 export type * from "./container/types.js";
-export { isUploadPath, readUploadCommand, UPLOAD_SCRIPTS } from "./container/uploads.js";
+export {
+  isUploadPath,
+  readUploadCommand,
+  UPLOAD_SCRIPTS,
+  UPLOAD_VERSION_COMMAND,
+} from "./container/uploads.js";
 export { isVolumeName } from "./container/volumes.js";
 export { formatDiagnostic } from "./diagnostics.js";
 export { UnitsError, type UnitsErrorCode } from "./errors.js";

@@ -1,11 +1,10 @@
 /** The errors and warnings that a folder gets before anything changes. */
 import { dirname, join } from "node:path";
 import type { Client } from "@flotilla/client";
-import { isSharedUploadVolume, projectOfBindVolume } from "@flotilla/internal/compose";
+import { isSharedUploadVolume } from "@flotilla/internal/compose";
 import { formatDiagnostic } from "@flotilla/units";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
-import type { Draft } from "../folder-compiler/draft.js";
 import { draftsOf, type Folder } from "../folder-compiler/folder.js";
 import type { Graph } from "../folder-compiler/graph.js";
 import { volumesOf } from "../folder-compiler/groups.js";
@@ -75,8 +74,8 @@ function refuseUnrelatedUnit(directory: string, unit: DeployedUnit): void {
 }
 
 /**
- * Names the volumes that the folder's units will no longer mount, as after a new VolumeName= or a renamed
- * directory. `ofPaths` are those of its present local paths, which their treatments report.
+ * Names the volumes that the folder's units will no longer mount, as after a new VolumeName=.
+ * `ofPaths` are those of its present local paths, which their treatments report.
  */
 export function warnOfLeftVolumes(
   { warn }: Context,
@@ -89,20 +88,9 @@ export function warnOfLeftVolumes(
     .map(({ draft }) => draft)
     .filter((draft) => !draft.value(SECTION, "Template"));
   for (const volume of new Set(before.flatMap(volumesOf))) {
-    if (kept.has(volume)) continue;
-    if (projectOfBindVolume(volume) !== folder.name) {
-      warn(`warning: the folder no longer mounts volume ${volume}; its data is kept`);
-    } else if (!isSharedUploadVolume(folder.name, volume) && isWritten(volume, before)) {
-      const effect =
-        "its files are kept, but a renamed path does not get them; to use them, restore the earlier path";
-      warn(`warning: the folder no longer mounts the local path of volume ${volume}; ${effect}`);
-    }
+    if (kept.has(volume) || isSharedUploadVolume(folder.name, volume)) continue;
+    warn(`warning: the folder no longer mounts volume ${volume}; its data is kept`);
   }
-}
-
-function isWritten(volume: string, drafts: readonly Draft[]): boolean {
-  const mounts = drafts.flatMap((draft) => draft.model()?.container?.volumes ?? []);
-  return mounts.some(({ name, readOnly }) => name === volume && !readOnly);
 }
 
 /** Units outside the folder are not started or placed with it. */

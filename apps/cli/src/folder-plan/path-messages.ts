@@ -15,6 +15,7 @@ export const FOLDER_TERMS: PathTerms = {
   settingsKey: "Bind=",
   setting: (path, treatment) => `Bind=${path} ${treatment} in [X-Folder]`,
   deploy: "deploy",
+  copyIn: () => "flotilla docker cp",
   down: () => "flotilla destroy on the folder",
   stop: ({ unit, instances }) =>
     instances.length > 0

@@ -52,19 +52,22 @@ it.runIf(process.platform === "linux")(
 );
 
 it.each([
-  ["my_app.container", "my_app.service", "my_app.service"],
-  ["web@.container", "web@.service", "web@1.service"],
-])("keeps an upload to which %s has written", async (file, unit, running) => {
+  ["my_app.container", "my_app.service"],
+  ["web@.container", "web@.service"],
+])("keeps an upload to which %s has written", async (file, unit) => {
   const text = container("Volume=./ui.yml:/etc/ui.yml\n[Install]\nWantedBy=default.target");
   const files = { [file]: `${text}DefaultInstance=1\n`, "ui.yml": "light" };
   const { units } = await prepare(files);
 
   const pinned = { ...files, [file]: `${files[file]}[X-Folder]\nBind=./ui.yml pin\n` };
   const upload = writableUploadName(unit, "/etc/ui.yml");
-  await expect(prepare(pinned, units, [upload])).rejects.toMatchObject({
-    message: expect.stringContaining("containers would lose their changes"),
-    details: expect.arrayContaining([expect.stringContaining(`run flotilla stop ${running};`)]),
-  });
+  const { consequences } = await prepare(pinned, units, [upload]);
+  expect(consequences).toMatchObject([
+    {
+      name: "abandoned-data:./ui.yml",
+      hint: expect.stringContaining("/cache/copy/content from n1"),
+    },
+  ]);
 });
 
 it.each([

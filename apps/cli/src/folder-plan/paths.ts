@@ -1,6 +1,7 @@
 /** Gives the paths that a folder mounts their treatments, and writes the resulting lines into its units. */
 
 import { resolve } from "node:path";
+import type { Consequence } from "@flotilla/client";
 import type { BindPlan, StoredFile } from "@flotilla/compose/convert";
 import { linesOf, type MountLine } from "@flotilla/compose/internal";
 import { openPathData, type PlannedBind, type StoredFiles, scan } from "@flotilla/deploy/internal";
@@ -24,6 +25,7 @@ export interface PlannedPaths {
   readonly rows: readonly string[][];
   /** The volume that each local path has, or would have if it were pinned. */
   readonly volumes: readonly string[];
+  readonly consequences: readonly Consequence[];
   /** Links and fills the volumes of local paths. */
   readonly createVolumes: () => Promise<void>;
 }
@@ -46,7 +48,13 @@ export async function planPaths(context: Context, inputs: PathInputs): Promise<P
   const { folder, groups, deployed, stored } = inputs;
   const paths = findPathUsers(folder, groups);
   if (paths.services.size === 0) {
-    return { files: [], rows: [], volumes: [], createVolumes: async () => undefined };
+    return {
+      files: [],
+      rows: [],
+      volumes: [],
+      consequences: [],
+      createVolumes: async () => undefined,
+    };
   }
 
   const machines = await context.api.machines();
@@ -57,7 +65,7 @@ export async function planPaths(context: Context, inputs: PathInputs): Promise<P
   for (const warning of warnings) context.warn(warning);
 
   const binds = await data.binds(services);
-  data.warnOfUnsentPaths(binds);
+  const consequences = await data.consequences(services, binds);
 
   // Remove the written lines first. A planned line can equal one, and a draft adds no duplicate.
   for (const mount of folder.mounts) if (isLocal(mount, binds)) mount.draft.remove(mount.line);
@@ -83,7 +91,11 @@ export async function planPaths(context: Context, inputs: PathInputs): Promise<P
     files,
     rows: binds.map((bind) => bindRow(bind, isChanged(bind), FOLDER_TERMS)),
     volumes: binds.map(({ volume }) => volume),
-    createVolumes: async () => data.createVolumes(binds, await data.homesOf(binds)),
+    consequences,
+    async createVolumes() {
+      await data.recordPaths();
+      await data.createVolumes(binds, await data.homesOf(binds));
+    },
   };
 }
 

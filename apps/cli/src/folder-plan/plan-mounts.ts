@@ -83,6 +83,7 @@ async function planService(service: PathService, run: Run): Promise<PlannedServi
     instances: instances.map((instance) => instance.name),
     volumes: [...volumes],
     externals: [],
+    files: mounts.flatMap(({ files }) => files),
     facts: { sticky: hostTie.sticky, standbyVolumes: [] },
     group: ties.group ?? `service ${name}`,
     users,

@@ -1,7 +1,7 @@
 /** Turns a directory into the units of a project, and compares them with the cluster's. */
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
-import type { DesiredState } from "@flotilla/client";
+import type { Consequence, DesiredState } from "@flotilla/client";
 import { harmless, requested } from "@flotilla/client/internal";
 import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
 import { StoredFiles } from "@flotilla/deploy/internal";
@@ -68,6 +68,8 @@ export interface PreparedFolder {
   readonly addedVolumes: readonly string[];
   /** Explains each local path: verb, path, explanation. */
   readonly pathRows: readonly string[][];
+  /** The consequences that only this computer can see, because they concern its files. */
+  readonly consequences: readonly Consequence[];
   /** Sends the variables, uploads and volumes that the units need. The project must be reserved. */
   readonly provide: (signal?: AbortSignal) => Promise<void>;
 }
@@ -134,6 +136,7 @@ export async function prepareFolder(
     ),
     addedVolumes: drafts.flatMap(volumesOf).filter((volume) => !mounted.includes(volume)),
     pathRows: paths.rows,
+    consequences: paths.consequences,
     async provide(signal) {
       await recordVolumes();
       await stored.store([...secrets, ...paths.files], signal);

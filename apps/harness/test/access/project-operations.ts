@@ -29,6 +29,8 @@ export interface Material {
   readonly context: string;
   /** The host of a registry in which each project is granted the image of its name. */
   readonly registry: string;
+  /** The ID of a machine. */
+  readonly machine: string;
 }
 
 type Entry = "refused" | ((project: string, material: Material) => ProjectRequest);
@@ -138,6 +140,10 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "GET /ingress/logs": listing(),
   "GET /ingress/addresses": listing(),
   "GET /docker-socket": listing(),
+  "POST /upload-writes": (p, { machine }) => ({
+    listing: true,
+    body: { machine, uploads: [`${p}-web.service.data-abcdef`] },
+  }),
   "POST /docker-socket/plan": (p) => {
     const content = containerOf(p, "Volume=/var/run/docker.sock:/var/run/docker.sock");
     const units = [{ name: `${p}-tool.service`, content }];
@@ -280,7 +286,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
     GET /volume-snapshots, POST /volume-snapshots/:id/restore, DELETE /volume-snapshots/:id,
     GET /backups, POST /backups, POST /backups/verify, POST /backups/restore,
     GET /backup-dumps/:name, GET /backup-files, GET /backup-files/:name, POST /own-paths/check,
-    GET /local-paths/:name/:machine, PUT /local-paths/:name/:machine, POST /upload-writes,
+    GET /local-paths/:name/:machine, PUT /local-paths/:name/:machine,
     PUT /networks/:name, DELETE /networks/:name,
     PUT /kept-identities/:name, DELETE /kept-identities/:name,
     POST /images/push, POST /images/load, POST /images/prune,

@@ -137,7 +137,8 @@ describe.runIf(canRunImages)("a credential that is limited to a project", () => 
     copyFileSync("/bin/busybox", join(context, "bin/busybox"));
     registry = await startRegistry(site.root);
     await manager.api.images.login(registry.host, registry.login);
-    const material = { context, registry: registry.host };
+    const { machine } = await manager.api.cluster();
+    const material = { context, registry: registry.host, machine };
     tenants = { admin: manager.api, others: OTHERS, foreign: /bank/, ...material };
     await Promise.all(["shop", ...OTHERS].map(populate));
     // An admin's service that fails, so that the doctor has a finding about it.

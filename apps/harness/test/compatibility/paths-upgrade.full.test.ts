@@ -104,7 +104,9 @@ it.runIf(hasRelease && canRunNetworkCluster)(
 
     const printedNow = await deployAll("flotilla");
     const unchangedPlan = /Plan for folder \w+:\n( +keep .*\n)+/;
-    expect(printedNow.map((text) => text.replace(unchangedPlan, ""))).toEqual(printed);
+    // The releases explain a treatment in other words.
+    const treatments = (text: string) => text.replace(unchangedPlan, "").replaceAll(/; .*/g, "");
+    expect(printedNow.map(treatments)).toEqual(printed.map(treatments));
     expect(await deployed()).toEqual(before);
   },
 );

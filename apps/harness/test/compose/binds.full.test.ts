@@ -187,11 +187,11 @@ describe.runIf(canRunNetworkCluster).concurrent("bind mounts", { timeout: 600_00
     expect(await app.sh("app", "cat /app/config/app.ini /static/* /certs/*")).toBe("12cssbuiltpem");
 
     writeFileSync(app.path("config/app.ini"), "3");
-    await app.ok("up", "app");
+    await app.ok("up", "app", "--accept", "overwritten-data:./config");
     expect(await app.sh("app", "cat /app/config/app.ini")).toBe("3");
-    const [, previous] = /they are in (\S+)/.exec(await app.ok("logs", "app"));
+    const [, previous] = /they are in (\S+)/.exec((await cluster.flotilla("doctor")).stdout);
     const { home } = await cluster.machineOf("far-app@1.service");
-    expect(readFileSync(join(home, previous, "app.ini"), "utf8")).toBe("12");
+    expect(readFileSync(join(home, previous, "content/app.ini"), "utf8")).toBe("12");
     await app.ok("down");
   });
 

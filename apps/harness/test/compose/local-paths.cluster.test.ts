@@ -28,8 +28,13 @@ const model = (name: string, binds = {}) => ({
 });
 const FILES = { "app.conf": "1", "rules/a": "a", "ui.yml": "light" };
 const SEEN = "flotilla compose exec -T web sh -c 'cat /etc/app.conf /etc/rules/* /etc/ui.yml'";
+const inside = (script: string) => `flotilla compose exec -T web sh -c '${script}'`;
+const mounting = (volume: string) => {
+  const { image, command, stop_signal, deploy } = model("").services.web;
+  return { services: { web: { image, command, stop_signal, deploy, volumes: [volume] } } };
+};
 
-describe.runIf(canRunNetworkCluster).concurrent("configuration on the only machine", () => {
+describe.runIf(canRunNetworkCluster).concurrent("local paths of a cluster with one machine", () => {
   beforeAll(async () => {
     cluster = await startNetworkCluster({ machines: 1 });
     await cluster.loadBusybox();
@@ -167,11 +172,55 @@ describe.runIf(canRunNetworkCluster).concurrent("configuration on the only machi
 
     await app.ok(/flotilla compose stop \w+/.exec(stderr)[0]);
     const [keep] = /cp -aT \S+ \S+ui\.yml/.exec(stderr);
-    const [discard] = /rm -r \S+themes\S+/.exec(stderr);
-    const followed = await cluster.machines[0].exec("sh", "-ec", `${keep}; ${discard}`);
+    const followed = await cluster.machines[0].exec("sh", "-ec", keep);
     expect(followed).toMatchObject({ code: 0 });
-    await app.ok("flotilla compose up");
+    await app.ok("flotilla compose up --accept abandoned-data:./themes");
     expect([await app.ok(SEEN), await app.ok("ls themes")]).toEqual(["1adark", "a\n"]);
+    await app.ok("flotilla compose down");
+  });
+
+  it("keeps a site's writes to its upload through edits, and refuses to overwrite one", async () => {
+    const options = { isRemote: true, isLimited: true };
+    const app = shellProject(
+      cluster,
+      "blog",
+      mounting("./html:/www"),
+      { "html/index.html": "1" },
+      options,
+    );
+    await app.ok(
+      `flotilla compose up; ${inside("mkdir /www/uploads; printf p >/www/uploads/photo")}`,
+    );
+
+    app.write(mounting("./site:/www"));
+    await app.ok("mv html site; printf 2 >site/index.html; flotilla compose up");
+    const show = "cat /www/index.html /www/uploads/photo";
+    expect(await app.ok(inside(`${show}; printf 3 >/www/index.html`))).toBe("2p");
+
+    const { stderr } = await app.run("printf 4 >site/index.html; flotilla compose up");
+    expect(stderr).toContain("--accept overwritten-data:./site");
+    const [fetch] = /flotilla compose cp [^;]+/.exec(stderr);
+    await app.ok(`${fetch}; mv site/index.html.written site/index.html`);
+    await app.ok("flotilla compose down; flotilla compose up");
+    expect(await app.ok(inside(show))).toBe("3p");
+    await app.ok("flotilla compose down");
+  });
+
+  it("lets a pinned copy follow its renamed directory, and refuses an edit that it lacks", async () => {
+    const files = { "data/rows": "stale", "data/app.ini": "1" };
+    const app = shellProject(cluster, "shop", mounting("./data:/data"), files, { isRemote: true });
+    await app.ok(`flotilla compose up; ${inside("printf new >/data/rows")}`);
+
+    app.write(mounting("./storage:/data"));
+    const twoCopies = await app.run("cp -r data storage; flotilla compose up");
+    expect(twoCopies.stderr).toContain("--accept abandoned-data:./storage");
+    expect(await app.ok("rm -r data; flotilla compose up")).toContain("is up to date");
+
+    const { stderr } = await app.run("printf 2 >storage/app.ini; flotilla compose up");
+    expect(stderr).toContain("--accept unapplied-edit:./storage");
+    await app.ok(/flotilla compose cp [^,]+/.exec(stderr)[0]);
+    await app.ok("flotilla compose down; flotilla compose up");
+    expect(await app.ok(inside("cat /data/rows /data/app.ini"))).toBe("new2");
     await app.ok("flotilla compose down");
   });
 });

@@ -150,12 +150,12 @@ describe.runIf(canRunNetworkCluster)("the source of a project", () => {
     const web =
       "web does not get the local changes to ./site, config main, its settings (Environment);";
     const tool = "tool does not get the local changes to its settings (User);";
-    const pinned = "the edits of ./data are not applied";
+    const pinned = "the edit of ./data/a would not apply";
     const restarted = await warningsOf(app, "cd /; flotilla docker restart edits-web-1");
     for (const text of [web, pinned, "the edits of compose.yaml, web.env are not applied"]) {
       expect(restarted).toContain(text);
     }
-    for (const options of ["db", "--no-recreate"]) {
+    for (const options of ["db", "--no-recreate --accept unapplied-edit"]) {
       const warnings = await warningsOf(app, `flotilla compose up ${options}`);
       for (const text of [web, tool, pinned]) expect(warnings, options).toContain(text);
     }

@@ -49,7 +49,7 @@ describe.skipIf(!canRunNetworkCluster)("a folder on a machine of the cluster", (
     await prints(cluster, "notes", "cat /loaded /data/note", "third\nkept");
   });
 
-  it("warns if a renamed directory leaves its data behind", async () => {
+  it("names the path in place whose files a new directory does not have", async () => {
     const mounts = "Volume=./data:/data\nVolume=./todo.conf:/etc/todo.conf:ro";
     const filesIn = (directory: string) => ({
       [`${directory}/todo.container`]: container(mounts),
@@ -63,7 +63,7 @@ describe.skipIf(!canRunNetworkCluster)("a folder on a machine of the cluster", (
     writeFolder(folder, filesIn("tasks"));
     const { stderr } = await cluster.flotilla("deploy", "--healthy=1s", folder);
     expect(stderr.match(/no longer mounts .*/g)).toEqual([
-      expect.stringMatching(/local path of volume tree\.bind\.todo-data.*its files are kept/),
+      expect.stringMatching(/volume tree\.bind\.todo-data.*its data is kept/),
     ]);
     expect(readFileSync(`${folder}todo/data/list`, "utf8")).toBe("milk\n");
   });

@@ -227,8 +227,16 @@ export interface UploadWrites {
   readonly upload: string;
   /** The directory on the machine. Its entry `content` is the copy. */
   readonly directory: string;
-  /** At most 1,000. A path is relative to the copy, and empty if that is a file. */
-  readonly files: readonly { readonly path: string; readonly sha256: string }[];
+  /** The container's unit. A machine that does not report it sets all writes aside for a new upload. */
+  readonly unit?: string;
+  /** The changed files, and at most 1,000 new ones. */
+  readonly files: readonly {
+    /** Relative to the copy, and empty if that is a file. */
+    readonly path: string;
+    readonly sha256: string;
+    /** The SHA-256 that it had in the upload, if it was a part of that. */
+    readonly uploaded?: string;
+  }[];
 }
 
 /** The paths in a project's folder that its services are about to write to in place. */

@@ -41,7 +41,7 @@ export const FINDING_CODES = {
     "copy-shares-data": "A copy of a project mounts data that others write to.",
     "path-ties-service": "A path that is used in place keeps a service on one machine.",
     "old-upload-mounted": "A container gets an old upload of a path that was used in place.",
-    "writes-in-hidden-copy": "A container has written to a copy of a path that is used in place.",
+    "writes-in-hidden-copy": "A container has written to a copy of a path that it no longer sees.",
     "also-runs-in-docker":
       "Docker runs a container with the name or the data of a project that Flotilla runs.",
     "docker-guard-missing": "Nothing keeps Docker from starting a project that has moved from it.",

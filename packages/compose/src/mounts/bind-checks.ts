@@ -32,11 +32,6 @@ function checkContent(path: LocalPath, plan: BindPlan, inputs: Inputs): MountPro
     return looksLikeFile ? { code: "file-becomes-directory", path: shown } : undefined;
   }
 
-  if (hasVolume && !inPlace && !plan.isWritable && plan.hasContent && !plan.subpath) {
-    const isHere = uses.every(({ service }) => options.localMachine?.canRun(service));
-    return { code: "files-not-sent", path: shown, volume, remedy: isHere ? "in-place" : "upload" };
-  }
-
   const hasOwnCopies = action === "upload" && !plan.isShared && !plan.isFile;
   if (hasOwnCopies && needsSharing(path, uses, inputs)) {
     return { code: "writes-not-shared", path: shown };

@@ -1,6 +1,7 @@
 /** Finds the treatment that a local path has already: the stored one, or else one that is imported. */
 import { isUploadOf } from "@flotilla/internal/node";
 import type { BindVolumes } from "./bind-volumes.js";
+import type { EarlierMounts } from "./earlier-mounts.js";
 import type { Application } from "./inputs.js";
 import type { LocalPath } from "./local-paths.js";
 import type { KnownOverride, KnownPaths } from "./types.js";
@@ -22,10 +23,17 @@ export function withoutOverride(shown: string): string {
 export class BindHistory {
   readonly #known: KnownPaths | undefined;
   readonly #volumes: BindVolumes;
+  readonly #earlier: EarlierMounts;
   /** The names of the config files of all services, also of those that are down. */
   readonly #configs: readonly string[];
 
-  constructor(known: KnownPaths | undefined, volumes: BindVolumes, { deployed }: Application) {
+  constructor(
+    known: KnownPaths | undefined,
+    volumes: BindVolumes,
+    earlier: EarlierMounts,
+    { deployed }: Application,
+  ) {
+    this.#earlier = earlier;
     this.#known = known;
     this.#volumes = volumes;
     const ofUnits = [...deployed.values()].flatMap(({ configs }) => configs);
@@ -85,7 +93,11 @@ export class BindHistory {
     if (isShared || isAtTargets || names.some((name) => this.#isUploaded(name))) {
       return { type: "upload", isWritable: mounts.some(({ readOnly }) => !readOnly) };
     }
-    return { type: this.#volumes.own(path) === undefined ? "new" : "volume" };
+    if (this.#volumes.own(path) !== undefined) return { type: "volume" };
+    // The containers' copies belong to the mounts, so they follow a renamed path.
+    return this.#earlier.continuesUpload(path)
+      ? { type: "upload", isWritable: true }
+      : { type: "new" };
   }
 
   #mountsOwnVolume(path: LocalPath): boolean {

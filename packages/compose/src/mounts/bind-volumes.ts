@@ -23,12 +23,16 @@ export class BindVolumes {
   readonly #known = new Map<string, string[]>();
   /** The names that mounted paths have by the present rule. */
   readonly #claimed: ReadonlySet<string>;
+  /** The pinned copies by their path, which may have been renamed since it gave them their name. */
+  readonly #pinned: ReadonlyMap<string, string>;
 
   constructor(
     { name, deployed }: Application,
     paths: readonly LocalPath[],
     existing: ReadonlySet<string> | undefined,
+    pinned: ReadonlyMap<string, string>,
   ) {
+    this.#pinned = pinned;
     this.#prefix = bindVolumePrefix(name);
     this.#deployed = deployed;
     const mounted = [...deployed.values()].flatMap(({ mounts }) => [...mounts.values()]);
@@ -39,9 +43,17 @@ export class BindVolumes {
     this.#claimed = new Set(paths.map(({ shown }) => this.nameOf(shown)));
   }
 
-  /** Returns the name of a new volume for a path as it is shown. */
+  /** Returns the name of the volume for a path as it is shown. */
   nameOf(shown: string): string {
-    return this.#prefix + labelOf(shown.replace(/^\.(\/|$)/, ""));
+    const own = this.#pinned.get(shown);
+    if (own !== undefined) return own.endsWith(OUTER) ? own.slice(0, -OUTER.length) : own;
+
+    const taken = new Set(this.#pinned.values());
+    const usual = this.#prefix + labelOf(shown.replace(/^\.(\/|$)/, ""));
+    let name = usual;
+    for (let count = 2; taken.has(name) || taken.has(name + OUTER); count++)
+      name = `${usual}.${count}`;
+    return name;
   }
 
   /** Lists the known volumes that stand for the same local path as this one, the most recent first. */

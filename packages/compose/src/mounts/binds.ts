@@ -14,6 +14,7 @@ import {
 import { BindHistory, withoutOverride } from "./bind-history.js";
 import { BindVolumes, OUTER } from "./bind-volumes.js";
 import type { MountDiagnostic, MountProblem } from "./diagnostics.js";
+import { EarlierMounts } from "./earlier-mounts.js";
 import type { Application, MountOptions } from "./inputs.js";
 import {
   absolute,
@@ -61,8 +62,10 @@ export async function planBinds(shared: PlanInputs): Promise<Binds> {
   const settings = readSettings(inputs);
   const local = findLocalSources(inputs, settings);
   const paths = await inspectPaths(application.directory, options.files, local);
-  const volumes = new BindVolumes(application, paths, options.existingVolumes);
-  const history = new BindHistory(options.knownPaths, volumes, application);
+  const earlierMounts = new EarlierMounts(application, options, paths);
+  const pinned = await earlierMounts.pinnedCopies();
+  const volumes = new BindVolumes(application, paths, options.existingVolumes, pinned);
+  const history = new BindHistory(options.knownPaths, volumes, earlierMounts, application);
   const chosen = await chooseAll(paths, settings, volumes, history, inputs);
   const { contents, overlays } = nest(chosen, inputs);
 
@@ -125,6 +128,12 @@ export async function planBinds(shared: PlanInputs): Promise<Binds> {
     };
     plans.set(source, plan);
     for (const problem of checkPath(path, plan, inputs)) report(problem);
+  }
+
+  const all = [...plans.values()];
+  for (const plan of all) {
+    const leaves = await earlierMounts.leftBy(plan, all);
+    if (leaves.length > 0) plans.set(plan.source, { ...plan, leaves });
   }
 
   const inFileOrder = [...local.keys(), ...given.map(({ source }) => source)];

@@ -23,13 +23,6 @@ export type MountProblem =
       readonly path: string;
     }
   | {
-      readonly code: "files-not-sent";
-      readonly path: string;
-      readonly volume: string;
-      /** The treatment with which containers would see the files. */
-      readonly remedy: Treatment;
-    }
-  | {
       readonly code: "hidden-from-enclosing-mount";
       readonly path: string;
       /** Undefined if the path is uploaded. */

@@ -1,5 +1,5 @@
 import type { DeployedMounts } from "./deployed-mounts.js";
-import type { BindPlan, KnownPaths, LocalFiles } from "./types.js";
+import type { BindPlan, KnownPaths, LeftMount, LocalFiles } from "./types.js";
 
 /** Containers that are deployed together, such as a Compose project or a folder of units. */
 export interface Application {
@@ -58,6 +58,12 @@ export interface PathSetting {
   readonly treatment: unknown;
 }
 
+/** The local path that a volume stands for, and its mounts at the last deployment. */
+export interface VolumeOrigin {
+  readonly shown: string;
+  readonly mounts: readonly Omit<LeftMount, "volume">[];
+}
+
 /** The local files, and the cluster's state that decides how they are mounted. */
 export interface MountOptions {
   readonly files: LocalFiles;
@@ -86,6 +92,8 @@ export interface MountOptions {
     | undefined;
   /** The treatments that local paths have already. Without one, it is inferred from `deployed`. */
   readonly knownPaths?: KnownPaths | undefined;
+  /** The origins of existing volumes, by volume. A path keeps its volume even if that has another one's name. */
+  readonly volumeOrigins?: ReadonlyMap<string, VolumeOrigin> | undefined;
   /** The existing volumes that a copy of a project is about to get from its source. */
   readonly copiedVolumes?: ReadonlySet<string> | undefined;
   /** The treatment of local paths from an earlier conversion, which a variant of the project keeps. */

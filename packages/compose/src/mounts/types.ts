@@ -48,6 +48,8 @@ export interface BindContent {
 export interface KnownPaths {
   readonly mounts: readonly (Pick<BindPlan, "source" | "shown" | "treatment"> & {
     readonly readOnly: boolean;
+    readonly service?: string;
+    readonly target?: string;
   })[];
   /** The names of the config files of its services, also of those that are down. */
   readonly configs: readonly string[];
@@ -132,6 +134,18 @@ export interface BindPlan {
   readonly subpath?: string | undefined;
   /** The content of a new volume. */
   readonly content: BindContent;
+  /** The earlier mounts that its own replace, and whose data no container gets any more. */
+  readonly leaves?: readonly LeftMount[];
+}
+
+/** An earlier mount of a pinned copy, a shared upload or a writable upload. */
+export interface LeftMount {
+  readonly service: string;
+  readonly target: string;
+  readonly readOnly: boolean;
+  /** Absent for an upload of which each container has its own copy. */
+  readonly volume?: string;
+  readonly subpath?: string | undefined;
 }
 
 /** A path of the machines, with the paths below it, and the services that mount one of them. */

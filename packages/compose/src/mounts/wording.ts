@@ -52,11 +52,6 @@ export function wordProblem(problem: MountProblem, terms: MountTerms): WordedPro
     }
     case "windows-path":
       return error(`no machine has the path ${problem.path}`, "give the machine's absolute path");
-    case "files-not-sent": {
-      const { path, volume, remedy } = problem;
-      const fact = `containers see volume ${volume}, not the files in ${path}`;
-      return warning(`${fact}; to send them, set ${terms.setting(path, remedy)}`);
-    }
     case "hidden-from-enclosing-mount": {
       const { path, volume, enclosing, viewer } = problem;
       const place = volume === undefined ? "uploaded" : `in volume ${volume}`;

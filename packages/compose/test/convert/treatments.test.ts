@@ -44,6 +44,49 @@ it.each(["upload", "host"])(
   },
 );
 
+describe("a mount that gets another path", () => {
+  const FILES = { "data/a": "1", "html/index.html": "1" };
+  async function change(before: string, after: string, files: object, more = {}) {
+    const first = await convert(web(`volumes: [${before}]`), FILES);
+    const { unit, content, volumes } = first.of("web");
+    const cluster = { deployed: new Map([[unit, content]]), existingVolumes: new Set(volumes) };
+    return {
+      first,
+      ...(await convert(web(`volumes: [${after}]`), files, { ...cluster, ...more })),
+    };
+  }
+
+  it("keeps its pinned copy and its unit if the earlier path is gone", async () => {
+    const { first, of, binds } = await change("./data:/data", "./rows:/data", { "rows/a": "1" });
+    expect(of("web").content).toBe(first.of("web").content);
+    expect(binds[0].leaves).toBeUndefined();
+  });
+
+  it("leaves its pinned copy if both paths exist", async () => {
+    const { binds } = await change("./data:/data", "./rows:/data", { ...FILES, "rows/a": "1" });
+    expect(binds).toMatchObject([
+      { volume: "shop.bind.rows", leaves: [{ volume: "shop.bind.data" }] },
+    ]);
+  });
+
+  it("does not share its pinned copy with a new path of the earlier name", async () => {
+    const volumeOrigins = new Map([["shop.bind.data", { shown: "./rows", mounts: [] }]]);
+    const mounts = "./rows:/data, ./data:/var/lib/other";
+    const { binds } = await change("./data:/data", mounts, FILES, { volumeOrigins });
+    expect(binds.map(({ volume }) => volume)).toEqual(["shop.bind.data", "shop.bind.data.2"]);
+  });
+
+  it("stays an upload, whatever the new path looks like", async () => {
+    const { binds } = await change("./html:/www", "./storage:/www", { "storage/app.db": "1" });
+    expect(binds).toMatchObject([{ treatment: "upload" }]);
+  });
+
+  it.each(["./html:/www:ro", "./html:/srv"])("leaves its written upload for %s", async (mount) => {
+    const { binds } = await change("./html:/www", mount, FILES);
+    expect(binds[0].leaves).toEqual([{ service: "web", target: "/www", readOnly: false }]);
+  });
+});
+
 it("does not keep an upload for data that gets its first writer", async () => {
   const { binds } = await convert(mounting("./app.db:/a"), FILES, stored("./app.db", "upload"));
   expect(binds).toMatchObject([{ treatment: "pin" }]);

@@ -7,6 +7,7 @@ import { DeployError } from "../errors.js";
 import { isInEffect } from "./groups.js";
 import { identityOf } from "./linked-paths.js";
 import type { PathTerms } from "./terms.js";
+import { createdAt } from "./volume-files.js";
 
 /** Returns the paths of a machine's linked volumes, by volume. */
 export function linksOn(machine: string, volumes: readonly VolumeInfo[]): Map<string, string> {
@@ -48,11 +49,6 @@ export async function checkCheckoutWrites(
       hint: `to keep the change, copy that file here; to go without it, ${discard}`,
     });
   }
-}
-
-/** Returns when a copy of a volume was created. Its ID starts with the milliseconds, in base 36. */
-function createdAt({ id }: VolumeInfo): number {
-  return Number.parseInt(id.slice(0, 10), 36);
 }
 
 /** Returns a file at or below `before` that was modified after a time, and that differs in `now`. */

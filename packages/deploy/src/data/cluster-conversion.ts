@@ -2,6 +2,7 @@ import type { MachineInfo, ProjectPaths } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { BindMount, BindPlan, Conversion } from "@flotilla/compose/convert";
 import type { MountOptions } from "@flotilla/compose/internal";
+import type { CopyRecord } from "./copy-records.js";
 import type { PlacementUnit } from "./eligibility.js";
 import type { DataFacts, DataGroup, DataUser } from "./groups.js";
 import type { PathTerms } from "./terms.js";
@@ -26,6 +27,8 @@ export interface PathSource<Result extends Treated> {
 export interface PathState {
   readonly facts: DataFacts;
   readonly paths: ProjectPaths;
+  /** The records of the volumes that hold copies of its paths, by volume. */
+  readonly records: ReadonlyMap<string, CopyRecord>;
   /** The machine that runs this command, if the application may use its paths in place. */
   readonly local: MachineInfo | undefined;
   /** The volumes that the cluster fills with the data of the project that this one copies. */

@@ -60,7 +60,7 @@ export async function convertForCluster(
     copied: hasBinds ? comingVolumes(api, project.name, state.copy) : undefined,
   };
   const [pathState, wholeProject, subnets, externalNetworks] = await Promise.all([
-    readPathState(context, query),
+    readPathState(context, query, state.stored),
     project.disabledServices.length > 0 ? loadAllProfiles(state) : undefined,
     subnetSupport(api, project),
     externalRestrictions(api, project),

@@ -23,7 +23,10 @@ export interface Home {
 
 /** The parts of a service that decide where its data can be. */
 export interface DataUser
-  extends Pick<ConvertedService, "service" | "unit" | "instances" | "volumes" | "externals"> {
+  extends Pick<
+    ConvertedService,
+    "service" | "unit" | "instances" | "volumes" | "externals" | "files"
+  > {
   readonly facts: Pick<ServiceFacts, "sticky" | "standbyVolumes">;
   readonly pod?: { readonly unit: string };
   /** Services with the same value run on one machine. The default is the unit of its pod, or its own. */

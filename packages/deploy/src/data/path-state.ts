@@ -6,6 +6,7 @@ import { ifAbsent } from "../project/ownership.js";
 import type { StoredFiles } from "../project/stored-files.js";
 import { inOrderOfUse } from "./checkouts.js";
 import type { PathState } from "./cluster-conversion.js";
+import { readCopyRecords } from "./copy-records.js";
 import { hasData, isInEffect } from "./groups.js";
 import { knownPathsOf, NO_PATHS, readOverrides } from "./known-paths.js";
 import { localMachine } from "./local-machine.js";
@@ -26,7 +27,11 @@ export interface PathQuery {
 }
 
 /** Reads the cluster's volumes and an application's stored treatments. */
-export async function readPathState(context: DeployContext, query: PathQuery): Promise<PathState> {
+export async function readPathState(
+  context: DeployContext,
+  query: PathQuery,
+  stored: StoredFiles | Promise<StoredFiles>,
+): Promise<PathState> {
   const { api } = context;
   const { name, directory, machines, units = [], states = [] } = query;
   const hasPaths = directory !== undefined;
@@ -42,12 +47,13 @@ export async function readPathState(context: DeployContext, query: PathQuery): P
   // A copy uses no path in place, because that may hold the data of its source.
   const local = copied ? undefined : ownMachine;
   const paths = recordedPaths ?? (await readOverrides(api, name, local));
-  return { facts, paths, local, copiedVolumes: new Set(copied) };
+  const records = await readCopyRecords(api, name, hasPaths ? volumes : [], await stored);
+  return { facts, paths, records, local, copiedVolumes: new Set(copied) };
 }
 
 /** Returns that state as the planner of mounts takes it. */
 export function mountOptionsOf(
-  { facts, paths, copiedVolumes }: PathState,
+  { facts, paths, records, copiedVolumes }: PathState,
   { fingerprint }: StoredFiles,
 ): MountOptions & { readonly knownPaths: KnownPaths } {
   const existing = inOrderOfUse(facts.volumes.filter(hasData), paths);
@@ -58,6 +64,7 @@ export function mountOptionsOf(
     knownPaths: knownPathsOf(paths, facts),
     existingVolumes: new Set([...existing.map(({ name }) => name), ...copiedVolumes]),
     linkedVolumes: new Set(linked.map(({ name }) => name)),
+    volumeOrigins: records,
     copiedVolumes,
   };
 }

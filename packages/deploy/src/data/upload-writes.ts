@@ -1,100 +1,175 @@
-import { createHash } from "node:crypto";
-import { createReadStream } from "node:fs";
-import { join } from "node:path";
-import { pipeline } from "node:stream/promises";
-import { type Client, ClientError, type MachineInfo, type UploadWrites } from "@flotilla/client";
+/** Finds the files that containers have written to their copies of uploads, and that a deployment would take away. */
+import { lstat } from "node:fs/promises";
+import { join, posix } from "node:path";
+import { ClientError, type Consequence, type UploadWrites } from "@flotilla/client";
+import { consequence } from "@flotilla/client/internal";
 import { writableUploadName } from "@flotilla/compose/convert";
-import { printable } from "@flotilla/internal";
-import { DeployError } from "../errors.js";
+import { concurrently, shellWord } from "@flotilla/internal";
+import { unitPrefix } from "@flotilla/internal/compose";
+import type { DeployContext } from "../context.js";
+import type { ClusterPaths } from "./cluster-conversion.js";
 import type { DataUser } from "./groups.js";
+import { sha256Of } from "./local-listing.js";
 import type { PlannedBind } from "./planned-bind.js";
-import type { PathTerms } from "./terms.js";
+import { andMore } from "./terms.js";
 
-/** A mount whose container may have written to a copy of an upload. */
-interface FormerUpload {
-  readonly user: DataUser;
+/** A mount whose containers may have written to their copies of an upload. */
+interface Upload {
+  readonly service: string;
+  readonly target: string;
+  /** Undefined if the service is no longer defined. */
+  readonly user: DataUser | undefined;
+  /** The path that takes its place. */
   readonly bind: PlannedBind;
+  /** The machine merges the path's new version into each copy. Otherwise the copies are left. */
+  readonly isMerged: boolean;
 }
 
-/**
- * Looks for files that containers have written to an upload, and that the local path lacks. Throws if this
- * `up` would take such an upload away. Returns warnings for those that an override of 0.5.0 hides.
- */
+/** One container's copy. */
+interface Copy extends Upload, Omit<UploadWrites, "upload"> {
+  readonly machine: ClusterPaths["facts"]["machines"][number];
+}
+
+/** The findings of {@link checkUploadWrites}. */
+export interface UploadFindings {
+  readonly consequences: readonly Consequence[];
+  /** They name the writes that an override of 0.5.0 hides already. */
+  readonly warnings: readonly string[];
+}
+
+/** Compares the writes of these services with the local paths. */
 export async function checkUploadWrites(
-  api: Client,
-  machines: readonly MachineInfo[],
+  context: DeployContext,
   services: readonly DataUser[],
   binds: readonly PlannedBind[],
-  terms: PathTerms,
-): Promise<string[]> {
-  const former = formerUploads(services, binds);
-  if (former.size === 0) return [];
-
+  isChanging: (service: string) => boolean,
+  cluster: ClusterPaths,
+): Promise<UploadFindings> {
+  const uploads = affectedUploads(services, binds, isChanging, cluster);
+  const consequences: Consequence[] = [];
   const warnings: string[] = [];
-  const refusals: string[] = [];
-  for (const machine of machines) {
-    const request = { machine: machine.id, uploads: [...former.keys()] };
-    const found = await api.volumes.uploadWrites(request).catch(ifLimited);
-    for (const writes of found) {
-      const { user, bind } = former.get(writes.upload)!;
-      const [first, ...more] = await filesLackedBy(bind.source, writes);
-      if (first === undefined) continue;
+  for (const copy of await readCopies(context, uploads, cluster)) {
+    const { service, bind, machine, directory } = copy;
+    const isMerged = copy.isMerged && copy.unit !== undefined;
+    const files = await filesAtRisk(copy, isMerged);
+    const [first] = files;
+    if (first === undefined) continue;
 
-      const file = first === "" ? bind.shown : `${bind.shown}/${first}`;
-      const others = more.length > 0 ? ` and ${more.length} more` : "";
-      const fact = `${user.service} has written ${file}${others} only to its upload on ${machine.name}`;
-      const copy = `${writes.directory}/content`;
-      if (bind.override?.machine === machine.id) {
-        warnings.push(`${fact}; that is kept in ${copy}, and flotilla doctor shows what to do`);
-        continue;
-      }
-      const keep = `keep the changes with cp -aT ${copy} ${bind.source}`;
-      const discard = `discard them with rm -r ${writes.directory}`;
-      refusals.push(fact, `  hint: run ${terms.stop(user)}; then ${keep}, or ${discard}`);
+    const file = first === "" ? bind.shown : `${bind.shown.replace(/\/$/, "")}/${first}`;
+    const fact = `${service} has written ${file}${andMore(files)} only to its upload on ${machine.name}`;
+    if (bind.override?.machine === machine.id) {
+      warnings.push(
+        `${fact}; that is kept in ${directory}/content, and flotilla doctor shows what to do`,
+      );
+    } else if (isMerged) {
+      const message = `${fact}, and the local edit would replace that`;
+      const hint = hintToMerge(copy, first, file, cluster);
+      consequences.push(consequence("overwritten-data", bind.shown, message, hint));
+    } else {
+      const message = `${fact}, and would no longer see that`;
+      consequences.push(
+        consequence("abandoned-data", bind.shown, message, hintToKeep(copy, cluster)),
+      );
     }
   }
-  if (refusals.length === 0) return warnings;
-  throw new DeployError(
-    "data-conflict",
-    "cannot stop uploading a path: containers would lose their changes",
-    {
-      details: refusals.map(printable),
-    },
-  );
+  return { consequences, warnings };
 }
 
-/** Returns the mounts that have had an upload and get something else, by the name of that upload. */
-function formerUploads(
+/** Returns the uploads that get a new version or are left, by their name on a machine. */
+function affectedUploads(
   services: readonly DataUser[],
   binds: readonly PlannedBind[],
-): Map<string, FormerUpload> {
-  const former = new Map<string, FormerUpload>();
+  isChanging: (service: string) => boolean,
+  { facts }: ClusterPaths,
+): Map<string, Upload> {
+  const uploads = new Map<string, Upload>();
   for (const bind of binds) {
-    const hadUpload = bind.earlier === "upload" || (bind.earlier === "override" && bind.isWritable);
-    if (!hadUpload || bind.treatment === "upload") continue;
-    for (const { service, target } of bind.mounts) {
+    function add(
+      { service, target }: { service: string; target: string },
+      isMerged: boolean,
+    ): void {
       const user = services.find((candidate) => candidate.service === service);
-      if (user !== undefined) former.set(writableUploadName(user.unit, target), { user, bind });
+      const unit = user?.unit ?? `${unitPrefix(facts.project)}${service}@.service`;
+      uploads.set(writableUploadName(unit, target), { service, target, user, bind, isMerged });
     }
+
+    const hadUpload = bind.earlier === "upload" || (bind.earlier === "override" && bind.isWritable);
+    for (const mount of bind.mounts) {
+      const user = services.find(({ service }) => service === mount.service);
+      if (user === undefined || !(isChanging(user.service) || bind.override)) continue;
+      const isRead = user.files.some(({ origin }) => origin === bind.shown);
+      if (bind.treatment !== "upload" && hadUpload) add(mount, false);
+      else if (bind.treatment === "upload" && isRead && !mount.readOnly) add(mount, true);
+    }
+    if (!bind.services.some(isChanging)) continue;
+    for (const mount of bind.leaves ?? []) if (mount.volume === undefined) add(mount, false);
   }
-  return former;
+  return uploads;
 }
 
-/** Treats the refusal that a limited credential gets as an empty list. The writes stay on their machine. */
+async function readCopies(
+  { api }: DeployContext,
+  uploads: ReadonlyMap<string, Upload>,
+  { facts }: ClusterPaths,
+): Promise<Copy[]> {
+  const copies: Copy[] = [];
+  await concurrently(uploads.size === 0 ? [] : facts.machines, async (machine) => {
+    const request = { machine: machine.id, uploads: [...uploads.keys()] };
+    const found = await api.volumes.uploadWrites(request).catch(ifLimited);
+    for (const writes of found) copies.push({ ...uploads.get(writes.upload)!, ...writes, machine });
+  });
+  return copies;
+}
+
+/** Releases up to 0.7.0 refuse a limited credential. The writes then stay on their machine. */
 function ifLimited(error: unknown): UploadWrites[] {
   if (ClientError.is(error) && error.status === 403) return [];
   throw error;
 }
 
-async function filesLackedBy(source: string, { files }: UploadWrites): Promise<string[]> {
-  const lacked: string[] = [];
-  for (const { path, sha256 } of files) {
-    const hash = createHash("sha256");
-    const isRead = await pipeline(createReadStream(join(source, path)), hash).then(
-      () => true,
-      () => false,
-    );
-    if (!isRead || hash.digest("hex") !== sha256) lacked.push(path);
+/** Lists the written files that the local path lacks. A merge keeps those that were not edited locally. */
+async function filesAtRisk({ bind, files }: Copy, isMerged: boolean): Promise<string[]> {
+  const atRisk: string[] = [];
+  for (const { path, sha256, uploaded } of files) {
+    const local = await contentAt(join(bind.source, path), path === "");
+    if (local !== sha256 && !(isMerged && local === uploaded)) atRisk.push(path);
   }
-  return lacked;
+  return atRisk;
+}
+
+/** Returns a file's SHA-256, `other` if something else is in its way, or undefined if nothing is. */
+async function contentAt(path: string, isRoot: boolean): Promise<string | undefined> {
+  try {
+    return isRoot || (await lstat(path)).isFile() ? await sha256Of(path) : "other";
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "ENOENT" ? undefined : "other";
+  }
+}
+
+function hintToMerge(copy: Copy, inner: string, file: string, cluster: ClusterPaths): string {
+  const fetch = howToFetch(copy, inner, `${file}.written`, cluster);
+  return `to get the container's version, ${fetch}; put it in place of ${file}, or merge the two and accept this`;
+}
+
+function hintToKeep(copy: Copy, cluster: ClusterPaths): string {
+  const { user, bind, directory, machine } = copy;
+  if (machine.id === cluster.local?.id && user !== undefined) {
+    const keep = `keep the changes with cp -aT ${directory}/content ${shellWord(bind.source)}`;
+    return `run ${cluster.source.terms.stop(user)}; then ${keep}`;
+  }
+  const fetch = howToFetch(copy, "", `${bind.shown.replace(/\/$/, "")}.written`, cluster);
+  return `to keep the files, ${fetch}, and put those that you need in ${bind.shown}`;
+}
+
+/** Says how to get a path of a container's upload. Only a container that runs can be copied from. */
+function howToFetch(copy: Copy, inner: string, destination: string, cluster: ClusterPaths): string {
+  const { service, target, unit, directory, machine } = copy;
+  const { copyOut } = cluster.source.terms;
+  const isRunning = cluster.facts.states.some(
+    ({ name, active }) => name === unit && active === "active",
+  );
+  if (!isRunning || copyOut === undefined) {
+    return `copy ${posix.join(directory, "content", inner)} from ${machine.name}`;
+  }
+  return `run ${copyOut(service, posix.join(target, inner), shellWord(destination))}`;
 }

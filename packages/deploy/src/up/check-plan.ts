@@ -3,7 +3,7 @@ import { consequence, harmless } from "@flotilla/client/internal";
 import type { Notice } from "@flotilla/compose/convert";
 import type { DeployContext, UpContext } from "../context.js";
 import { digestOf } from "../images/plan-images.js";
-import { type Deployment, deploymentsOf } from "../project/pods.js";
+import { type Deployment, deploymentsOf, withPodMembers } from "../project/pods.js";
 import type { PlannedUp } from "./plan.js";
 import { checkCluster } from "./preflight.js";
 import type { ProjectPlan } from "./project-plan.js";
@@ -40,7 +40,9 @@ export async function checkPlan(
 
   await data.warnOfFailovers(services, changing, (image) => digestOf(image, images) !== undefined);
   await data.warnOfSplitPaths(services);
-  data.warnOfUnsentPaths(plan.binds);
+  const replaced = withPodMembers(services, (service) => changing.includes(service), []);
+  const isChanging = (name: string): boolean => replaced.some(({ service }) => service === name);
+  consequences.push(...(await data.consequences(services, plan.binds, isChanging)));
   if (plan.orphans.length > 0 && !settings.removeOrphans) {
     const list = plan.orphans.map(({ service }) => service).join(", ");
     const message = `not in the Compose file: ${list}; --remove-orphans removes them`;

@@ -87,7 +87,10 @@ async function attempt(
   const planned = await abortable(makePlan(context, up), context.signal);
   if (planned === "busy") return "busy";
 
-  if (!settings.dryRun) await context.consent.require(planned.plan.consequences);
+  if (!settings.dryRun) {
+    await context.consent.require(planned.plan.consequences);
+    await planned.read.data.recordPaths();
+  }
 
   const isUpToDate = planned.isSettled && !needsPreparation(planned.plan);
   if (settings.dryRun || isUpToDate) return { planned, plan: planned.plan };

@@ -63,6 +63,16 @@ export function projectOfBindVolume(volume: string): string | undefined {
   return /^([^.]+)\.bind\./.exec(volume)?.[1];
 }
 
+/** Names the config file that records which local files the volume of a path has got. */
+export function copyRecordOf(volume: string): string {
+  return `compose.${volume}`;
+}
+
+/** Returns the volume that a config file is the record of, or undefined for any other file. */
+export function volumeOfCopyRecord(name: string): string | undefined {
+  return /^compose\.([^.]+\.bind\..*)$/.exec(name)?.[1];
+}
+
 /** Tells whether a volume holds one version of an upload that a project's services share. */
 export function isSharedUploadVolume(project: string, volume: string): boolean {
   return projectOfBindVolume(volume) === project && UPLOAD_VERSION.test(volume);

@@ -2,6 +2,9 @@ import { parseExecLine } from "../values/exec.js";
 
 const IS_WRITTEN = '[ -s version ] && [ "$(find content -cnewer version -print -quit 2>&1)" ]';
 
+/** The shell command that prints the version of an upload. Its arguments are the parts of the archive. */
+export const UPLOAD_VERSION_COMMAND = `{ cat "$@" | tar -tvzf - | sed 's/ [0-9]*-..-.. [0-9:]* / /'; cat "$@" | tar -xzOf -; } | sha256sum | cut -c-16`;
+
 /**
  * The shell scripts with which a Compose service's unit unpacks an uploaded path on its machine. `$0`
  * is the upload's directory, and the arguments are the parts of its archive. Deployed units contain
@@ -9,12 +12,12 @@ const IS_WRITTEN = '[ -s version ] && [ "$(find content -cnewer version -print -
  */
 export const UPLOAD_SCRIPTS: Readonly<Record<"unpack" | "unpackWritable" | "release", string>> = {
   unpack: 'rm -rf "$0" && umask 077 && mkdir -p "$0" && cat "$@" | tar -xpzf - -C "$0"',
-  // Reuses a copy that the container has written to, until a version differs in more than times. The
-  // copy is then set aside, and returns with its version, as in a rollback. It still counts as
-  // written, because `version` gets the oldest time.
+  // Reuses a copy that the container has written to. flotillad merges a new version into it beforehand.
+  // Under an earlier release, the copy is set aside instead, and returns with its version. It then still
+  // counts as written, because `version` gets the oldest time.
   unpackWritable: [
     'set -e; umask 077; mkdir -p "$0"; cd "$0"',
-    `new=$({ cat "$@" | tar -tvzf - | sed 's/ [0-9]*-..-.. [0-9:]* / /'; cat "$@" | tar -xzOf -; } | sha256sum | cut -c-16)`,
+    `new=$(${UPLOAD_VERSION_COMMAND})`,
     `if [ -e content ] && ${IS_WRITTEN}; then old=$(cat version); [ "$new" != "$old" ] || exit 0`,
     'mv -T content "previous.$old"',
     'echo "flotilla: a new upload replaces files that this container changed; they are in $0/previous.$old"; fi',

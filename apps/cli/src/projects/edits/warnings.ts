@@ -9,7 +9,6 @@ import type { Invocation } from "../invocation.js";
 import type { ComposeOptions } from "../load-project.js";
 import { type Comparison, findEdits } from "./find-edits.js";
 import { locateFiles } from "./locate-files.js";
-import { editedPinnedPaths } from "./pinned-copies.js";
 
 /** Warns of the edits that these services do not get from `start` or `restart`. It never throws. */
 export async function warnOfUnappliedEdits(
@@ -26,7 +25,7 @@ export async function warnOfUnappliedEdits(
     for (const comparison of comparisons) {
       if (action === "start") yield* inPlaceWarnings(located, comparison);
       yield* serviceWarnings(located, comparison);
-      yield* pinnedWarnings(context, comparison.read);
+      yield* pinnedWarnings(comparison.read);
       yield* fileWarnings(located, comparison);
     }
   });
@@ -49,14 +48,13 @@ export async function warnOfOmittedEdits(
   const unselected = deployed.filter((service) => !handled.has(service));
   const omitted = options.recreate === false ? deployed : unselected;
 
-  await printWarnings(context, async function* () {
-    yield* pinnedWarnings(context, read);
-    if (omitted.length === 0) return;
+  if (omitted.length === 0) return;
 
+  await printWarnings(context, async function* () {
     for (const comparison of await findEdits(invocation, omitted)) {
       yield* inPlaceWarnings(invocation, comparison);
       yield* serviceWarnings(invocation, comparison);
-      yield* pinnedWarnings(context, comparison.read);
+      yield* pinnedWarnings(comparison.read);
     }
   });
 }
@@ -99,11 +97,8 @@ function* fileWarnings(
   yield `the edits of ${names} are not applied; ${commandFor(invocation, read)} up applies them`;
 }
 
-async function* pinnedWarnings({ api }: Context, read: ReadProject): AsyncIterable<string> {
-  for (const { shown, volume } of await editedPinnedPaths(api, read)) {
-    const reason = `containers use its copy in volume ${volume}`;
-    yield `the edits of ${shown} are not applied: ${reason}; flotilla compose cp copies files there`;
-  }
+async function* pinnedWarnings({ data, binds }: ReadProject): AsyncIterable<string> {
+  for (const { message, hint } of await data.unappliedEdits(binds)) yield `${message}; ${hint}`;
 }
 
 /** Names the paths in place that were edited after a container that keeps running had started. */

@@ -8,9 +8,7 @@ export function bindRow(bind: PlannedBind, isChanged: boolean, terms: PathTerms)
   if (action === "host") return ["mount", shown, `${source} of the machine (${reason})`];
   if (bind.mountedOn !== undefined) return ["keep", shown, `used in place on ${bind.mountedOn}`];
   if (action === "upload" && !bind.isShared) {
-    const writes = bind.isWritable
-      ? "; writes stay in each container's copy, and are not kept after a new upload or a move"
-      : "";
+    const writes = bind.isWritable ? "; each container keeps its writes, on its machine" : "";
     return isChanged
       ? ["upload", shown, `${reason}; local edits need another ${terms.deploy}${writes}`]
       : ["keep", shown, `uploaded, unchanged${writes}`];
@@ -20,11 +18,11 @@ export function bindRow(bind: PlannedBind, isChanged: boolean, terms: PathTerms)
   const verb = isNew ? verbIfNew : "keep";
   const place = machine ?? "one machine";
   if (subpath !== undefined) {
-    const unread = bind.inPlace || isNew ? "" : "; the local path is not read";
+    const unread = bind.inPlace || isNew ? "" : "; local edits are not applied";
     return [verb, shown, `${reason}, in volume ${volume}${unread}`];
   }
   if (bind.isShared) {
-    const text = `shared on ${place} in volume ${volume}; writes are not kept after a new upload`;
+    const text = `shared on ${place} in volume ${volume}`;
     return [verb, shown, isNew ? `${reason}; ${text}` : `unchanged; ${text}`];
   }
   if (linkedPath !== undefined) {
@@ -33,7 +31,7 @@ export function bindRow(bind: PlannedBind, isChanged: boolean, terms: PathTerms)
   }
   if (!isNew) {
     const copying = terms.copy === undefined ? "" : `; ${terms.copy} copies in and out`;
-    const unread = `the local path is not read${copying}`;
+    const unread = `local edits are not applied${copying}`;
     return [verb, shown, `pinned on ${place} in volume ${volume}; ${unread}`];
   }
   const start = bind.hasContent ? ", which starts as a copy" : "";

@@ -106,7 +106,8 @@ async function attempt(
   await output.say(pathsText(prepared));
   try {
     await acceptPlan(context, await api.deployments.plan(prepared.name, request));
-    await context.consent.require(await folderDataInDocker(api, directory, prepared));
+    const inDocker = await folderDataInDocker(api, directory, prepared);
+    await context.consent.require([...prepared.consequences, ...inDocker]);
   } catch (error) {
     const failed = { findProject: () => prepared.name, services: [], error };
     await reportFailure({ api, callerSignal: signal }, failed);

@@ -45,7 +45,11 @@ async function requestOf(
     const plan = await context.api.deployments.plan(prepared.name, up);
     await context.output.say(pathsText(prepared) + folderPlanText(prepared.name, plan));
     const inDocker = await folderDataInDocker(context.api, directory, prepared);
-    printConsequences(context, [...(plan.consequences ?? []), ...inDocker]);
+    printConsequences(context, [
+      ...(plan.consequences ?? []),
+      ...prepared.consequences,
+      ...inDocker,
+    ]);
     return placementRequest(prepared);
   }
 

@@ -17,6 +17,8 @@ import {
 
 const RETRY_HINT = "fix the cause, then run flotilla backup run";
 
+import { isUploadCopy } from "./upload-copies.js";
+
 /** Finds failed, partial and overdue backups. A cause that affects the whole backup is reported once. */
 export function backupFindings(known: Known, now: number): KnownFinding[] {
   const { view } = known;
@@ -42,9 +44,11 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
     const hint =
       "run flotilla backup configure REPOSITORY --password-file FILE, or exclude each volume with x-flotilla: { backup: false }, or with VolumePolicy=VOLUME backup=none in its unit";
     // Nearly every project has a configuration file in place, of which its user has another copy.
-    const hasData = items.some(
-      (item) => !(item.isReadOnly && item.users.length > 0 && (item.path || item.isOverride)),
-    );
+    const hasData = items
+      .filter((item) => !isUploadCopy(item))
+      .some(
+        (item) => !(item.isReadOnly && item.users.length > 0 && (item.path || item.isOverride)),
+      );
     if (hasData) add("warning", "no-backups", "it has data, but no backups", hint);
     return findings;
   }

@@ -255,8 +255,8 @@ it("saves anonymous volumes and written paths, and lists the rest with a reason"
     ["anon-a", "stop"],
     ["/etc/app", "stop"],
     ["/etc/other", "stop"],
+    ["/var/cache/flotilla-compose/shop-app.service.db-abcdef", "live"],
     ["anon-b", "its container was removed"],
-    ["app:/app/db.json", "it is an upload, of which each container has its own copy"],
   ]);
 });
 

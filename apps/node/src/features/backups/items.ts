@@ -3,7 +3,7 @@
  * `survey` takes the entries of the data layer, merges nested ones that can be saved together, and gives
  * each of the rest its method and its writers.
  *
- * Excluded data is still an item, with the method `none`. Transient data, such as an upload or the
+ * Excluded data is still an item, with the method `none`. Transient data, such as a share or the
  * anonymous volume of a one-off container, is no item, and is listed as omitted.
  */
 
@@ -42,6 +42,7 @@ import { ownerOfUnit } from "../projects/index.js";
 import { allModels, copyKey, listVolumes } from "../volumes/index.js";
 import type { BackupContext } from "./context.js";
 import { readOnlyPaths } from "./read-only-paths.js";
+import { withUploadCopies } from "./upload-copies.js";
 
 /** The key of the cluster's own state among the items. */
 export const CLUSTER = "cluster";
@@ -161,7 +162,7 @@ function allUses({ view, models, projects: { ownership } }: Known): Use[] {
     if (!ownership.project(project) || view.records.member.get(machine)?.value.removed) return [];
     return [{ type: "path", name, machine, project, writable: true, isRetired: true, backup: {} }];
   });
-  return [...listUses({ view, models, ownership }), ...recorded];
+  return [...withUploadCopies(listUses({ view, models, ownership })), ...recorded];
 }
 
 /** Divides the volumes, and the other data that `uses` name, into items and omitted data. */

@@ -6,7 +6,9 @@ import { CLUSTER, type Known, listItems, listOmitted } from "./items.js";
 import { isOnMachine } from "./location.js";
 import { dueAt, scheduledSince } from "./schedule.js";
 import { mayBeCopy, settingsOf } from "./settings.js";
+import { isUploadCopy } from "./upload-copies.js";
 
+const UNWRITTEN = "it is an upload that its container has not written to";
 const MISSING = "it is missing or empty, so it is skipped";
 
 /** Describes the backups from the cluster's records alone. */
@@ -28,6 +30,8 @@ export function backupStatus(known: Known): BackupStatus {
       ...(isWanted && result?.error !== undefined && { error: result.error }),
     };
   }
+  const isMissing = (key: string): boolean =>
+    view.records.backupResult.get(key)?.value.missing === true;
   const isExposed = (key: string, machine: string): boolean =>
     settings !== undefined &&
     isOnMachine(view, settings, machine, view.records.backupResult.get(key)?.value.last);
@@ -51,7 +55,9 @@ export function backupStatus(known: Known): BackupStatus {
       units: [...writers, ...outerWriters],
       ...(reason !== undefined && { reason }),
       ...progress(key, method !== "none", schedule),
-      ...(method !== "none" && isExposed(key, machine) && { onSameMachine: true }),
+      ...(isUploadCopy({ type, name }) && isMissing(key)
+        ? { reason: UNWRITTEN }
+        : method !== "none" && isExposed(key, machine) && { onSameMachine: true }),
     }),
   );
   const omitted = listOmitted(known).map(

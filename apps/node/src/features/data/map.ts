@@ -1,11 +1,12 @@
 import { posix } from "node:path";
 import { isWithin } from "@flotilla/internal";
+import { isUploadSource } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { sourceOnMachine } from "../../state/data/system-directories.js";
 import { modelOf } from "../../state/placement/ties.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureContext } from "../feature.js";
-import { resourceId, shareName } from "../projects/index.js";
+import { resourceId, shareName, UPLOADS_DIRECTORY } from "../projects/index.js";
 import { allModels, copyKey, keptCopies } from "../volumes/index.js";
 import { overridesOfUnit } from "./overrides.js";
 import { below, type Place, type Relation, relationOf } from "./places.js";
@@ -137,7 +138,7 @@ export class DataMap {
         name === undefined ? [] : { source: name, subpath, destination, writable: !readOnly },
       ),
       ...(section?.binds ?? []).map(({ source, destination, readOnly }) => ({
-        source: sourceOnMachine(view, home, source),
+        source: keptUploadOf(model, source) ?? sourceOnMachine(view, home, source),
         subpath: undefined,
         destination,
         writable: !readOnly,
@@ -245,6 +246,14 @@ export function isRestarted({ writable, relation }: Overlap): boolean {
 /** Tells a mount's host path, which may begin with a specifier, from a volume's name. */
 export function isHostPath(source: string): boolean {
   return !/^[A-Za-z0-9]/.test(source);
+}
+
+/** Returns the path of a container's copy of a writable upload, if that is the source of a mount. */
+function keptUploadOf({ name }: UnitModel, source: string): string | undefined {
+  const path = source.replace(/^%C\/[^/]+/, UPLOADS_DIRECTORY);
+  return isUploadSource(source) && path.startsWith(`${UPLOADS_DIRECTORY}/${name.name}.`)
+    ? path
+    : undefined;
 }
 
 function rootOf({ path }: Place): string {

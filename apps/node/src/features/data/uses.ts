@@ -2,6 +2,7 @@ import { posix } from "node:path";
 import { isUploadSource, withoutUnitPrefix } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { sourceOnMachine } from "../../state/data/system-directories.js";
+import { ONE_OFF_LABEL } from "../../state/runs/launch.js";
 import type { FeatureContext } from "../feature.js";
 import {
   backupOfMount,
@@ -12,6 +13,7 @@ import {
   type Ownership,
   type ProjectDatum,
   shareName,
+  UPLOADS_DIRECTORY,
 } from "../projects/index.js";
 import { allModels } from "../volumes/index.js";
 import { DataMap, isHostPath, machineOfData } from "./map.js";
@@ -43,6 +45,8 @@ export interface Use {
   readonly isOverride?: boolean;
   /** The target of the upload suggests that programs only read it. */
   readonly isConfiguration?: boolean;
+  /** The path of the container's copy of an upload, if it keeps its writes on one known machine. */
+  readonly copy?: string;
   readonly backup: DataEntry["backup"];
   readonly pause?: DataEntry["pause"];
 }
@@ -101,7 +105,12 @@ export function usesOfUnit(
     if (overrides.some((other) => other.service === service && other.target === destination))
       return [];
     const isConfiguration = isConfigurationTarget(destination);
-    return [{ ...use, type: "upload", name: `${service}:${destination}`, isConfiguration }];
+    const isOneOff = ONE_OFF_LABEL in (model.container?.labels ?? {});
+    const isKept = !!machine && source.startsWith(UPLOADS_DIRECTORY) && !isOneOff;
+    const name = `${service}:${destination}`;
+    return [
+      { ...use, type: "upload", name, isConfiguration, ...(isKept && { machine, copy: source }) },
+    ];
   });
 }
 

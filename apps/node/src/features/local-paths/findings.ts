@@ -7,8 +7,9 @@ import { nameOfMachine } from "../../state/membership/roster.js";
 import { modelOf } from "../../state/placement/ties.js";
 import type { FeatureContext } from "../feature.js";
 import { UPLOADS_DIRECTORY } from "../projects/index.js";
+import { entriesOf } from "../volumes/index.js";
 import { containersInPlace, type MountInPlace, sourceOf } from "./in-place.js";
-import { writtenCopiesIn } from "./upload-writes.js";
+import { UploadCopy } from "./uploads/upload-copy.js";
 
 /** The settings and the command that a hint names. */
 interface Terms {
@@ -102,4 +103,11 @@ export async function hiddenWriteFindings(
     }
   }
   return findings;
+}
+
+/** Lists the copies in an upload's directory that a container has written to, also those that were set aside. */
+async function writtenCopiesIn(directory: string, signal: AbortSignal): Promise<string[]> {
+  const setAside = (await entriesOf(directory)).filter((name) => name.startsWith("previous."));
+  const isWritten = await new UploadCopy(directory).isWritten(signal);
+  return [...(isWritten ? ["content"] : []), ...setAside].map((name) => join(directory, name));
 }

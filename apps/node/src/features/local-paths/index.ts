@@ -1,5 +1,6 @@
 // A path in place is a linked volume, which the feature `volumes` mounts. This feature reports a project's
-// treatments and edits to `up`, and keeps the overrides of 0.5.0 working.
+// treatments and edits to `up`, merges uploads into the copies that containers have written to, and
+// keeps the overrides of 0.5.0 working.
 import { join } from "node:path";
 import { deleteOp } from "../../state/writes/registry.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
@@ -20,10 +21,13 @@ import { leftOverrideFindings, missingOverrideFindings } from "./old-uploads.js"
 import { overrideRoutes } from "./override-routes.js";
 import { LOCAL_PATH_KINDS } from "./records.js";
 import { projectPathRoutes } from "./routes.js";
-import { uploadWriteRoutes } from "./upload-writes.js";
+import { replacedFileFindings } from "./uploads/findings.js";
+import { uploadsHook } from "./uploads/hook.js";
+import { uploadWriteRoutes } from "./uploads/routes.js";
 
 export { movedButInDocker, removeGuardFromDocker } from "./docker-guard.js";
 export { overridesOf } from "./overrides.js";
+export { UploadCopy } from "./uploads/upload-copy.js";
 
 interface Needs extends Readonly<Record<string, Feature>> {
   readonly projects: Projects;
@@ -40,11 +44,12 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
     return {
       contributions: [PROJECT_LEFTOVERS.contribute(leftoversOf(context))],
       capabilities: ["local-paths", "path-treatments", "docker-volumes", "docker-writers"],
-      hooks: [localPathsHook(context, tracker)],
+      hooks: [localPathsHook(context, tracker), uploadsHook(context)],
       checks: {
         cluster: () => [...tieFindings(context), ...leftOverrideFindings(context)],
         machine: async (signal) => [
           ...(await hiddenWriteFindings(context, signal)),
+          ...(await replacedFileFindings(context)),
           ...(await missingOverrideFindings(context)),
           ...(await dockerWriterFindings(context)),
           ...(await guardFindings(context)),

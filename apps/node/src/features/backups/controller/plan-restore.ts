@@ -13,6 +13,7 @@ import type { ExpectedDisks } from "../lost-mounts.js";
 import { hostPathOf } from "../machine/item-files.js";
 import { requireCapable } from "../machine/tasks.js";
 import { Notices } from "../notices.js";
+import { isUploadCopy } from "../upload-copies.js";
 import { sparedNotices } from "./restore-gaps.js";
 import { withoutReadOnly } from "./restore-read-only.js";
 import { resolveName, type Selected, select } from "./select-restore.js";
@@ -128,7 +129,7 @@ export function planRestore<S extends Source>(
       if (!isBound || steps.some((one) => one.item === item)) continue;
       const snapshot = snapshots.find((one) => one.item === item.key && one.method !== "dump");
       if (snapshot === undefined) {
-        notices.add(startsWithout(unit, item));
+        if (!isUploadCopy(item)) notices.add(startsWithout(unit, item));
         continue;
       }
       const { type, name, excluded = [] } = item;

@@ -8,6 +8,7 @@ import { expectedMounts, lostMountsText } from "../lost-mounts.js";
 import type { ItemOutcome } from "../machine/save-task.js";
 import { isAmong, type Snapshot } from "../restic/snapshots.js";
 import type { Result } from "../schedule.js";
+import { isUploadCopy } from "../upload-copies.js";
 import type { Director } from "./director.js";
 import type { Failure, Operation } from "./operations.js";
 
@@ -116,11 +117,14 @@ async function recordMissing(
 ): Promise<void> {
   const hadBackup = view.records.backupResult.get(key)?.value.last !== undefined;
   const hasBackup = present.some(({ item }) => item === key);
-  const isForgotten = hadBackup && !hasBackup;
+  const isUpload = isUploadCopy({ type, name });
+  const isForgotten = (isUpload ? users.length === 0 : hadBackup) && !hasBackup;
   if (isForgotten) {
     const kinds = ["backupResult", ...(type === "path" ? (["backupItem"] as const) : [])] as const;
     await commit(kinds.map((kind) => deleteOp(keys.of(kind, key))));
   } else await record(key, { missing: true });
+  if (isUpload) return;
+
   const use = users.length === 0 ? "no unit mounts it" : "no running unit uses it";
   const cause = `${name} is missing or empty on ${machineName}, and ${use}`;
   const effect = hasBackup ? "its earlier backups are kept" : "it has no backup";

@@ -6,6 +6,7 @@ import type { NodeError } from "../../../errors.js";
 import { below, type DataMap, listUses, splitName } from "../../data/index.js";
 import type { Item, Known } from "../items.js";
 import type { Source } from "../layers.js";
+import { isUploadCopy } from "../upload-copies.js";
 
 /** A snapshot that belongs to a request, and is not restored. */
 export interface Skipped {
@@ -53,7 +54,9 @@ export function unsavedNotices(
   snapshots: readonly Source[],
 ): Notice[] {
   const saved = new Set(snapshots.map(({ volume, path }) => volume ?? path));
-  const unsaved = items.filter(({ name, method }) => method !== "none" && !saved.has(name));
+  const unsaved = items.filter(
+    (item) => item.method !== "none" && !saved.has(item.name) && !isUploadCopy(item),
+  );
   return unsaved.map(({ key, name, isReadOnly, isRetiredLink }) => {
     const hasNoFiles = view.records.backupResult.get(key)?.value.missing;
     if (isReadOnly || isRetiredLink || hasNoFiles)

@@ -2,10 +2,12 @@ import { harmless } from "@flotilla/client/internal";
 import { NodeError } from "../../../errors.js";
 import { isTemporaryPath } from "../../../state/data/local-data.js";
 import { Capture, findCoveredMounts, findHiddenJournal } from "../../data/index.js";
+import { UploadCopy } from "../../local-paths/index.js";
 import { errorText, type Job } from "../context.js";
 import { groupsOf } from "../groups.js";
 import type { Item } from "../items.js";
 import type { Restic } from "../restic/restic.js";
+import { isUploadCopy } from "../upload-copies.js";
 import { chooseMethod } from "./choose-method.js";
 import { isEmpty, isMissing, listMountPoints } from "./host-paths.js";
 import { ItemCopies, type ItemSource } from "./item-copies.js";
@@ -102,6 +104,7 @@ export class Saver {
   async #hasVanished(item: Item): Promise<boolean> {
     const path = hostPathOf(item);
     if (path === undefined) return false;
+    if (isUploadCopy(item)) return !(await new UploadCopy(path).isWritten(this.#job.signal));
     if (await isMissing(path)) {
       // The system cleans /tmp, and the next start of a container creates the path again.
       const isCleaned = isTemporaryPath(path) && runningWriters(this.#machine, [item]).length === 0;

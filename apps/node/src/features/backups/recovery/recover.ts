@@ -21,6 +21,7 @@ import {
   withoutIncomplete,
 } from "../restic/snapshots.js";
 import { readStream, restoreFiles } from "../restic/transfer.js";
+import { isUploadCopy } from "../upload-copies.js";
 import { Losses } from "./losses.js";
 import { type RecoveryOptions, rethrowFor } from "./options.js";
 import { describeMachines, editRecords, forgetLinks, listWorkers } from "./rehome.js";
@@ -59,10 +60,13 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     const newest =
       options.backup === undefined ? newestComplete(good, state) : newestByItem(good, state);
 
-    // Nothing waits for these if they have no backup. An override has its upload, and a retired link no user.
+    // Nothing waits for these if they have no backup. An override or a copy has its upload, and a retired link no user.
     const unsaved = manifest.items.filter((item) => !newest.has(item.key));
     const staleLinks = skipData ? [] : unsaved.filter((item) => item.isRetiredLink);
-    const ignored = [...staleLinks, ...unsaved.filter((item) => item.isOverride)];
+    const ignored = [
+      ...staleLinks,
+      ...unsaved.filter((item) => item.isOverride || isUploadCopy(item)),
+    ];
     const items = manifest.items.filter((item) => !ignored.includes(item));
     const used = skipData ? [] : items.flatMap(({ key }) => newest.get(key) ?? []);
     const notices = new Notices();

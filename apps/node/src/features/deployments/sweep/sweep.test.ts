@@ -44,6 +44,20 @@ describe("after a deployment", () => {
     expect((await world.store.range(valueKey(world.keys, ""), { prefix: true })).kvs).toEqual([]);
   });
 
+  it("keeps the record of a pinned copy for as long as its volume", async () => {
+    const world = await start();
+    await world.put("volume", "shop.bind.data", {
+      id: "00mjq3k8x1a4f09c",
+      machine: "m1",
+      machineName: "m1",
+    });
+    for (const label of ["key", "bind.data", "bind.removed"])
+      await world.upload(file(label), "config");
+    await world.deployWith("a");
+    await world.deploy({ action: "down" });
+    expect(world.stored()).toEqual([file("bind.data"), file("key")]);
+  });
+
   it("spares a file that a one-off container has uploaded meanwhile", async () => {
     const world = await start();
     const { id } = await world.submit({ action: "up", services: [service("web")] });

@@ -1,6 +1,6 @@
 /** Decides which of the secrets and config files that Compose has generated are no longer needed. */
 import { isOneOf } from "@flotilla/internal";
-import { projectOfStoredFile } from "@flotilla/internal/compose";
+import { projectOfStoredFile, volumeOfCopyRecord } from "@flotilla/internal/compose";
 import { claimsByName } from "../../../state/data/claims.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { FeatureContext } from "../../feature.js";
@@ -46,6 +46,7 @@ export function unusedFiles(source: FileSource, scope?: Scope): GeneratedFile[] 
   return [...byProject].flatMap(([project, files]) => {
     const unclaimed = files
       .filter(({ kind, name }) => !claims[kind].has(name) && !vault.isGuarded(kind, name))
+      .filter((file) => !describesVolume(view, file))
       // The key gives the other files and the shared uploads their names, so it goes last.
       .filter((file) => !isKey(file) || (files.length === 1 && !hasSharedUpload(view, project)));
     if (unclaimed.length === 0 || scope?.isRemoved) return unclaimed;
@@ -84,6 +85,10 @@ function generatedFiles(
 
 function isKey({ project, name }: GeneratedFile): boolean {
   return name === fingerprintKeyOf(project);
+}
+
+function describesVolume({ records }: ClusterView, { kind, name }: GeneratedFile): boolean {
+  return kind === "config" && records.volume.has(volumeOfCopyRecord(name) ?? "");
 }
 
 function hasSharedUpload({ records }: ClusterView, project: string): boolean {

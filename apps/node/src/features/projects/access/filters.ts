@@ -15,6 +15,7 @@ import type {
   SecretInfo,
   UnitInfo,
   UnitStatusReport,
+  UploadWrites,
   VolumeInfo,
   Warning,
 } from "@flotilla/client";
@@ -169,6 +170,10 @@ export function volumes(all: VolumeInfo[], scope: Scope): VolumeInfo[] {
       anonymous ? units.every(scope.hasUnit) : scope.mayUse("volume", name),
     )
     .map((volume) => ({ ...volume, units: volume.units.filter(scope.hasUnit) }));
+}
+
+export function uploadWrites(all: UploadWrites[], scope: Scope): UploadWrites[] {
+  return all.filter(({ unit }) => unit !== undefined && scope.hasUnit(unit));
 }
 
 /** Keeps the schedule and the project's own data. restic's errors can name the repository or other data. */
