@@ -1,3 +1,5 @@
+import { closeSync, openSync, readdirSync, readFileSync, writeSync } from "node:fs";
+import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { expect } from "vitest";
 import { shellProject } from "../compose/project.js";
@@ -47,7 +49,18 @@ export async function expectEachKindRolledBack(
   await project.ok("flotilla compose up");
   project.write(model(2));
   await project.ok("flotilla compose up --checkpoint");
-  const output = await project.ok("flotilla compose rollback --data --yes");
+
+  // A program of the host writes to a managed volume throughout the rollback.
+  const named = (await cluster.api.volumes.list()).find(({ name }) => name === "kinds_named");
+  const { volumes } = await cluster.api.volumes.importDirectory(named.machine);
+  const upload = openSync(join(volumes, named.name, named.id, "upload"), "a");
+  const output = await project.ok("flotilla compose rollback --data --yes 2>&1");
+  writeSync(upload, "late");
+  closeSync(upload);
+  const [, kept] = /some files of kinds_named .* as (\S+)/.exec(output);
+  expect(readdirSync(kept)).toEqual(["upload"]);
+  expect(readFileSync(join(kept, "upload"), "utf8")).toBe("late");
+
   expect(output).toMatch(/skip +\S+_cache +it has checkpoint: false/);
   expect(output).toMatch(/with a part of its data.*\nNot restored: \S+_cache\n$/s);
   // The job does not run again.
@@ -60,7 +73,8 @@ export async function expectEachKindRolledBack(
     expect(project.read("data/log") + project.read("app.db")).toBe("1\n1\n".repeat(2));
   expect((await cluster.api.unit("kinds-nightly.timer")).desired).toBe("launched");
 
-  await project.ok(`${/To undo it: (.*)/.exec(output)[1]} --yes`);
+  const undone = await project.ok(`${/To undo it: (.*)/.exec(output)[1]} --yes 2>&1`);
+  expect(undone).not.toContain("some files of");
   await holds({
     app: expect.stringMatching(/^(1+22){3}12$/),
     cache: expect.stringMatching(/^1+212$/),

@@ -47,6 +47,7 @@ export async function startCheckpointWorld() {
     };
     const disk = {
       findKeptJournals: async () => undefined,
+      keepReplacedCopy: async () => [],
       deleteJournals: async () => {},
       measure: async (parts) => Object.fromEntries(parts.map(({ name }) => [name, 100])),
       estimatePause: async () => 0,

@@ -146,7 +146,7 @@ function overwrite(disk, path: string, pathOfNew: string, pathOfKept?: string): 
 const perl: Program = (call) => {
   const [, script, ...words] = call.args;
   const { disk } = call.process.host;
-  if (script.includes("ARCHITECTURE PATH COPY")) return dropSpare(disk, words[1], words[2]);
+  if (script.includes("ARCHITECTURE TIME PATH COPY")) return dropSpare(disk, words[2], words[3]);
   if (!script.includes("FILE NEW [KEPT]")) throw unsupported(call, "perl");
   call.stdout.write(overwrite(disk, ...words));
 };

@@ -5,6 +5,7 @@ import type {
 } from "../../state/placement/placement-constraint.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { machinesOf } from "./records.js";
+import { replacedCopies } from "./targets.js";
 
 /** Stops the units of a restore, and tells the core what checkpoints hold and need. */
 export const dataConstraint: PlacementConstraint = {
@@ -47,7 +48,7 @@ function storedCheckpoints(view: ClusterView): StoredData[] {
   });
 }
 
-/** Returns the claims of each attempt: its machines, the checkpoint that it reads, and the volume copies that it stages. */
+/** Returns the claims of each attempt: its machines, the checkpoint that it reads, and the volume copies that it stages or replaces. */
 function attemptClaims(view: ClusterView, kind: ResourceKind): ReferenceClaim[] {
   if (kind !== "machine" && kind !== "checkpoint" && kind !== "volume-copy") return [];
   return [...view.records.checkpoint].flatMap(([id, { value }]): ReferenceClaim[] => {
@@ -61,6 +62,8 @@ function attemptClaims(view: ClusterView, kind: ResourceKind): ReferenceClaim[] 
     for (const { name, inPlace } of staged?.committed ? [] : (staged?.targets ?? [])) {
       if (inPlace === undefined) resources.push(`volume-copy:${name}@${id}`);
     }
+    // The machine must first keep the files of these copies that the checkpoint lacks.
+    for (const part of replacedCopies(value)) resources.push(`volume-copy:${part.name}@${part.id}`);
     const what = restore ? "a restore" : `a deployment of project ${deployment.split("/")[0]}`;
     return [{ type: "pending", what, hint: "try again when that has ended", resources }];
   });

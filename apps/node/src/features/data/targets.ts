@@ -1,7 +1,7 @@
 import { isWithin } from "@flotilla/internal";
 import { type DataMap, type DataRef, isRestarted, type Overlap } from "./map.js";
 import { below, subpathIn } from "./places.js";
-import type { Target } from "./records.js";
+import type { CheckpointRecord, Part, Target } from "./records.js";
 
 /** Returns the data that a target replaces, without the paths that it leaves as they are. */
 export function replacedBy({ name, owner, source, inPlace, spared = [], only }: Target): DataRef[] {
@@ -17,6 +17,17 @@ export function replacedBy({ name, owner, source, inPlace, spared = [], only }: 
     name: below(whole.name, inner),
     excluded: kept.filter((path) => isWithin(path, inner)).map((path) => subpathIn(inner, path)),
   }));
+}
+
+/** Returns the parts whose volumes have got new copies in a commit, until their machines have settled that. */
+export function replacedCopies({
+  parts,
+  staged,
+}: Pick<CheckpointRecord, "parts"> & { readonly staged?: CheckpointRecord["staged"] }): Part[] {
+  const targets = staged?.committed ? staged.targets.filter(({ inPlace }) => !inPlace) : [];
+  return parts.filter((part) =>
+    targets.some(({ name, source }) => name === part.name && source.machine === part.machine),
+  );
 }
 
 /** Returns the mounts of other projects and plain units that stop while data is replaced, one for each unit. */

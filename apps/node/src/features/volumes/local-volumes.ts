@@ -2,6 +2,7 @@ import { messageOf, sleep } from "@flotilla/internal";
 import { backgroundTask } from "../../background-task.js";
 import { NodeError } from "../../errors.js";
 import { PassLoop } from "../../pass-loop.js";
+import { claimsOn } from "../../state/data/claims.js";
 import { encodeRecord, type Records } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/writes/registry.js";
 import { digestOf, pack, unpack } from "./archive.js";
@@ -230,6 +231,7 @@ export class LocalVolumes implements AsyncDisposable {
     for (const copy of allCopies(view)) {
       if (!copy.discard || copy.machine !== machineId) continue;
       if (this.usersOf(copy).length > 0 || this.isFrozen(copy.name)) continue;
+      if (claimsOn(view, `volume-copy:${copy.name}@${copy.id}`).length > 0) continue;
       await this.disk.delete(copy);
       log.info({ volume: copy.name, id: copy.id }, "deleted a discarded copy of a volume");
       const { revision } = await store.delete(keys.of("volumeCopy", copyKey(copy, machineId)));

@@ -7,6 +7,7 @@ import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { EARLIER } from "../machine/marks.js";
 import type { Report } from "../protocol.js";
 import type { CheckpointRecord, Kept, Target } from "../records.js";
+import { replacedCopies } from "../targets.js";
 
 /** The most paths that a record names for one target. */
 const PATHS_MAX = 20;
@@ -32,8 +33,11 @@ export function withKeptFiles(
 
 /** Tells whether a machine that is up has yet to put files of the deployment `PROJECT/ID` in place. */
 export function awaitsFiles(view: ClusterView, deployment: string): boolean {
-  const targets = recordsOf(view, deployment).flatMap(([, record]) => uninstalled(record));
-  return targets.some(({ source }) => view.machines.has(source.machine));
+  const machines = recordsOf(view, deployment).flatMap(([, record]) => [
+    ...uninstalled(record).map(({ source }) => source.machine),
+    ...replacedCopies(record).map(({ machine }) => machine),
+  ]);
+  return machines.some((machine) => view.machines.has(machine));
 }
 
 /** Says where the deployment `PROJECT/ID` keeps the replaced files that its checkpoint lacks. */

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { mkdir, realpath, stat } from "node:fs/promises";
+import { mkdir, realpath, rename, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join } from "node:path";
 import { isWithin } from "@flotilla/internal";
 import { makeDirectories } from "@flotilla/internal/node";
@@ -12,6 +12,7 @@ import {
   LiveCopy,
   type LocalVolumes,
   type Snapshot,
+  timeOfId,
 } from "../../volumes/index.js";
 import { below } from "../places.js";
 import type { CheckpointRecord, Part, Target } from "../records.js";
@@ -19,6 +20,8 @@ import { type Copy, estimatePause } from "./capture/copy.js";
 import type { Journal } from "./capture/journals.js";
 import { copyFiles, copyRemaining, erase, resolvePath, syncAll, typeOf } from "./files.js";
 import { InPlace, type Source } from "./in-place.js";
+import { dropSpare } from "./kept-files.js";
+import { EARLIER } from "./marks.js";
 import { isSameMount, mountsWithin } from "./mounts.js";
 import { moveJournalsAside } from "./replaced-journals.js";
 import { Room } from "./room.js";
@@ -46,6 +49,8 @@ const GROUP = "checkpoint";
 const JOURNALS = "replaced-journals";
 /** A snapshot needs only metadata. */
 const SNAPSHOT_BYTES = 16 << 20;
+/** A record's ID has the time of the leader, whose clock may be ahead of this machine's. */
+const CLOCK_SKEW_MS = 3_600_000;
 const ROLLBACK = "for the checkpoint and its rollback";
 const OPT_OUT =
   "leave it out with x-flotilla: { checkpoint: false } on its volume or mount in a Compose file, or with --leave-out of flotilla compose";
@@ -344,6 +349,29 @@ export class CheckpointDisk {
     const replacement = await this.#openReplacement(id, inPlace, restore, signal, target);
     const kept = await replacement.install();
     return captured ? replacement.dropSpare(this.#capturedPathOf(id, captured)) : kept;
+  }
+
+  /**
+   * Moves aside the volume copy that a new one has replaced, because a program of the host may have written
+   * to it since `captured` was taken. Deletes the files that this part has too, and returns the path of any
+   * others. It can be repeated.
+   */
+  async keepReplacedCopy(id: string, captured: Part, signal: AbortSignal): Promise<string[]> {
+    if (captured.id === undefined) return [];
+    const { disk } = this.#local;
+    const copy = { name: captured.name, id: captured.id };
+    const isInPool = await disk.isInPool(copy);
+    if (isInPool) await disk.pool.open();
+    const path = isInPool ? disk.pool.subvolumeOf(copy) : disk.pathOf(copy);
+
+    const kept = path + EARLIER + id;
+    if ((await typeOf(kept)) === "missing" && (await typeOf(path)) === "directory") {
+      await rename(path, kept);
+      await syncAll(kept, signal);
+    }
+    const snapshotAfterMs = captured.method === "snapshot" ? timeOfId(id) - CLOCK_SKEW_MS : 0;
+    await dropSpare(kept, this.#capturedPathOf(id, captured), signal, snapshotAfterMs);
+    return (await typeOf(kept)) === "missing" ? [] : [kept];
   }
 
   /** Deletes a target that was not committed, however far it was staged. It can be repeated. */

@@ -1,4 +1,5 @@
-# Usage: ARCHITECTURE PATH COPY. Deletes the files at PATH that COPY provably has too, and leaves all others.
+# Usage: ARCHITECTURE TIME PATH COPY. Deletes the files at PATH that COPY provably has too, and leaves all others.
+# Unless TIME is 0, COPY is a btrfs snapshot of PATH from after that time, in seconds since the epoch.
 #
 # A file that is open for writing may still change, so it stays. The kernel grants a read lease only if no
 # process has the file open or mapped for writing, and reports the next one that tries. Any doubt or error
@@ -11,9 +12,9 @@ use Errno ();
 use Fcntl qw(O_RDONLY O_DIRECTORY O_NOFOLLOW O_NONBLOCK F_RDLCK S_ISDIR S_ISLNK S_ISREG);
 
 use constant { F_SETLEASE => 1024, F_GETLEASE => 1025, XATTR_MAX => 65536, CHUNK => 1 << 20 };
-use constant { DEV => 0, INO => 1, MODE => 2, UID => 4, GID => 5, RDEV => 6, SIZE => 7, MTIME => 9 };
+use constant { DEV => 0, INO => 1, MODE => 2, UID => 4, GID => 5, RDEV => 6, SIZE => 7, MTIME => 9, CTIME => 10 };
 
-my ($architecture, $root, $root_copy) = @ARGV;
+my ($architecture, $snapshot_after, $root, $root_copy) = @ARGV;
 my %generic = (fgetxattr => 10, flistxattr => 13);
 my %numbers = (x64 => { fgetxattr => 193, flistxattr => 196 }, arm64 => \%generic, riscv64 => \%generic);
 my $calls = $numbers{$architecture} or exit 0;
@@ -69,7 +70,9 @@ sub drop_file {
   my @other = stat $copy;
   if (!agree(\@own, \@other, DEV, INO)) {
     return if !agree(\@own, \@other, MODE, UID, GID, SIZE, MTIME);
-    return if !have_same_content($file, $copy);
+    # A snapshot keeps the numbers and times of inodes, and any later change would have set a later time.
+    my $is_untouched = $own[CTIME] < $snapshot_after && agree(\@own, \@other, INO, CTIME);
+    return if !$is_untouched && !have_same_content($file, $copy);
   }
 
   # The comparison takes time. The name must still lead to this file, and no writer may be waiting for it.

@@ -21,10 +21,17 @@ export interface Keep {
 
 /**
  * Deletes the files at `path` of which `copy` has the same content and attributes under the same name, and
- * which no process has open for writing. `copy` must be synced. All other files stay.
+ * which no process has open for writing. `copy` must be synced. All other files stay. If `copy` is a
+ * snapshot of `path` that was taken after `snapshotAfterMs`, the files that are older are not read.
  */
-export function dropSpare(path: string, copy: string, signal: AbortSignal): Promise<void> {
-  return runOnPaths(["perl", "-e", DROP_SPARE, process.arch], [path, copy], signal);
+export function dropSpare(
+  path: string,
+  copy: string,
+  signal: AbortSignal,
+  snapshotAfterMs = 0,
+): Promise<void> {
+  const time = String(Math.max(0, Math.floor(snapshotAfterMs / 1_000)));
+  return runOnPaths(["perl", "-e", DROP_SPARE, process.arch, time], [path, copy], signal);
 }
 
 /**

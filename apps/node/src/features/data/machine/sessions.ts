@@ -7,7 +7,7 @@ import { isBatchOrOneOff } from "../jobs.js";
 import { DataMap } from "../map.js";
 import { type Operation, type Report, SESSION_MS, SILENCE_MS_MAX } from "../protocol.js";
 import type { CheckpointRecord, Part, Target } from "../records.js";
-import { replacedBy } from "../targets.js";
+import { replacedBy, replacedCopies } from "../targets.js";
 import type { Capture } from "./capture/capture.js";
 import { type Journal, listJournals } from "./capture/journals.js";
 import {
@@ -237,6 +237,13 @@ export class Sessions {
       } else {
         await disk.drop(id, target, closing, restore);
       }
+    }
+
+    // This may read many files, so it follows the installations that units wait for.
+    for (const part of state === "ready" ? replacedCopies({ parts, staged }) : []) {
+      const paths = await disk.keepReplacedCopy(id, part, closing);
+      if (paths.length > 0) log.info({ data: part.name, paths }, "kept replaced files");
+      earlier[part.name] = paths;
     }
 
     if (state === "discarded") {
