@@ -99,7 +99,10 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
       collect,
     )
     .option("--dry-run", "print the plan, and change nothing")
-    .option("--revert-protection", "also restore the passwords and other protection of its routes")
+    .option(
+      "--revert-protection",
+      "also restore the protection of its routes and data, such as passwords and standbys",
+    )
     .option("-y, --yes", "do not ask before --data discards writes")
     .action(action(async () => (await import("./rollback.js")).rollback));
   withFormat(compose.command("rm-checkpoint <revision>"))

@@ -1,7 +1,8 @@
 import type { Pins } from "@flotilla/client";
 import { hasCapability } from "@flotilla/internal";
-import { isSticky } from "../../state/placement/ties.js";
-import type { UnitResolver } from "../../state/units/unit-resolver.js";
+import { isSticky, volumesOf } from "../../state/placement/ties.js";
+import { parseUnit } from "../../state/units/unit-models.js";
+import type { NamedFile, UnitResolver } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { conflict } from "./context.js";
 import { refuseSplitUpdate } from "./placement.js";
@@ -13,7 +14,7 @@ import { checkPolicies, policiesOf } from "./policy.js";
  * away from machines that would ignore the keys which protect its data.
  */
 export function volumeResolver(view: ClusterView): UnitResolver {
-  return async (request): Promise<Pins> => {
+  const resolve: UnitResolver = async (request): Promise<Pins> => {
     const { name, model } = request;
     refuseSplitUpdate(request, view);
     refuseSplitPod(request, view);
@@ -28,6 +29,30 @@ export function volumeResolver(view: ClusterView): UnitResolver {
     if (!hasSnapshots) return { "volumes:local": "required" };
     return { "volumes:local": "required", "snapshots:btrfs": "required" };
   };
+  const changedProtection = (files: readonly NamedFile[]): string[] => [
+    ...new Set(files.flatMap((file) => lostPolicies(file, view))),
+  ];
+  return Object.assign(resolve, { changedProtection });
+}
+
+/** Describes each standby and backup that a unit's data would lose with another file. */
+function lostPolicies({ name, content }: NamedFile, view: ClusterView): string[] {
+  const present = parseUnit(name, view.units.get(name)?.value.content ?? "").model;
+  const next = parseUnit(name, content).model;
+  if (present === undefined || next === undefined) return [];
+
+  const before = policiesOf(present);
+  const after = policiesOf(next);
+  const standbys = before
+    .filter(({ volume, standby }) => standby && volumesOf(next).includes(volume))
+    .filter(({ volume }) => !after.some((policy) => policy.volume === volume && policy.standby));
+  const optOuts = after
+    .filter(({ backup }) => backup === "none")
+    .filter(({ volume }) => !before.some((old) => old.volume === volume && old.backup === "none"));
+  return [
+    ...standbys.map(({ volume }) => `volume ${volume} would lose its standby`),
+    ...optOuts.map(({ volume }) => `${volume} would be left out of backups`),
+  ];
 }
 
 /** Throws if the unit, or an instance of the template, is on a machine that does not know `Sticky=`. */

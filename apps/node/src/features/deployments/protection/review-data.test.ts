@@ -127,7 +127,7 @@ describe("backup settings", () => {
     ];
     expect((await world.up([dump])).plan.protection).toEqual(protection);
     expect((await planUp(world, [dump])).protection).toBeUndefined();
-    const plan = await world.plan({ action: "rollback", revision: 1 });
+    const plan = await world.plan({ action: "rollback", revision: 1, revertProtection: true });
     expect(plan).toMatchObject({ services: [], protection });
   });
 });

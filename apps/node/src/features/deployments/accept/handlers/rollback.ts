@@ -9,6 +9,7 @@ import {
 import { planDeployment } from "../../plan/index.js";
 import type { Target } from "../../plan/plan-up.js";
 import type { UnattendedRollback } from "../../plan/request.js";
+import { keepDataProtection } from "../../protection/keep-data-protection.js";
 import type { DeploymentLog } from "../../queue/deployment-log.js";
 import { servicesOfTasks } from "../../queue/open-failures.js";
 import { defaultRevision, findRevision } from "../../rollback/choose-revision.js";
@@ -96,11 +97,16 @@ async function readTarget(
       ? await defaultRevision(project, leftAloneBy, parts)
       : await findRevision(project, number, parts);
 
-  const revision = withPathsInPlace(project, stored, declaration, parts);
+  // By default, the data and the routes keep their present protection.
+  const kept = given.revertProtection
+    ? { revision: stored, notes: [] }
+    : await keepDataProtection(project, stored, declaration, parts);
+  const revision = withPathsInPlace(project, kept.revision, declaration, parts);
   const target = rollbackTarget(state, revision, scope, parts);
   if (given.revertProtection) return { revision, target };
-  // By default, each route keeps its present protection.
-  return { revision, target: await parts.guard.keep(project, target) };
+
+  const warnings = [...(target.warnings ?? []), ...kept.notes];
+  return { revision, target: await parts.guard.keep(project, { ...target, warnings }) };
 }
 
 /** Returns the services of the failed `up`s that a rollback follows. */
