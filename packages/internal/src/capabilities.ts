@@ -63,6 +63,8 @@ export const CAPABILITIES = {
   "docker-writers": "nothing",
   /** As a manager, treats a folder of units as a project, and deploys it. */
   "folder-projects": "nothing",
+  /** As a manager, accepts `forceRevert`. Earlier releases always revert. */
+  "forced-reverts": "nothing",
   /** Has cgroup v2, whose freezer pauses containers. */
   freezer: "nothing",
   /** Accepts a service's declared `HostConfig` in a deployment. */

@@ -33,13 +33,15 @@ interface DeployOptions extends GivenWaitOptions {
   readonly healthy: string;
   readonly deadline: string;
   readonly canary: string;
-  readonly revert: boolean;
+  /** Absent unless `--revert` or `--no-revert` is given. */
+  readonly revert?: boolean;
   readonly startFirst?: boolean;
   readonly checkpoint?: boolean;
 }
 
-type Strategy = Required<Omit<PutRollout, "content" | "surge" | "accept">> &
-  Pick<PutRollout, "surge">;
+type Optional = "surge" | "forceRevert";
+type Strategy = Required<Omit<PutRollout, "content" | "accept" | Optional>> &
+  Pick<PutRollout, Optional>;
 
 interface RollbackOptions extends GivenWaitOptions {
   readonly to?: string;
@@ -59,6 +61,10 @@ export function addRollouts(program: Command, context: (command: Command) => Con
     .option("--deadline <span>", "time limit for a unit to become healthy", "5min")
     .option("--canary <n>", "pause after this many units until flotilla promote", "0")
     .option("--start-first", "run an extra instance on the new file before any other is stopped")
+    .option(
+      "--revert",
+      "if a unit fails, roll back even onto data that its new image could write to",
+    )
     .option("--no-revert", "if a unit fails, stop the rollout instead of rolling back")
     .option("--checkpoint", "keep a folder's data first, for compose rollback --data")
     .addOption(formatOption())
@@ -84,7 +90,7 @@ export function addRollouts(program: Command, context: (command: Command) => Con
   blocking(program.command("rollback <unit>"))
     .description("restore the previous version on all instances")
     .option("--to <revision>", "deploy this revision from flotilla history instead")
-    .option("--revert-protection", "roll back even if a route loses a protection")
+    .option("--revert-protection", "roll back even if a route or a volume loses a protection")
     .addOption(formatOption())
     .action((unit: string, options: RollbackOptions, command: Command) =>
       options.to === undefined
@@ -187,8 +193,8 @@ async function deployDirectory(
     });
   }
 
-  const { healthyMs, deadlineMs, revert } = strategy;
-  const settings = { healthyMs, deadlineMs, revert, checkpoint: options.checkpoint };
+  const { healthyMs, deadlineMs, revert, forceRevert } = strategy;
+  const settings = { healthyMs, deadlineMs, revert, forceRevert, checkpoint: options.checkpoint };
   const { deployFolder } = await import("../unit-actions/folder/deploy.js");
   return withOutcomes(context, (own) =>
     deployFolder(own, folder, { ...waitOptions(options), ...settings, verb: "deploy" }),
@@ -201,7 +207,8 @@ function strategyOf(options: DeployOptions): Strategy {
     healthyMs: spanOption("--healthy", options.healthy),
     deadlineMs: spanOption("--deadline", options.deadline),
     canaries: numberOption("--canary", options.canary),
-    revert: options.revert,
+    revert: options.revert ?? true,
+    ...(options.revert && { forceRevert: true }),
     ...(options.startFirst && { surge: true }),
   };
 }
@@ -257,10 +264,12 @@ async function follow(
     });
   }
   if (last.phase === "failed" || (last.phase === "reverted" && !backwards)) {
+    const details = "see flotilla status and flotilla journal for details";
+    const wayBack = `deploy a fix, or run flotilla rollback ${name} to start the previous version on the data as it is now`;
     throw new CliError(`${name} was not deployed: ${last.reason}`, {
       code: "rollout-failed",
       details: await lastWords(context, last, began),
-      hint: "see flotilla status and flotilla journal for details",
+      hint: last.failure?.newerData === undefined ? details : `${details}; ${wayBack}`,
     });
   }
 }

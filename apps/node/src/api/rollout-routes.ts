@@ -35,6 +35,7 @@ const PutSchema = v.strictObject({
   deadlineMs: v.optional(count(1), 300_000),
   canaries: v.optional(count(0), 0),
   revert: v.optional(v.boolean(), true),
+  forceRevert: v.exactOptional(v.boolean()),
   surge: v.exactOptional(v.boolean()),
   accept: AcceptSchema,
 });

@@ -9,6 +9,7 @@ import { DeclarationController } from "../../src/features/deployments/controller
 import { DeploymentController } from "../../src/features/deployments/controller/deployment-controller.js";
 import { ProjectReader } from "../../src/features/deployments/plan/project-reader.js";
 import { DeploymentLog } from "../../src/features/deployments/queue/deployment-log.js";
+import { revertGate } from "../../src/features/deployments/reverts/revert-gate.js";
 import { workingGroups } from "../../src/features/deployments/rollback/working-groups.js";
 import { Sweep } from "../../src/features/deployments/sweep/sweep.js";
 import { PodController } from "../../src/features/pods/controller/pod-controller.js";
@@ -140,7 +141,7 @@ export async function startWorld() {
     leadership = (await store.put(keys.engine, "m1")).revision;
     await view.reaches(leadership);
     controllers = [
-      new RolloutController(parts),
+      new RolloutController({ ...parts, gates: [revertGate(parts)] }),
       new PodController(parts),
       new RestartController({ ...parts, restart }),
       ...more.controllers(),

@@ -17,8 +17,13 @@ export interface PutRollout extends Acceptance {
   readonly deadlineMs?: number;
   /** Pause after this many units until the rollout is promoted. Default: 0, which never pauses. */
   readonly canaries?: number;
-  /** Roll all units back to their previous file if one fails. Default: true. */
+  /**
+   * Roll all units back to their previous file if one fails, unless the previous image would then start
+   * on data that a newer one could write to. Default: true.
+   */
   readonly revert?: boolean;
+  /** With `revert`, roll them back even then. The managers need the capability `forced-reverts`. */
+  readonly forceRevert?: boolean;
   /**
    * Start first: run an extra instance of the template on the new file before a serving one is
    * stopped. It is destroyed when the rollout ends. Default: false.
@@ -39,6 +44,8 @@ export interface RolloutFailure {
   readonly container?: string;
   /** The ID of the machine on which it failed. */
   readonly machine?: string;
+  /** Present if it was not reverted because a newer image could write to the data at this path of a container. */
+  readonly newerData?: string;
 }
 
 /** The progress of a rolling update. */

@@ -63,6 +63,11 @@ function wantedService(
   );
   const rerun = hasCompleted && (isNamed || isWatched || files?.haveChanged === true);
 
+  // A pod is rolled back as a whole, so any of its services may ask for that.
+  const forceRevert =
+    names.some((name) => failureActionOf(read.project.services[name]) === "rollback") &&
+    allUpDeployersHave(read.machines, "forced-reverts");
+
   const recreate = recreatePolicy(names, read, settings);
   const restartTriggers = deployment.dependencies.filter((dependency) => dependency.restart);
   const backups = members.flatMap(({ service, backups = [] }) =>
@@ -80,6 +85,7 @@ function wantedService(
       healthyMs: Math.ceil(update.healthyMs),
       deadlineMs: Math.ceil(update.deadlineMs),
       revert: update.revert && !isWatched,
+      ...(forceRevert && { forceRevert }),
       surge: update.surge,
       strict: names.some((name) => definesFailure(read.project.services[name])),
     },
@@ -105,8 +111,11 @@ function recreatePolicy(
 /** Tells whether a service says how long its start may take, or what follows a failure. */
 function definesFailure(service: Service | undefined): boolean {
   const startPeriod = service?.healthcheck?.start_period;
-  const failureAction = service?.deploy?.update_config?.failure_action;
-  return startPeriod !== undefined || failureAction !== undefined;
+  return startPeriod !== undefined || failureActionOf(service) !== undefined;
+}
+
+function failureActionOf(service: Service | undefined): string | undefined {
+  return service?.deploy?.update_config?.failure_action;
 }
 
 /** Lists every service with its profiles and exposed ports. A rollback needs those of inactive ones too. */

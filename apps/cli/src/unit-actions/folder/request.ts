@@ -6,6 +6,7 @@ import type { PreparedFolder, WantedUnit } from "../../folder-plan/prepare.js";
 
 /** The options of `flotilla deploy` that reach the cluster. */
 export interface DeploySettings extends Pick<ServiceUpdate, "healthyMs" | "deadlineMs" | "revert"> {
+  readonly forceRevert?: boolean | undefined;
   readonly checkpoint?: boolean | undefined;
 }
 
@@ -52,7 +53,7 @@ function requestOf(prepared: PreparedFolder, services: readonly WantedService[])
 
 function serviceOf(unit: WantedUnit, settings: DeploySettings): WantedService {
   const { name, content, desired, containers } = unit;
-  const { healthyMs, deadlineMs, revert } = settings;
+  const { healthyMs, deadlineMs, revert, forceRevert } = settings;
   const { isTemplate } = parseUnitName(name);
   const idle = containers.filter(({ isStarted }) => desired === "launched" && !isStarted);
   return {
@@ -67,6 +68,7 @@ function serviceOf(unit: WantedUnit, settings: DeploySettings): WantedService {
       healthyMs: Math.ceil(healthyMs),
       deadlineMs: Math.ceil(deadlineMs),
       revert,
+      ...(forceRevert && { forceRevert }),
       monitorsStarts: true,
     },
   };

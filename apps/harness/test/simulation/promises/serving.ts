@@ -64,6 +64,12 @@ export function watchServing(world: World): void {
     withBadVersion.has(command) &&
     /^All containers stop meanwhile.*^ +data: restored$/ms.test(command.output);
 
+  /** The command has said that the service's earlier image must not start on its data. */
+  const keptNewVersion = (command: Command, service: string) =>
+    new RegExp(`^ +${service} +new version.*a newer image could write to the data`, "ms").test(
+      command.output,
+    );
+
   world.on("begin", (command: Command) => {
     if (world.isAtRest) servingBefore.set(command, [...countServing(world).keys()]);
   });
@@ -74,7 +80,8 @@ export function watchServing(world: World): void {
       const [project, service] = name.split(" ");
       if (isCopy(project)) return false;
       if (!command.concerns(project)) return true;
-      return !command.succeeded && !isMeantToStop(command, service) && !restoredBadVersion(command);
+      if (restoredBadVersion(command) || keptNewVersion(command, service)) return false;
+      return !command.succeeded && !isMeantToStop(command, service);
     });
     const missing = () =>
       expected.filter((name) => !countServing(world).has(name) && !badlyUpdated.has(name));

@@ -96,8 +96,12 @@ export class RolloutController implements Controller {
     if (record.surge && hasEnded(record)) {
       return this.#turn(name, record, { type: "turn", phase: record.phase, reason: record.reason });
     }
-    const admitted = admit(this.#options.gates ?? [], name, nextStep(record, look));
-    const step = withSurge(record, admitted, { ...this.#surgeFacts(name, record), look });
+    const { gates = [] } = this.#options;
+    const admitted = admit(gates, name, nextStep(record, look));
+    const surged = withSurge(record, admitted, { ...this.#surgeFacts(name, record), look });
+    // The failure of the extra instance has yet to pass the gates.
+    const step =
+      surged !== admitted && surged.type === "turn" ? admit(gates, name, surged) : surged;
     if (step.type === "surge") {
       const file = { content: record.contents[step.hash] ?? "", hash: step.hash };
       const { mark, compare, success } = startExtra(this.#options, name, file, record.surge);
@@ -265,7 +269,10 @@ function noteService(
   const field = isBack ? "restored" : "excused";
   const added = units.filter((unit) => {
     const { serving, condition } = look(unit);
-    return isBack ? serving && condition !== "bad" : !serving && condition !== "idle";
+    if (isBack) return serving && condition !== "bad";
+    // A unit that a failed rollout has left broken must prove the next version before another one stops.
+    const isLeftBroken = record.abandoned?.includes(record.before[unit] ?? "") === true;
+    return !serving && condition !== "idle" && !isLeftBroken;
   });
   if (added.length === 0) return record;
   return { ...record, [field]: [...new Set([...(record[field] ?? []), ...added])] };

@@ -17,7 +17,7 @@ const INCIDENTAL = `after expected hold held wait follow live lines since rename
   selector policy metadata sshKeys sha256 appId email username author platform publicKey signatures
   terminal interactive remove workingDirectory source.type eab dns partial
   composeFiles request.paths isFile declared scope externalVolumes built
-  request.lookUpTags request.folder`.split(/\s+/);
+  request.lookUpTags request.folder forceRevert`.split(/\s+/);
 
 /** Older clients do the same through the first route of each pair. */
 const SAME_ACTION = [

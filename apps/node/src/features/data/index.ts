@@ -101,7 +101,15 @@ export { mountsWithin } from "./machine/mounts.js";
 export type { StoppedWriters } from "./machine/writer-stops.js";
 export { DataMap, type DataRef, isHostPath, machineOfData, type Overlap } from "./map.js";
 export { type Nested, nest } from "./nesting.js";
-export { below, type Place, type Relation, relationOf, subpathIn, whyNotData } from "./places.js";
+export {
+  below,
+  hasFiles,
+  type Place,
+  type Relation,
+  relationOf,
+  subpathIn,
+  whyNotData,
+} from "./places.js";
 export {
   type BeforeCommand,
   type Checkpoint,

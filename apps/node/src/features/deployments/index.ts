@@ -46,6 +46,7 @@ import { DeploymentLog } from "./queue/deployment-log.js";
 import { deploymentLeftovers } from "./queue/leftovers.js";
 import { QUEUE_KINDS } from "./queue/queue.js";
 import { DEPLOYMENT_KINDS } from "./records.js";
+import { revertGate } from "./reverts/revert-gate.js";
 import { workingGroups } from "./rollback/working-groups.js";
 import { deploymentRoutes } from "./routes.js";
 import { Sweep } from "./sweep/sweep.js";
@@ -238,10 +239,12 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
           "shared-data",
           "declarations",
           "kept-settings",
+          "forced-reverts",
         ],
     resolver: Object.assign(withOriginPin(copyResolver({ view, models, ownership }), view), {
       fence: containerNameFence({ view, models, keys, ownership }),
     }),
+    rolloutGate: revertGate({ view, models }),
     list: (project) =>
       deployments.list(project).map((stored) => describeDeployment(stored, context)),
     dataOf: (project) => projectData(project, { view, models, ownership, revisions, reader }),

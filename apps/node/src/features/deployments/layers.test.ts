@@ -8,6 +8,7 @@ const LAYERS = [
   "routes",
   "findings",
   "controller",
+  "reverts",
   "sweep",
   "api",
   "accept",

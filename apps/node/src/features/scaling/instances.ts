@@ -1,5 +1,6 @@
 import type { ScalePlan } from "@flotilla/client";
 import type { UnitRecord } from "../../state/records.js";
+import { unitWithKeptVersion } from "../../state/rollouts/kept-version.js";
 import { isExtraInstance } from "../../state/rollouts/surge.js";
 import { refuseSecondContainer } from "../../state/units/fixed-names.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -42,12 +43,16 @@ export function countOf(instances: readonly NumberedInstance[]): number {
   return instances.filter(({ isLaunched }) => isLaunched).length;
 }
 
-/** Returns the file for new instances: the template's, or else that of the lowest instance. */
+/**
+ * Returns the file for new instances: the template's, or else that of the lowest instance. The version that
+ * a failed update has left on its data comes before both.
+ */
 export function fileOf(
   template: string,
   view: ClusterView,
 ): { readonly name: string; readonly unit: UnitRecord } | undefined {
-  const name = view.units.has(template) ? template : numberedInstances(template, view)[0]?.name;
+  const usual = view.units.has(template) ? template : numberedInstances(template, view)[0]?.name;
+  const name = unitWithKeptVersion(template, view) ?? usual;
   const unit = name === undefined ? undefined : view.units.get(name)?.value;
   return name === undefined || unit === undefined ? undefined : { name, unit };
 }

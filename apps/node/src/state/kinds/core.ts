@@ -24,6 +24,7 @@ export const FailureSchema = fields({
   unit: v.exactOptional(v.string()),
   container: v.exactOptional(v.string()),
   machine: v.exactOptional(v.string()),
+  newerData: v.exactOptional(v.string()),
 });
 
 /** A launch of a timer's job, or of a container of `compose` or `run`, that has started on a machine. */
@@ -134,6 +135,8 @@ const schemas = {
       deadlineMs: v.number(),
       canaries: v.number(),
       revert: v.boolean(),
+      /** Reverts even if the earlier image then starts on data that the new one could write to. */
+      forceRevert: v.exactOptional(v.boolean()),
       /** Starts an extra instance before it stops one that serves. */
       surge: v.exactOptional(v.boolean()),
       /** A unit that has yet to become healthy may be unhealthy until the deadline. */

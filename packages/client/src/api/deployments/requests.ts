@@ -15,8 +15,13 @@ export interface ServiceUpdate {
   readonly healthyMs: number;
   /** The time limit for a replica to become healthy. */
   readonly deadlineMs: number;
-  /** Roll the service back if a replica fails. A job stays failed. */
+  /**
+   * Roll the service back if a replica fails, unless the previous image would then start on data that
+   * a newer one could write to. A job stays failed.
+   */
   readonly revert: boolean;
+  /** With `revert`, roll it back even then. The managers need the capability `forced-reverts`. */
+  readonly forceRevert?: boolean;
   /** Run one more replica during the update. */
   readonly surge: boolean;
   /**
@@ -168,7 +173,7 @@ export interface RollbackRequest {
   readonly data?: boolean;
   /** With `data`, the volumes and absolute paths that stay as they are. */
   readonly leaveOut?: readonly string[];
-  /** Also restores the revision's protection of routes. By default each path keeps its present one. */
+  /** Also restores the revision's protection of routes, and its standbys, snapshots and backup settings. */
   readonly revertProtection?: boolean;
   /**
    * The active profiles. A service of another is restored only if it is in use. Default: the

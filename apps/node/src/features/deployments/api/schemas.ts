@@ -104,6 +104,7 @@ const Service = v.strictObject({
       healthyMs: count(0),
       deadlineMs: count(1),
       revert: v.boolean(),
+      forceRevert: flag,
       surge: v.boolean(),
       strict: flag,
       monitorsStarts: flag,

@@ -5,6 +5,7 @@ import { generatedNameOf, templateOf } from "../plan/names.js";
 import type { Step } from "../plan/program.js";
 import { UNPLACED } from "../plan/readiness.js";
 import { isMoving } from "../plan/rollout-phase.js";
+import { wayBackHint } from "../reverts/refuse-revert.js";
 import { inTime } from "./await-containers.js";
 import type { Outcome, StepRun } from "./step-run.js";
 
@@ -42,13 +43,17 @@ export function awaitRollout(
 
   const isReverted = phase === "reverted";
   const outcome = isReverted ? rolledBack(hasData) : "the update is stopped";
+  const cause = `cannot update ${service}: ${inWords(reason, failure, service, run)}`;
+  const logs = `flotilla compose -p ${project} logs ${service} shows more`;
+  // The rollout's reason says why it has kept the new version.
+  const isKept = failure?.newerData !== undefined;
   return {
     type: "fail",
     isReverted,
     failure: {
       code: "rollout-failed",
-      message: `cannot update ${service}: ${inWords(reason, failure, service, run)}; ${outcome}`,
-      hint: `flotilla compose -p ${project} logs ${service} shows more`,
+      message: isKept ? cause : `${cause}; ${outcome}`,
+      hint: isKept ? `${logs}; ${wayBackHint(project)}` : logs,
       ...placeOf(failure),
       replaced: phase !== "failed",
     },

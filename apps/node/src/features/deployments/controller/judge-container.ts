@@ -5,14 +5,17 @@ import { startOf } from "../plan/hooks.js";
 import { isJob } from "../plan/is-job.js";
 import type { AwaitStep } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
-import { Readiness, UNPLACED, UNPLACED_MS, type Verdict } from "../plan/readiness.js";
+import {
+  Readiness,
+  SET_UP_FAILED,
+  UNPLACED,
+  UNPLACED_MS,
+  type Verdict,
+} from "../plan/readiness.js";
 import { ANSWER_MS, type StepRun } from "./step-run.js";
 
 /** The lowest exit status that the supervisor uses for a command that could not be executed. */
 const NOT_EXECUTED = 200;
-
-/** The exit codes for a program that could not be executed, and a missing mount or device (systemd.exec(5)). */
-const SET_UP_FAILED = [203, 226];
 
 /** A container that has had no exit code after so many restarts cannot even be prepared. */
 const UNANSWERED_MAX = 4;

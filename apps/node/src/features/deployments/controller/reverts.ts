@@ -4,6 +4,7 @@
  */
 import type { Program, Revert, Task } from "../plan/program.js";
 import type { TaskRecord } from "../records.js";
+import { wayBackHint } from "../reverts/refuse-revert.js";
 import { rolledBack } from "./await-rollout.js";
 
 /**
@@ -28,16 +29,21 @@ export function withReverts(project: string, program: Program, all: TaskRecord[]
     const outcome = result.failure
       ? `it cannot be rolled back: ${result.failure.message}`
       : rolledBack(revert.hasData);
+    const wayBack = wayBackHint(project);
+    const isKept = result.failure?.hint === wayBack;
     for (const gate of task.after) {
       const watched = all[gate.task];
       // The message of a reverted update says so already.
       if (watched?.failure === undefined || (watched.state === "reverted" && !result.failure))
         continue;
+      // So does that of an update which has kept its new version.
+      if (isKept && watched.failure.hint?.endsWith(wayBack)) continue;
 
+      const logs = `flotilla compose -p ${project} logs ${watched.service} shows more`;
       const failure = {
         ...watched.failure,
         message: `${watched.failure.message}; ${outcome}`,
-        hint: `flotilla compose -p ${project} logs ${watched.service} shows more`,
+        hint: isKept ? `${logs}; ${wayBack}` : logs,
       };
       tasks = tasks.with(gate.task, {
         ...watched,

@@ -9,6 +9,7 @@ import { isWrite, type Program, type Task } from "../plan/program.js";
 import { deploysNewVersion } from "../plan/service-change.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
 import type { TaskRecord } from "../records.js";
+import { refuseRevert } from "../reverts/refuse-revert.js";
 import { awaitDependencies } from "./await-dependencies.js";
 import { finishDeployment } from "./finish.js";
 import { findLateRestarts } from "./late-restarts.js";
@@ -39,6 +40,8 @@ interface Pass {
 /** A task, with the files that its steps write and those that must pass the project's limits. */
 interface Work extends Pick<Program, "files" | "runs"> {
   readonly task: Task;
+  /** Present if the steps are those of a revert that must not begin. */
+  readonly refusal?: DeploymentFailure | undefined;
 }
 
 /**
@@ -71,7 +74,7 @@ export class TaskRunner {
       crashing: new Map(),
     };
     for (const [index, task] of this.#program.tasks.entries()) {
-      const isCurrent = await this.#advanceTask(pass, index, this.#workOf(task, pass.tasks));
+      const isCurrent = await this.#advanceTask(pass, index, this.#workOf(pass, index, task));
       if (!isCurrent) return 0;
     }
 
@@ -135,12 +138,18 @@ export class TaskRunner {
   }
 
   /** Returns a task as it was planned, or with the steps of its revert if that is due. */
-  #workOf(task: Task, tasks: readonly TaskRecord[]): Work {
-    const { files, runs } = this.#program;
+  #workOf({ stored, tasks }: Pass, index: number, task: Task): Work {
+    const program = this.#program;
+    const { files, runs } = program;
     const revert = dueRevert(task, tasks);
     if (revert === undefined) return { task, files, runs };
+
+    const isAboutToBegin = tasks[index]?.step === 0 && gateOf(task, tasks) === "open";
+    const refusal = isAboutToBegin
+      ? refuseRevert(stored.project, task, { program, tasks }, this.#options)
+      : undefined;
     // As with a rollout, the way back is open whatever the project's limits are now.
-    return { task: { ...task, steps: revert.steps }, files: revert.files, runs: [] };
+    return { task: { ...task, steps: revert.steps }, files: revert.files, runs: [], refusal };
   }
 
   /** Takes a task's steps until it ends or must wait. Resolves to false if a write was overtaken. */
@@ -175,13 +184,14 @@ export class TaskRunner {
   /** Evaluates a step against the view. The caller commits the writes that it returns. */
   #attemptStep(
     stored: StoredDeployment,
-    { task, files, runs }: Work,
+    { task, files, runs, refusal }: Work,
     index: number,
     position: number,
   ): Outcome {
     const { project, id } = stored;
     const step = task.steps[position];
     if (step === undefined) return { type: "next" };
+    if (refusal !== undefined) return { type: "fail", failure: refusal };
 
     // Check the project's limits again before the first write. They may have changed since the
     // submission, or other units may have used them up.

@@ -25,6 +25,7 @@ export function planReturn(changes: readonly ServiceChange[], state: ProjectStat
   const halted = namesOf(unitsToHalt(changes, running, state));
   return {
     hasData: rewrites.some(({ hasData }) => hasData),
+    isForced: rewritten.every(({ update }) => update.forceRevert),
     files: Object.fromEntries(updated.map(({ unit }) => [unit, files.get(unit) ?? ""])),
     steps: [...clearingSteps(created, halted), ...restoringSteps(updated, running, halted, state)],
   };

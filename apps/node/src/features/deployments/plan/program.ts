@@ -151,6 +151,8 @@ export interface Revert {
   /** The files that the steps write. */
   readonly files: Program["files"];
   readonly hasData: boolean;
+  /** It also starts an earlier image on data that a newer one could write to. */
+  readonly isForced?: boolean;
 }
 
 /** A sequence of steps for one service. Tasks run concurrently, as far as their gates allow. */

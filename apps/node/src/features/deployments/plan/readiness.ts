@@ -1,6 +1,9 @@
 import { isOneOf } from "@flotilla/internal";
 import type { Container } from "./project-reader.js";
 
+/** The exit codes for a program that could not be executed, and a missing mount or device (systemd.exec(5)). */
+export const SET_UP_FAILED: readonly number[] = [203, 226];
+
 /** The verdict on one container. `failed` has a reason that follows the container's name. */
 export type Verdict =
   /** `looping` is waiting, for a container that has been restarted meanwhile and is down again. */

@@ -120,13 +120,14 @@ export class Regrouping {
 
       const revert = planRevert({ replaced: oldUnits, successors, launched }, this.#state);
       const hasData = successors.some((wanted) => reachesData(wanted, this.#services, this.#state));
+      const isForced = successors.every(({ update }) => update.forceRevert);
       builder.add({
         service: "",
         action: "none",
         deadlineMs: builder.stopMs,
         after: [teardownTask, ...laterTasks].map((task) => ({ task, required: false })),
         steps: [],
-        revert: { ...revert, hasData },
+        revert: { ...revert, hasData, isForced },
       });
     }
   }

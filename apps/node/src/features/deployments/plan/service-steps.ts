@@ -166,7 +166,7 @@ function putFileSteps(wanted: Wanted, names: readonly string[]): PutStep[] {
 /** Returns the way in which a rollout replaces the service's containers. */
 function strategyOf({ wanted, deadlineMs, patient }: ServiceChange): RolloutRecord["strategy"] {
   const { update } = wanted;
-  const { atOnce, healthyMs, surge } = update;
+  const { atOnce, healthyMs, surge, forceRevert } = update;
   return {
     atOnce,
     healthyMs,
@@ -174,6 +174,7 @@ function strategyOf({ wanted, deadlineMs, patient }: ServiceChange): RolloutReco
     revert: update.revert && !isJob(wanted),
     canaries: 0,
     deadlineMs: deadlineMs + (isJob(wanted) ? 0 : healthyMs),
+    ...(forceRevert && { forceRevert }),
     ...(surge && { surge }),
     ...(patient && { patient }),
   };

@@ -1,12 +1,13 @@
 /** An update is an `up` whose services come from the project's declaration, and not from files. */
 
-import { type ImageUpdate, type Warning, withPins } from "@flotilla/client";
+import { type ImageUpdate, type WantedService, type Warning, withPins } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
 import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
 import { CONFINED_PIN, isConfined } from "../../../state/capabilities/confined.js";
 import { displayName, pinnedImages, type TagDigests } from "../../images/index.js";
 import { declarationOf, settingsOf, type UnitGroup } from "../../projects/index.js";
+import { DEFAULT_UPDATE } from "../plan/project-state.js";
 import type { UnattendedUp, Update } from "../plan/request.js";
 import { requireDeployed, type UpdateOptions } from "./deployed.js";
 import { type Member, membersOf } from "./members.js";
@@ -58,7 +59,7 @@ export function updateAsUp(
 
   return {
     action: "up",
-    services,
+    services: isUnattended ? services.map(withoutRevert) : services,
     inactive: [...inactive, ...idle.map(({ service }) => service)],
     stopped: [...new Set([...stopped, ...idleUnits])],
     checkpoint,
@@ -72,6 +73,11 @@ export function updateAsUp(
     ...(isUnattended && { isUnattended }),
     ...(stopFirst && { stopFirst: withDependants(stopFirst, involved) }),
   };
+}
+
+/** An automatic update is undone as a whole, with its checkpoint if it needs that, and not service by service. */
+function withoutRevert(service: WantedService): WantedService {
+  return { ...service, update: { ...(service.update ?? DEFAULT_UPDATE), revert: false } };
 }
 
 /** Adds the units that stop with these. Their machine would not start them again, so the update must. */

@@ -30,13 +30,11 @@ export function servicesToUpdate(
   const members = membersOf(groups, view);
   const running = members.filter(({ isStopped }) => !isStopped);
   const wanted = (group: UnitGroup): WantedService => {
-    const { content, timer, update, ...rest } = declaredService(group, groups, settings, view);
+    const { content, timer, ...rest } = declaredService(group, groups, settings, view);
     return {
       ...rest,
       content: splitPins(content).source,
       ...(timer && { timer: { ...timer, content: splitPins(timer.content).source } }),
-      // The old version must not start on data that the new one has migrated.
-      update: { ...update, revert: false },
     };
   };
 

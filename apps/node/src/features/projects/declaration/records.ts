@@ -189,6 +189,7 @@ export const ServiceSettingsSchema: v.GenericSchema<ServiceSettings> = fields({
       healthyMs: v.number(),
       deadlineMs: v.number(),
       revert: v.boolean(),
+      forceRevert: optional(v.boolean()),
       surge: v.boolean(),
       strict: optional(v.boolean()),
       monitorsStarts: optional(v.boolean()),

@@ -7,6 +7,7 @@ import type { Controller } from "../../../engine/engine.js";
 import { claimFence, claimsByName } from "../../../state/data/claims.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
+import { unitWithKeptVersion } from "../../../state/rollouts/kept-version.js";
 import { newRollout } from "../../../state/rollouts/new-rollout.js";
 import { replicasOf, startsFirst } from "../../../state/rollouts/surge.js";
 import { isFinishedGlobal, keepFinished } from "../../../state/runs/keep-result.js";
@@ -95,6 +96,8 @@ export class SecretController implements Controller {
     if (update === undefined) return;
     // A finished global service is updated once it starts again.
     if (isFinishedGlobal(view, update.name, update.content)) return;
+    // The record of a global unit has the image that its failed update did not return to.
+    if (unitWithKeptVersion(update.name, view) === update.name) return;
     // A rollout would run a finished container again. This write starts the next pass.
     for (const [unit, file] of units.files) {
       const next = repin(file, current);
