@@ -312,7 +312,8 @@ export class Deployer {
         : withDefaultSelection(project, request, this.#parts);
     const planned = await handlerOf(given).plan({ project, given, caller, staged }, this.#parts);
     refuseSecondContainers(planned.program, this.#parts);
-    return reviewData(planned, this.#parts);
+    const namesLosses = given.action === "rollback" && given.revertProtection === true;
+    return reviewData(planned, this.#parts, { namesLosses });
   }
 
   async #submitted(stored: StoredDeployment): Promise<Submitted> {

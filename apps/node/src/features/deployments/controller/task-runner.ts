@@ -118,7 +118,7 @@ export class TaskRunner {
     const givesWay = deployments.queue.list(project).length > 0;
     let isWaiting = false;
     for (const index of findLateRestarts(project, this.#program, tasks, reader).keys()) {
-      const work = this.#workOf(this.#program.tasks[index]!, tasks);
+      const work = this.#workOf({ stored, tasks }, index, this.#program.tasks[index]!);
       const outcome = this.#attemptStep(stored, work, index, work.task.steps.length - 1);
       if (outcome.type === "fail") failures.set(index, outcome.failure);
       if (outcome.type !== "wait") continue;
@@ -138,7 +138,11 @@ export class TaskRunner {
   }
 
   /** Returns a task as it was planned, or with the steps of its revert if that is due. */
-  #workOf({ stored, tasks }: Pass, index: number, task: Task): Work {
+  #workOf(
+    { stored, tasks }: { readonly stored: StoredDeployment; readonly tasks: readonly TaskRecord[] },
+    index: number,
+    task: Task,
+  ): Work {
     const program = this.#program;
     const { files, runs } = program;
     const revert = dueRevert(task, tasks);

@@ -14,7 +14,7 @@ export function hasEnded({ state }: TaskRecord): boolean {
 /** Decides whether a task may proceed, given the progress of all tasks. */
 export function gateOf(
   { after, unless = [] }: Task,
-  all: TaskRecord[],
+  all: readonly TaskRecord[],
 ): "open" | "closed" | "skip" {
   const hasFailed = (index: number): boolean =>
     isOneOf(all[index]!.state, ["failed", "reverted", "skipped"]);

@@ -22,8 +22,7 @@ async function deployed(...revisions) {
   await world.writer.create(["shop"]);
   await world.ownership.claim("shop", "volume", data);
   for (const services of revisions) {
-    const request = { action: "up", services };
-    const { phase } = await world.deploy(request, { accept: ["unprotected-data"] });
+    const { phase } = await world.up(services, { accept: ["unprotected-data"] });
     expect(phase).toBe("done");
   }
   return world;

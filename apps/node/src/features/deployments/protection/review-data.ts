@@ -28,8 +28,15 @@ interface Source
   extends Pick<FeatureContext, "view" | "models">,
     Pick<Projects, "ownership" | "revisions"> {}
 
-/** Adds the changes to a finished plan, and a consequence for each standby or backup that it removes. */
-export async function reviewData(planned: Planned, source: Source): Promise<Planned> {
+/**
+ * Adds the changes to a finished plan, and a consequence for each standby or backup that it removes. There
+ * is none if the request `namesLosses` itself.
+ */
+export async function reviewData(
+  planned: Planned,
+  source: Source,
+  { namesLosses }: { readonly namesLosses: boolean },
+): Promise<Planned> {
   const { program, statement, state } = planned;
   if (statement === undefined) return planned;
 
@@ -57,7 +64,8 @@ export async function reviewData(planned: Planned, source: Source): Promise<Plan
   if (protection.length === 0) return planned;
 
   const described = { ...program, plan: { ...program.plan, protection } };
-  return { ...planned, program: withConsequences(described, lossesOf(protection, source)) };
+  const losses = namesLosses ? [] : lossesOf(protection, source);
+  return { ...planned, program: withConsequences(described, losses) };
 }
 
 /** Compares the cluster's standbys with those that units ask for once the project has these files. */
