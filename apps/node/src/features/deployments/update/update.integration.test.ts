@@ -172,6 +172,13 @@ describe("an update", () => {
     expect(declarationOf("shop", world).applied).toEqual(before);
   });
 
+  it("rolls back a failed service that has no data, as an up does", async () => {
+    const world = await startWatching([app("web")]);
+    world.brokenImages.push(SECOND);
+    const { services } = await world.deploy(UPDATE);
+    expect(services).toMatchObject([{ service: "web", state: "reverted" }]);
+  });
+
   it("does not start the old version on the data of a new one that has failed", async () => {
     const world = await startWatching([app("web", undefined, { lines: DATA })]);
     await world.deployer.submit("shop", "by-a-user", { request: UPDATE }, ADMIN);
