@@ -1,9 +1,11 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
+import { consequence } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { serve } from "../../test/support/serve.js";
 import { NodeError, type NodeErrorCode } from "../errors.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
+import { refuseUnaccepted } from "./acceptance.js";
 import type { Authenticator } from "./auth/authenticator.js";
 import { describeError } from "./http-errors.js";
 import { Peers } from "./peers.js";
@@ -54,6 +56,15 @@ it("passes on the reason of a peer's error", async () => {
   });
   const answer = await answerOf((await serve(router)).url);
   expect(answer).toMatchObject([409, { error: { code: "unit-differs", reason: "contention" } }]);
+});
+
+it("passes on the consequences of a peer's refusal", async () => {
+  const consequences = [consequence("second-writer", "db", "two containers would write to /data")];
+  const router = new Router().on("GET /flotilla/v1/local/it", () => {
+    refuseUnaccepted(consequences, {});
+  });
+  const answer = await answerOf((await serve(router)).url);
+  expect(answer).toMatchObject([409, { error: { code: "not-accepted", consequences } }]);
 });
 
 it("names an unreachable machine and gives a hint", async () => {

@@ -107,7 +107,7 @@ export class Peers {
     } catch (error) {
       request.signal?.throwIfAborted();
       if (!ClientError.is(error)) throw error;
-      const { code, reason, status = 502, message, hint, details } = error;
+      const { code, reason, status = 502, message, hint, details, consequences } = error;
       // Pass on a refusal as this node's own. A node that fails, or is not flotillad, counts as
       // unreachable.
       if (status < 500 && code !== "not-flotilla") {
@@ -116,6 +116,7 @@ export class Peers {
           reason,
           ...(hint === undefined ? {} : { hint }),
           ...(details.length === 0 ? {} : { diagnostics: details }),
+          ...(consequences.length === 0 ? {} : { consequences }),
         });
       }
       // There is only one endpoint, so its failure is the whole explanation.
