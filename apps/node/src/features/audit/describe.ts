@@ -15,7 +15,7 @@ const DETAIL_FIELDS = [
   "request.services request.remove request.retire request.volumes request.keys request.revision",
   "request.copy request.checkpoint request.checkpointPolicy request.leaveOut request.data",
   "availability count desired desiredState min max cpu memory units machine",
-  "force replace copy orphaned all keep keepServers keepTemplate resume skipFailed",
+  "again force replace copy orphaned all keep keepServers keepTemplate resume skipFailed",
   "allowDowngrade skipVerify requireSignatures fingerprint digest upload",
   "type severity updates provider channel source.reference network publish volumes interface",
   "trustedProxies proxyProtocol accessLog dns.provider dns.domains dns.resolvers eab.keyId",

@@ -8,7 +8,7 @@ const { paths, components } = createRequire(import.meta.url)("@flotilla/client/o
 
 /** Fields that may hold a secret, at any depth. No entry may depend on them. */
 const SECRET = `value key pem password identityToken registryToken credentials environment files
-  settings content url directory location entrypoint message certificates ca proof
+  archive settings content url directory location entrypoint message certificates ca proof
   envFiles hasDefaultFiles defaultProfiles request.source.profiles`.split(/\s+/);
 
 /** Fields that say how an action is done, not what is done to what. So do those that end in `Ms`. */

@@ -3,6 +3,7 @@ import type { Engine } from "../../engine/engine.js";
 import { withOriginPin } from "../../state/units/origin-pin.js";
 import { hasInheritedHash } from "../../state/units/unit-hash.js";
 import type { UnitResolver } from "../../state/units/unit-resolver.js";
+import { backupsFeature } from "../backups/index.js";
 import { containerStoreFeature } from "../container-store/index.js";
 import { type Data, dataFeature } from "../data/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
@@ -83,6 +84,7 @@ export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
   kinds: { ...DEPLOYMENT_KINDS, ...QUEUE_KINDS },
   constraint: deploymentClaims,
   needs: {
+    backups: backupsFeature,
     containerStore: containerStoreFeature,
     data: dataFeature,
     images: imagesFeature,
