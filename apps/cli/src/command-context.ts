@@ -1,4 +1,4 @@
-import type { Client, Connection } from "@flotilla/client";
+import type { Client, Connection, Warning } from "@flotilla/client";
 import type { Consent } from "@flotilla/client/internal";
 import type { SshOptions } from "@flotilla/client/ssh";
 import type { Command } from "commander";
@@ -23,8 +23,10 @@ export interface Context {
   readonly paint: Paint;
   /** The consequences that the user accepts, with `--accept` or at a terminal. */
   readonly consent: Consent;
-  /** One line to standard error. */
-  readonly warn: (line: string) => void;
+  /** Prints a line of progress, advice or an error to standard error. A warning goes to `warn`. */
+  readonly note: (line: string) => void;
+  /** Prints a warning to standard error. */
+  readonly warn: (warning: Warning) => void;
 }
 
 /** Creates the context of a running command from its options. */

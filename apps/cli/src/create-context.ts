@@ -5,6 +5,7 @@ import {
   readCredentials,
   resolveSettings,
 } from "@flotilla/client/context";
+import { harmless } from "@flotilla/client/internal";
 import { throughTunnel } from "@flotilla/client/ssh";
 import type { Command } from "commander";
 import type { Context } from "./command-context.js";
@@ -47,23 +48,29 @@ export function createContext(
   const global = withContext(program, environment);
   const timeoutMs = seconds("--request-timeout", global.requestTimeout) * 1_000;
   const ssh = sshOptions(global);
-  const warn = (line: string): void => {
+  const note = (line: string): void => {
     clearProgress();
     process.stderr.write(forStream(process.stderr, `${line}\n`));
   };
+  const warn: Context["warn"] = note;
   let hasWarned = false;
   const onStale: ConnectionOptions["onStale"] = ({ endpoint, isPartial }) => {
     if (hasWarned) return;
     hasWarned = true;
     const lack = isPartial ? " and may lack the units of other machines" : "";
-    warn(`warning: ${endpoint} has no contact with the store; its view may be out of date${lack}`);
+    warn(
+      harmless(
+        `warning: ${endpoint} has no contact with the store; its view may be out of date${lack}`,
+      ),
+    );
   };
   let hasSeenCa = false;
   const onCa = (header: string): void => {
     if (hasSeenCa || global.caFile === undefined) return;
     hasSeenCa = true;
     const warning = followCa(environment, global.caFile, header);
-    if (warning !== undefined && !["renew", "rotate"].includes(command.name())) warn(warning);
+    if (warning !== undefined && !["renew", "rotate"].includes(command.name()))
+      warn(harmless(warning));
   };
   const connection = {
     onStale,
@@ -79,7 +86,7 @@ export function createContext(
   };
   const certificate = connection.tls?.cert;
   const expiry = typeof certificate === "string" && expiryWarning(certificate, Date.now());
-  if (expiry) warn(expiry);
+  if (expiry) warn(harmless(expiry));
   return {
     api: createClient({ ...connection, keepAlive: true }),
     connect: () => new Connection(connection),
@@ -90,7 +97,8 @@ export function createContext(
     ssh,
     output: createOutput(command),
     paint: painter(process.stdout, environment),
-    consent: commandConsent(global.accept ?? [], warn),
+    consent: commandConsent(global.accept ?? [], note),
+    note,
     warn,
   };
 }

@@ -23,6 +23,7 @@ export function contextOf(
     outcomes: output.outcomes(),
     failures: [],
     paint: (_: unknown, text: string) => text,
+    note: (line: string) => void printed.push(line),
     warn: (line: string) => void printed.push(line),
   } as unknown as UnitContext;
   return { context, printed };

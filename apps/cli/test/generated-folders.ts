@@ -280,7 +280,12 @@ export async function prepareGenerated(seed: number, root: string, { prepareFold
     api.hasLocalSocket = random.chance(0.1) ? !isOnMachine : isOnMachine;
     print(`# round ${round}`);
     try {
-      const context = { api, warn: print, output: { say: async (text) => print(text) } };
+      const context = {
+        api,
+        note: print,
+        warn: print,
+        output: { say: async (text) => print(text) },
+      };
       const prepared = await prepareFolder(context, directory);
       for (const row of prepared.pathRows) print(row.join(" | "));
       await prepared.provide();

@@ -8,6 +8,7 @@ const CLASSES = {
   "data-in-docker": "loses-data",
   "ignored-restriction": "opens-access",
   "may-still-run": "leaves-undone",
+  "missing-mount": "leaves-undone",
   "not-removed": "leaves-undone",
   "not-restored": "leaves-undone",
   "older-backup": "loses-data",

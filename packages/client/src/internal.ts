@@ -9,4 +9,4 @@ export {
 export { withRetries } from "./outages.js";
 export { isOvertaken, QueueTicket } from "./queue-ticket.js";
 export { describeUndone, missedBy, missedRequests, unconfirmedStops } from "./undone.js";
-export { harmless, requested } from "./warnings.js";
+export { harmless, requested, reworded } from "./warnings.js";

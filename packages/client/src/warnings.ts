@@ -10,3 +10,8 @@ export function harmless(text: string): Warning {
 export function requested(text: string): Warning {
   return text as Warning;
 }
+
+/** Changes the text of a warning, which keeps its class. */
+export function reworded(warning: Warning, reword: (text: string) => string): Warning {
+  return reword(warning) as Warning;
+}

@@ -76,7 +76,8 @@ function withHeldOutput(context: UnitContext): {
   const own: UnitContext = {
     ...context,
     output: context.output.writingBy((text) => hold(() => context.output.write(text))),
-    warn: (line) => void hold(() => context.warn(line)),
+    note: (line) => void hold(() => context.note(line)),
+    warn: (warning) => void hold(() => context.warn(warning)),
     outcomes: { add: (outcome, text) => hold(() => context.outcomes.add(outcome, text)) },
     failures: { push: (...errors) => void hold(() => context.failures.push(...errors)) },
   };

@@ -54,7 +54,7 @@ export async function withOutcomes(
   // The last error other than a timeout sets the exit code. Without one, index -1 selects the last
   // error.
   const [last] = failures.splice(failures.findLastIndex(isDefinite), 1);
-  for (const each of failures) context.warn(errorText(each));
+  for (const each of failures) context.note(errorText(each));
   if (last !== undefined) throw last;
 }
 

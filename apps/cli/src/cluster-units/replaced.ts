@@ -1,4 +1,5 @@
 import type { UnitStateInfo } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Context } from "../command-context.js";
 import { poll, type WaitOptions } from "./wait.js";
 
@@ -30,7 +31,9 @@ export async function untilArrived(
   for (const name of names) {
     const { states = [] } = (await context.api.findUnit(name)) ?? {};
     if (states.some(isFailing)) {
-      context.warn(`warning: ${name} has moved, but is not healthy; see flotilla status ${name}`);
+      context.warn(
+        harmless(`warning: ${name} has moved, but is not healthy; see flotilla status ${name}`),
+      );
     }
   }
 }

@@ -13,7 +13,7 @@ skipSleeps();
  */
 async function looksUntil(looks: number, steps: number, options: WaitOptions): Promise<number> {
   let look = 0;
-  const done = poll({ warn: () => undefined } as unknown as Context, "it", options, async () => {
+  const done = poll({ note: () => undefined } as unknown as Context, "it", options, async () => {
     look++;
     return look === looks
       ? { value: look }
@@ -35,7 +35,7 @@ it("has no limit with 0 attempts, and otherwise the one that was given", async (
 
 it("gives up at the deadline despite progress, with exit code 124", async () => {
   const wait = (options: WaitOptions): Promise<unknown> =>
-    poll({ warn: () => undefined } as unknown as Context, "it", options, async () => {
+    poll({ note: () => undefined } as unknown as Context, "it", options, async () => {
       return { waiting: `since ${performance.now()}` };
     });
   const late = { code: "timeout", exitCode: 124 };
@@ -48,7 +48,7 @@ it("gives up at the deadline despite progress, with exit code 124", async () => 
 });
 
 it("exits with 130 on SIGINT, even if no node answers", async () => {
-  const never = poll({ warn: () => undefined } as unknown as Context, "it", {}, async () => {
+  const never = poll({ note: () => undefined } as unknown as Context, "it", {}, async () => {
     setImmediate(() => process.emit("SIGINT"));
     return new Promise<never>(() => undefined);
   });
@@ -68,7 +68,7 @@ async function everywhere(
       machines: ["a", "b", "c"].map((machine) => ({ machine, fits: machine !== "c" })),
     }),
   } as unknown as Client;
-  const context = { api, warn: () => undefined } as unknown as Context;
+  const context = { api, note: () => undefined } as unknown as Context;
   const units = await untilEverywhere(context, "web.service", desired, { attempts: looks.length });
   return { targets: units.map(({ target }) => target), look };
 }

@@ -69,7 +69,7 @@ type Report = (text: string) => Promise<void>;
 
 /** Polls until `done` returns a value. The timeout error includes the last reason for waiting. */
 export async function poll<T>(
-  { output, warn }: Context,
+  { output, note }: Context,
   what: string,
   { attempts, deadline, share }: WaitOptions,
   done: (report: Report) => Promise<{ readonly value: T } | Waiting>,
@@ -96,7 +96,7 @@ export async function poll<T>(
     reason = answer.waiting;
     if (look >= REPORT_AFTER && reason !== reported && !process.stderr.isTTY) {
       reported = reason;
-      warn(`waiting for ${what}: ${reason}`);
+      note(`waiting for ${what}: ${reason}`);
     }
     // Quick polls of a long listing would take the daemon's time from the work that they wait for.
     const costMs = Math.min(POLL_MS, PAUSE_FACTOR * (performance.now() - began));

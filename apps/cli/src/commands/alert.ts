@@ -61,8 +61,8 @@ export function addAlerts(program: Command, context: ContextOf): void {
     .action((names: string[], _: unknown, command: Command) => test(context(command), names));
 }
 
-async function add({ api, output, warn }: Context, given: string, options: AddOptions) {
-  const url = given === "-" ? (await readValue("-", warn)).toString("utf8").trim() : given;
+async function add({ api, output, note }: Context, given: string, options: AddOptions) {
+  const url = given === "-" ? (await readValue("-", note)).toString("utf8").trim() : given;
   const type = options.type ?? typeOf(url);
   const [used, unused] =
     type === "heartbeat" ? (["every", "after"] as const) : (["after", "every"] as const);

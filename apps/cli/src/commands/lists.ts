@@ -1,4 +1,5 @@
 import type { MachineInfo, UnitInfo, UnitStateInfo } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Command } from "commander";
 import { Selection } from "../cluster-units/selection.js";
 import type { Context, ContextOf } from "../command-context.js";
@@ -85,7 +86,7 @@ function ofUnits<Row extends { readonly name: string }>(
   const selections = units.map((unit) => new Selection([unit]));
   for (const [i, selection] of selections.entries()) {
     if (!rows.some(({ name }) => selection.concerns(name)))
-      warn(`WARNING: unit ${units[i]} does not exist`);
+      warn(harmless(`WARNING: unit ${units[i]} does not exist`));
   }
   return rows.filter(({ name }) => selections.some((each) => each.concerns(name)));
 }

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { ClientError } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Command } from "commander";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
@@ -46,7 +47,7 @@ async function follow(
       if (error.code !== "not-found") {
         // Once it has worked, the watch outlasts an outage.
         if (state === "new") throw error;
-        if (state === "connected") warn(`WARNING: ${error.message}; retrying`);
+        if (state === "connected") warn(harmless(`WARNING: ${error.message}; retrying`));
         state = "disconnected";
         continue;
       }

@@ -1,5 +1,6 @@
 import { constants } from "node:os";
 import type { PostExec } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { getMachine } from "../cluster/find-machine.js";
 import type { Context } from "../command-context.js";
 import { CliError, Exit } from "../errors.js";
@@ -22,7 +23,7 @@ export interface ExecOptions {
 
 /** Runs a command in a unit, and exits with its code. */
 export async function exec(
-  { api, warn }: Context,
+  { api, note, warn }: Context,
   unit: string,
   argv: readonly string[],
   { machine, interactive = false, tty = false, process: settings }: ExecOptions,
@@ -43,10 +44,10 @@ export async function exec(
       continue;
     }
     own?.[Symbol.dispose]();
-    if (piece.truncated) warn(BACKGROUND_WARNING);
+    if (piece.truncated) warn(harmless(BACKGROUND_WARNING));
     // A container runtime prints the reason itself.
     if (piece.reason !== undefined && !first.includes(piece.reason))
-      warn(`flotilla: ${piece.reason}`);
+      note(`flotilla: ${piece.reason}`);
     if (piece.signal !== undefined) throw new Exit(codeOf(piece.signal));
     if (piece.code !== 0) throw new Exit(piece.code ?? 1);
     return;

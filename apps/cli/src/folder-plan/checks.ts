@@ -1,6 +1,8 @@
 /** The errors and warnings that a folder gets before anything changes. */
+
 import { dirname, join } from "node:path";
 import type { Client } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { isSharedUploadVolume } from "@flotilla/internal/compose";
 import { formatDiagnostic } from "@flotilla/units";
 import type { Context } from "../command-context.js";
@@ -23,7 +25,7 @@ export function reportProblems({ warn }: Context, { directory, units, diagnostic
       details: errors.flatMap((error) => formatDiagnostic(error).split("\n")),
     });
   }
-  for (const warning of diagnostics) warn(formatDiagnostic(warning));
+  for (const warning of diagnostics) warn(harmless(formatDiagnostic(warning)));
   if (units.length > 0) return;
   throw new CliError(`${directory} has no unit files`, {
     code: "unknown-unit",
@@ -89,7 +91,7 @@ export function warnOfLeftVolumes(
     .filter((draft) => !draft.value(SECTION, "Template"));
   for (const volume of new Set(before.flatMap(volumesOf))) {
     if (kept.has(volume) || isSharedUploadVolume(folder.name, volume)) continue;
-    warn(`warning: the folder no longer mounts volume ${volume}; its data is kept`);
+    warn(harmless(`warning: the folder no longer mounts volume ${volume}; its data is kept`));
   }
 }
 

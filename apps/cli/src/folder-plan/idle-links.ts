@@ -1,7 +1,9 @@
 /** Warns of the dependencies that will do nothing, because no folder starts or places the other unit. */
+
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type Client, ClientError, type DesiredState } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import {
   containerNameOf,
   formatDiagnostic,
@@ -63,7 +65,11 @@ export async function warnOfIdleLinks(
       const [message, fix] = problem;
       const hint = `${fix}, or start a folder that has both: flotilla start DIRECTORY/`;
       const place = draft.placeOf(line);
-      warn(formatDiagnostic({ severity: "warning", code: "no-effect", message, hint, ...place }));
+      warn(
+        harmless(
+          formatDiagnostic({ severity: "warning", code: "no-effect", message, hint, ...place }),
+        ),
+      );
     }
   }
 }

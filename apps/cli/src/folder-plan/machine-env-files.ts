@@ -2,10 +2,12 @@
  * Applies or names the edits of env files with absolute paths. A machine reads those when a unit starts, so
  * a unit has missed an edit exactly if its file is newer than its start.
  */
+
 import type { Stats } from "node:fs";
 import { stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { ClientError } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { localMachine } from "@flotilla/deploy/internal/light";
 import { expandSpecifiers } from "@flotilla/units";
 import type { Context } from "../command-context.js";
@@ -45,8 +47,8 @@ export async function applyMachineEnvFiles(
       if (stamp !== undefined) draft.add(SECTION, KEY, stamp);
 
       for (const { path, unit: name } of findings.filter(({ editedAt }) => editedAt)) {
-        context.warn(printable(`note: ${path} was edited after ${name} started`));
-        if (!replace) context.warn(printable(`  hint: flotilla restart ${name} applies it`));
+        context.note(printable(`note: ${path} was edited after ${name} started`));
+        if (!replace) context.note(printable(`  hint: flotilla restart ${name} applies it`));
       }
       doubts.push(...findings.filter(({ editedAt }) => editedAt === undefined));
     }
@@ -60,9 +62,11 @@ export async function applyMachineEnvFiles(
 
   for (const [path, units] of unchecked) {
     context.warn(
-      printable(`warning: cannot tell whether ${path} was edited, so no edit of it applies`),
+      harmless(
+        printable(`warning: cannot tell whether ${path} was edited, so no edit of it applies`),
+      ),
     );
-    context.warn(`  hint: if it was, run flotilla restart ${[...units].join(" ")}`);
+    context.note(`  hint: if it was, run flotilla restart ${[...units].join(" ")}`);
   }
 }
 

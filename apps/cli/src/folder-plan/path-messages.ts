@@ -1,5 +1,8 @@
 /** Words the problems of a folder's paths, and points at the lines that cause them. */
+
 import { relative, resolve } from "node:path";
+import type { Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { type MountProblem, type WordedProblem, wordProblem } from "@flotilla/compose/internal";
 import type { PathTerms } from "@flotilla/deploy/internal";
 import type { LoadResult } from "@flotilla/units";
@@ -60,9 +63,9 @@ export class PathMessages {
   }
 
   /** Returns the warnings as they are printed. */
-  warnings(): string[] {
+  warnings(): Warning[] {
     return [...this.#warnings.values()].map(({ file, line, message }) =>
-      printable(`warning: ${relative(process.cwd(), file)}:${line}: ${message}`),
+      harmless(printable(`warning: ${relative(process.cwd(), file)}:${line}: ${message}`)),
     );
   }
 

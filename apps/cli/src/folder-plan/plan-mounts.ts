@@ -1,4 +1,5 @@
 /** Runs the planner of mounts for a folder. It changes neither the cluster nor the folder's units. */
+import type { Warning } from "@flotilla/client";
 import type { BindPlan } from "@flotilla/compose/convert";
 import {
   checkDevices,
@@ -28,7 +29,7 @@ export interface FolderMounts {
   readonly binds: readonly BindPlan[];
   readonly services: readonly PlannedService[];
   /** As they are printed. */
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
 }
 
 /** One run of the planner. */

@@ -15,7 +15,7 @@ import { isFromTree, lostFiles } from "./lost-files.js";
 
 /** Compiles a directory, and names the files outside it that apply. */
 export async function readFolder(
-  { api, warn }: Context,
+  { api, note }: Context,
   directory: string,
   deployed: Deployed,
 ): Promise<Folder> {
@@ -26,7 +26,7 @@ export async function readFolder(
   });
 
   const outside = folder.files.filter((file) => !contains(directory, file));
-  if (outside.length > 0) warn(printable(`note: ${directory} also uses ${outside.join(", ")}`));
+  if (outside.length > 0) note(printable(`note: ${directory} also uses ${outside.join(", ")}`));
 
   return { ...folder, diagnostics: [...folder.diagnostics, ...lostFiles(folder, deployed)] };
 }

@@ -1,4 +1,5 @@
 /** Checks that nothing depends on the units that a deployment removes, before any of them stops. */
+import { harmless } from "@flotilla/client/internal";
 import { type Diagnostic, formatDiagnostic, serviceNameOf } from "@flotilla/units";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
@@ -38,7 +39,8 @@ export async function refuseBrokenDependencies(
 
   const errors = problems.filter(({ severity }) => severity === "error");
   if (errors.length === 0) {
-    for (const text of new Set(problems.map((problem) => formatDiagnostic(problem)))) warn(text);
+    for (const text of new Set(problems.map((problem) => formatDiagnostic(problem))))
+      warn(harmless(text));
     return;
   }
   throw new CliError(`cannot deploy ${folder.directory}: it removes units that others need`, {

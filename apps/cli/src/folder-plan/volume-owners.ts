@@ -2,7 +2,9 @@
  * Keeps two folders from sharing a volume by accident. A volume outlives its folder's units, so a config
  * file records each folder that has mounted it.
  */
+
 import type { Client, VolumeInfo } from "@flotilla/client";
+import { requested } from "@flotilla/client/internal";
 import { ifAbsent } from "@flotilla/deploy/internal/light";
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import { labelOf } from "@flotilla/internal/node";
@@ -54,7 +56,7 @@ export async function claimVolumes(
     if (users.length > 0) errors.push(inUse(claim, users));
     else if (volume === undefined) obsolete.push(...others.map((other) => recordOf(other, name)));
     else if (others.length > 0) errors.push(leftBehind(claim, others));
-    else warn(unknownOrigin(name));
+    else warn(requested(unknownOrigin(name)));
   }
   if (errors.length > 0) {
     throw new CliError(`cannot use ${folder.directory}: it would share data with others`, {

@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { text } from "node:stream/consumers";
+import { requested } from "@flotilla/client/internal";
 import { DOCKER_HUB, parseServer } from "@flotilla/image/reference";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../command-context.js";
@@ -23,7 +24,7 @@ export async function login(
   const registry = parseServer(server ?? DOCKER_HUB);
   if (options.password !== undefined) {
     if (options.passwordStdin) throw usage("--password and --password-stdin exclude each other");
-    warn("warning: other users can see --password; use --password-stdin");
+    warn(requested("warning: other users can see --password; use --password-stdin"));
   }
   if (options.passwordStdin && options.username === undefined) {
     throw usage("--password-stdin needs --username");

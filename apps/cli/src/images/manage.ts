@@ -39,7 +39,7 @@ export async function transfer(
 
 /** `flotilla image rm`. An image that cannot be removed does not stop the others. */
 export async function removeImages(
-  { api, output, warn }: Context,
+  { api, output, note }: Context,
   names: readonly string[],
 ): Promise<void> {
   await using outcomes = output.outcomes<ImageRemoval>();
@@ -53,7 +53,7 @@ export async function removeImages(
       const isAboutImage =
         ClientError.is(error) && ["in-use", "not-found", "bad-request"].includes(error.code);
       if (!isAboutImage) throw error;
-      warn(errorText(toCliError(error)));
+      note(errorText(toCliError(error)));
       hasFailed = true;
     }
   }

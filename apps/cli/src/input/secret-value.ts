@@ -4,8 +4,8 @@ import { messageOf } from "@flotilla/internal";
 import { CliError } from "../errors.js";
 
 /** Reads a file, or standard input for `-`, byte for byte. Stops as soon as it exceeds the limit. */
-export async function readValue(file: string, warn: (line: string) => void): Promise<Buffer> {
-  if (file === "-" && process.stdin.isTTY) warn("Type the value, then press Ctrl-D twice.");
+export async function readValue(file: string, note: (line: string) => void): Promise<Buffer> {
+  if (file === "-" && process.stdin.isTTY) note("Type the value, then press Ctrl-D twice.");
   const chunks: Buffer[] = [];
   let size = 0;
   try {

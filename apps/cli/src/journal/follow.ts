@@ -5,6 +5,7 @@ import {
   type JournalLine,
   type JournalQuery,
 } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Selection } from "../cluster-units/selection.js";
 import type { Context } from "../command-context.js";
 
@@ -22,7 +23,7 @@ const EARLIER_MS = 5_000;
  * units.
  */
 export async function followUnits(
-  { api, warn }: Context,
+  { api, note, warn }: Context,
   selection: Selection,
   query: JournalQuery,
   show: (batch: readonly JournalLine[]) => Promise<void>,
@@ -59,7 +60,7 @@ export async function followUnits(
     } catch (error) {
       // Keep following the other units. This one is read again on its next event.
       if (!ClientError.is(error)) throw error;
-      warn(`WARNING: ${error.message}`);
+      warn(harmless(`WARNING: ${error.message}`));
       if (error.code === "unknown-unit") destroyed.add(unit);
     } finally {
       reading.delete(unit);
@@ -81,7 +82,7 @@ export async function followUnits(
       // Each reconnection repeats this event. Journals that are already open resume by themselves.
       const isFirst = named === undefined;
       named = selection.among(await api.units());
-      if (isFirst && named.length === 0) warn("no unit matches yet; waiting for one");
+      if (isFirst && named.length === 0) note("no unit matches yet; waiting for one");
       for (const unit of named) {
         if (isFirst) start(read(unit, query));
         else readOn(unit, began);

@@ -5,6 +5,7 @@ import {
   type JournalQuery,
   type UnitInfo,
 } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { withContainerArguments } from "../cluster-units/pod-arguments.js";
 import { Selection } from "../cluster-units/selection.js";
 import type { Context } from "../command-context.js";
@@ -94,7 +95,7 @@ async function warnOfDownMachines({ api, warn }: Context, unit: string): Promise
   const departures = (await api.explain(unit).catch(() => undefined))?.departures ?? [];
   for (const { id, name } of down) {
     if (!departures.some(({ machine }) => machine === id)) continue;
-    warn(`WARNING: earlier lines of ${unit} are on ${name}, which is down`);
+    warn(harmless(`WARNING: earlier lines of ${unit} are on ${name}, which is down`));
   }
 }
 
@@ -129,6 +130,6 @@ export async function* linesOf(
     yield* api.journalBatches(unit, query);
   } catch (error) {
     if (!ClientError.is(error)) throw error;
-    warn(`WARNING: ${error.message}`);
+    warn(harmless(`WARNING: ${error.message}`));
   }
 }

@@ -1,5 +1,5 @@
 // The course of both directions: continue an interrupted switch, or else plan, confirm and run a move.
-import { consequence } from "@flotilla/client/internal";
+import { consequence, harmless } from "@flotilla/client/internal";
 import { keepsSources, migrateDirectory } from "@flotilla/deploy/internal";
 import { hasCapability } from "@flotilla/internal";
 import { CliError } from "../errors.js";
@@ -65,7 +65,7 @@ export async function moveProjects(
   using _interruption = onInterrupt(() => {
     const { move } = session.journal.state;
     if (move && isSwitching(move))
-      invocation.context.warn("Interrupted. Services may be down until you run the command again.");
+      invocation.context.note("Interrupted. Services may be down until you run the command again.");
   });
 
   const unfinished = await unfinishedSwitch(session, dryRun);
@@ -159,7 +159,9 @@ async function unfinishedSwitch(session: Session, dryRun: boolean): Promise<Move
   if (move.direction === "to-docker" || !(await isSuperseded(session, move))) return move;
 
   session.context.warn(
-    "warning: the last move was not verified, and its projects have changed since; it counts as done",
+    harmless(
+      "warning: the last move was not verified, and its projects have changed since; it counts as done",
+    ),
   );
   if (!dryRun) await session.journal.endMove();
   return undefined;

@@ -30,7 +30,7 @@ const POLL_MS = 100;
 
 /** Runs a container once. Its output and exit code become this command's. */
 export async function runOneOff(
-  { api, warn }: Context,
+  { api, note }: Context,
   given: PostRun,
   { interactive = false, tty = false, quiet = false, copies }: Attachment,
 ): Promise<void> {
@@ -89,7 +89,7 @@ export async function runOneOff(
     await copyBack?.().catch(notCopied);
     if (given.remove) await removeOneOff(api, unit);
     const { exitCode, reason } = outcome.value;
-    if (reason !== undefined) warn(`flotilla: ${printable(reason)}`);
+    if (reason !== undefined) note(`flotilla: ${printable(reason)}`);
     if (exitCode !== 0) throw new Exit(exitCode);
     return;
   }

@@ -1,5 +1,6 @@
 import { realpath, stat } from "node:fs/promises";
 import { posix, resolve } from "node:path";
+import { harmless } from "@flotilla/client/internal";
 import { isWindowsPath, makeDirectories, withSlashes } from "@flotilla/internal/node";
 import { isDockerSocket } from "@flotilla/units";
 import type { Context } from "../command-context.js";
@@ -114,7 +115,11 @@ export async function planMounts(
     if (!path || !stats || (isDirect && !isUpload)) {
       volumes.push([source, target, source && readOnly && "ro"].filter(Boolean).join(":"));
       if (kind === "host" && !isDirect) {
-        warn(printable(`warning: ${source} is a path of the container's machine, not of this one`));
+        warn(
+          harmless(
+            printable(`warning: ${source} is a path of the container's machine, not of this one`),
+          ),
+        );
       }
       continue;
     }

@@ -50,7 +50,7 @@ export async function cp(
         cause: error,
       });
     });
-    invocation.context.warn(printable(`Copied ${what}`));
+    invocation.context.note(printable(`Copied ${what}`));
   }
 }
 

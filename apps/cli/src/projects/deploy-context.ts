@@ -71,11 +71,11 @@ async function announce(
 
 /** Prints which deployment the command waits for. */
 function printWait(
-  { warn }: Context,
+  { note }: Context,
   { project, active, ahead }: Extract<DeployEvent, { type: "queued" }>,
 ): void {
   const { action, author, at } = active;
   const more = ahead === 0 ? "" : `, and for ${ahead} more in the queue`;
-  warn(printable(`Waiting for the ${action} that ${author} began at ${shortTime(at)}${more}.`));
-  warn(`  hint: flotilla compose -p ${project} cancel stops it`);
+  note(printable(`Waiting for the ${action} that ${author} began at ${shortTime(at)}${more}.`));
+  note(`  hint: flotilla compose -p ${project} cancel stops it`);
 }

@@ -1,4 +1,5 @@
 import { relative } from "node:path";
+import { harmless } from "@flotilla/client/internal";
 import type { Notice } from "@flotilla/compose/convert";
 import type { Context } from "../command-context.js";
 import { printable } from "../output/printable.js";
@@ -16,6 +17,6 @@ export function printNotices({ warn }: Context, notices: readonly Notice[]): voi
     const { kind, key, message, location } = first;
     const where = `${relative(process.cwd(), location.file)}:${location.line}`;
     const more = others.length === 0 ? "" : ` (and ${others.length} more)`;
-    warn(printable(`${kind}: ${where}: ${key}${more}: ${message}`));
+    warn(harmless(printable(`${kind}: ${where}: ${key}${more}: ${message}`)));
   }
 }

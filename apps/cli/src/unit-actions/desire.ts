@@ -1,7 +1,13 @@
-import type { DesiredState, PutUnit, PutUnitResult, UnitDetail, UnitInfo } from "@flotilla/client";
+import type {
+  DesiredState,
+  PutUnit,
+  PutUnitResult,
+  UnitDetail,
+  UnitInfo,
+  Warning,
+} from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { attemptAll } from "../cluster-units/attempt-all.js";
-import { confirmStop } from "../cluster-units/confirm-stop.js";
 import {
   attempt,
   placeOf,
@@ -28,6 +34,7 @@ import { podFileOf } from "../unit-files/pod-files.js";
 import { isSameFile } from "../unit-files/same-file.js";
 import { type UnitArgument, unitArgument } from "../unit-files/unit-argument.js";
 import { isContainerPath, readTemplateFile, readUnitFile } from "../unit-files/unit-source.js";
+import { confirmStop } from "./confirm-stop.js";
 import { reportStarts } from "./report-starts.js";
 import { unappliedEdit } from "./unapplied-edit.js";
 
@@ -82,7 +89,7 @@ export async function lowerState(
   const done = await report(context, units, desired, options);
   if (done.length === 0) return;
   const did = desired === "loaded" ? "stopped" : "unloaded";
-  context.warn(`Successfully ${did} units [${done.join(" ")}].`);
+  context.note(`Successfully ${did} units [${done.join(" ")}].`);
 }
 
 /** Lowers the desired state of units, without waiting for them. */
@@ -149,7 +156,7 @@ async function put(
   }
   const replaces = body.content !== undefined && known?.content !== body.content;
   if (known?.current === "launched" && replaces && body.desired === "launched") {
-    context.warn(`unit ${name} is running and will be restarted with the new content`);
+    context.note(`unit ${name} is running and will be restarted with the new content`);
   }
 
   // Without a file, a second request for `loaded` stops a unit that a socket or a dependency has started.
@@ -187,7 +194,7 @@ async function putFirstInstance(
   const { body } = await putRequest(context, template, "inactive", options);
   const { name, prefix } = template.name;
   await putAccepted(context, name, body);
-  context.warn(
+  context.note(
     `${name} is a template: starting ${prefix}@1; flotilla scale ${prefix}@ N runs more`,
   );
   const first = unitArgument(template.path.replace(/@(?=\.\w+$)/, "@1"));
@@ -260,7 +267,7 @@ async function newInstanceRequest(
 
 function printWarnings(
   { warn }: Context,
-  { unit, warnings }: { readonly unit: UnitInfo; readonly warnings: readonly string[] },
+  { unit, warnings }: { readonly unit: UnitInfo; readonly warnings: readonly Warning[] },
 ): UnitInfo {
   for (const warning of warnings) warn(warning);
   return unit;

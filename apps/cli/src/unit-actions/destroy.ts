@@ -1,9 +1,9 @@
 import { ClientError, type DownMachine } from "@flotilla/client";
 import { attemptAll } from "../cluster-units/attempt-all.js";
-import { confirmStop, type StoppedUnit } from "../cluster-units/confirm-stop.js";
 import { attempt, type UnitContext } from "../cluster-units/outcome.js";
 import { withoutPodContainers } from "../cluster-units/pod-arguments.js";
 import { poll, shareBefore, type WaitOptions } from "../cluster-units/wait.js";
+import { confirmStop, type StoppedUnit } from "./confirm-stop.js";
 import { failUnknown } from "./desire.js";
 
 /**
@@ -16,6 +16,7 @@ export async function destroy(
   args: readonly string[],
   options: WaitOptions & { readonly block: boolean },
 ): Promise<void> {
+  if (args.length === 0) return;
   const whole = await withoutPodContainers(context.api, args);
   const known = new Map((await context.api.units()).map((unit) => [unit.name, unit]));
   const removed = await attemptAll(context, whole, (own, { name: { name } }) => remove(own, name));

@@ -1,5 +1,5 @@
 import type { UnitInfo, UnitStateInfo, UnitStatusReport } from "@flotilla/client";
-import { consequence } from "@flotilla/client/internal";
+import { consequence, harmless } from "@flotilla/client/internal";
 import {
   attempt,
   placeOf,
@@ -46,7 +46,7 @@ export async function reportStarts(
       await reportRestarts(context, state);
     } else if (state !== undefined && (await isStarting(context, state))) {
       context.warn(
-        `WARNING: unit ${name} is still starting, and may yet fail; --wait waits for it`,
+        harmless(`WARNING: unit ${name} is still starting, and may yet fail; --wait waits for it`),
       );
     }
   }

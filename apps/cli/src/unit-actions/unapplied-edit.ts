@@ -60,7 +60,7 @@ async function isEditedInFolder(
   }
 
   const { prepareFolder } = await import("../folder-plan/prepare.js");
-  const silent = { ...context, warn: () => undefined };
+  const silent = { ...context, note: () => undefined, warn: () => undefined };
   const { units } = await prepareFolder(silent, directory, { replace: false });
   return units.find(({ name }) => name === (known.pod ?? known.name))?.isEdited ?? true;
 }

@@ -67,7 +67,7 @@ export async function setPolicy(
     context.api.scaling.setPolicy(template, { ...changes, ...acceptance }),
   );
   if (current?.source === "file") {
-    context.warn(`this overrides the unit file's policy until flotilla autoscale rm ${arg}`);
+    context.note(`this overrides the unit file's policy until flotilla autoscale rm ${arg}`);
   }
   await context.output.show(result, ({ decisions: [last] }) => {
     const change = last && last.from !== last.to ? [`Scaled ${decisionText(last)}`] : [];

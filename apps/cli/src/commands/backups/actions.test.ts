@@ -16,6 +16,7 @@ it("says after Ctrl-C that the cluster continues a restore", async () => {
     api: { backups: { restore: interrupted } },
     consent: new Consent(),
     output: { show: async () => {} },
+    note: (line: string) => warnings.push(line),
     warn: (line: string) => warnings.push(line),
   };
   await restore(context, "shop_db", { quiet: true });

@@ -1,5 +1,6 @@
 import type { Readable } from "node:stream";
 import type { BackupFile, BackupInfo, PostBackupRestore } from "@flotilla/client";
+import { requested } from "@flotilla/client/internal";
 import { requireKeptSettings } from "../../cluster/kept-settings.js";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
@@ -96,7 +97,7 @@ export async function list(
 
 /** `flotilla backup restore`. */
 export async function restore(
-  { api, consent, output, warn }: Context,
+  { api, consent, output, note }: Context,
   volume: string | undefined,
   options: PostBackupRestore & Quiet,
 ): Promise<void> {
@@ -109,8 +110,8 @@ export async function restore(
   const restored = await consent.send(async (acceptance) => {
     using progress = new TransferProgress(process.stderr, options);
     using _interruption = onInterrupt(() => {
-      warn("Interrupted. The cluster continues the restore, and keeps the data that it replaces.");
-      warn("  hint: flotilla backup status shows it until it has ended");
+      note("Interrupted. The cluster continues the restore, and keeps the data that it replaces.");
+      note("  hint: flotilla backup status shows it until it has ended");
     });
     return await api.backups.restore({ ...request, ...acceptance }, progress);
   });
@@ -150,15 +151,15 @@ export async function files(
 
 /** `flotilla backup cat`. */
 export async function cat(
-  { api, warn }: Context,
+  { api, note, warn }: Context,
   path: string,
   { backup }: { readonly backup?: string },
 ): Promise<void> {
   const response = await api.backups.file(path, backup === undefined ? {} : { backup });
   for (const suffix of response.headers["flotilla-journals"]?.toString().split(" ") ?? []) {
     const journal = printable(path + suffix);
-    warn(`warning: this database is incomplete without its journal ${journal}`);
-    warn(
+    warn(requested(`warning: this database is incomplete without its journal ${journal}`));
+    note(
       `  hint: print that too, and give it the name of your copy with ${printable(suffix)} appended`,
     );
   }

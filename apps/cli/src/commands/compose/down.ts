@@ -4,6 +4,7 @@ import {
   type DeploymentPlan,
   type DownRequest,
 } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Project, Service } from "@flotilla/compose";
 import { ifAbsent, isForwarded } from "@flotilla/deploy/internal/light";
 import { messageOf } from "@flotilla/internal";
@@ -53,7 +54,7 @@ export async function down(
   const { context } = invocation;
   const { output } = context;
   const { project, request } = await readRequest(invocation, names, options);
-  if (request.services?.length === 0) return context.warn("no container to remove");
+  if (request.services?.length === 0) return context.note("no container to remove");
 
   const plan = await fetchPlan(context, project, request);
   const planned = plannedResult(project, plan, request);
@@ -138,7 +139,7 @@ async function removeImage({ api, output, warn }: Context, image: string): Promi
     await api.images.remove(image);
   } catch (error) {
     if (!ClientError.is(error) || error.status === undefined) throw error;
-    return warn(printable(`warning: ${image} is kept: ${messageOf(error)}`));
+    return warn(harmless(printable(`warning: ${image} is kept: ${messageOf(error)}`)));
   }
   await output.say(`  image ${printable(image)}: removed\n`);
 }

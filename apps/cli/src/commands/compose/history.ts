@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { DeploymentInfo, ProjectRevision, RevisionService } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { refuseOlderDaemon } from "../../cluster/older-daemon.js";
 import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";
@@ -43,12 +44,14 @@ export async function history(invocation: Invocation): Promise<void> {
   const rows = revisions.map((one, at) => ({ ...one, removed: removedBy(one, revisions[at - 1]) }));
   await output.show(revisions, () => rowsText(rows, COLUMNS, shown, output));
   for (const { revision, checkpoint: { problem } = {} } of revisions) {
-    if (problem) invocation.context.warn(printable(`warning: checkpoint ${revision}: ${problem}`));
+    if (problem)
+      invocation.context.warn(harmless(printable(`warning: checkpoint ${revision}: ${problem}`)));
   }
 
   // A manager of an early release has no deployments.
   const deployments = await api.deployments.list(project).catch(() => []);
-  for (const line of refusalLines(revisions, deployments)) invocation.context.warn(printable(line));
+  for (const line of refusalLines(revisions, deployments))
+    invocation.context.warn(harmless(printable(line)));
 }
 
 /** A revision lists only containers, so a folder's timer or process may be absent without being removed. */

@@ -27,7 +27,7 @@ export async function kill(
   printWarnings(context, plan);
 
   const killed = await context.api.deployments.kill(project, { signal, ...selection });
-  if (!killed.some(({ isSignalled }) => isSignalled)) context.warn("no container to kill");
+  if (!killed.some(({ isSignalled }) => isSignalled)) context.note("no container to kill");
   const stopped = new Set(killed.flatMap(({ unit, isStopped }) => (isStopped ? unit : [])));
   if (stopped.size > 0) await lifecycleOf(context).untilStopped(stopped);
 

@@ -44,7 +44,7 @@ export async function portForward(
   [service = "", ...ports]: readonly string[],
   options: ChoiceOptions,
 ): Promise<void> {
-  const { api, output, warn } = invocation.context;
+  const { api, output, note } = invocation.context;
   const forwardings = ports.map(parseForwarding);
   const choose = chooser(() => chooseContainers(invocation, service, options));
   const { role, name, project } = await api.membership.whoami();
@@ -77,12 +77,12 @@ export async function portForward(
         const container = await choose();
         const target = { port, signal, ...machineOf(container) };
         const incoming = await api.containers.connect(container.unit.name, upload, target);
-        if (lastWarning !== "") warn(`Connected to ${container.name}`);
+        if (lastWarning !== "") note(`Connected to ${container.name}`);
         lastWarning = "";
         // A connection that has carried data cannot continue on another container.
         incoming.pipe(socket);
         return await finished(incoming).catch(() => {
-          if (!signal.aborted) warn(`Lost a connection to ${container.name}`);
+          if (!signal.aborted) note(`Lost a connection to ${container.name}`);
           // An orderly close would pass for the end of the data.
           if (!socket.writableEnded) socket.resetAndDestroy();
         });
@@ -91,13 +91,13 @@ export async function portForward(
         // Waiting helps neither an invalid request nor an invalid credential.
         if (status === 400 || status === 401) refused.abort(error);
         const warning = `Waiting for ${service}: ${messageOf(error)}${hint ? `\n  hint: ${hint}` : ""}`;
-        if (!signal.aborted && warning !== lastWarning) warn(warning);
+        if (!signal.aborted && warning !== lastWarning) note(warning);
         lastWarning = warning;
         await sleep(RETRY_MS, signal);
       }
     }
     if (!signal.aborted)
-      warn(`Closed a connection that waited ${WAIT_MS / 1_000} s for ${service}`);
+      note(`Closed a connection that waited ${WAIT_MS / 1_000} s for ${service}`);
     socket.destroy();
   }
 
@@ -106,7 +106,7 @@ export async function portForward(
     for (const { local, remote } of forwardings) {
       const server = await listen({ local, remote }, (socket) => void carry(socket, remote));
       servers.push(server);
-      server.on("drop", () => warn(`Refused a connection: ${CONNECTIONS_MAX} are open already`));
+      server.on("drop", () => note(`Refused a connection: ${CONNECTIONS_MAX} are open already`));
       const { port } = server.address() as AddressInfo;
       await output.write(`Forwarding 127.0.0.1:${port} to ${service}:${remote}\n`);
     }

@@ -25,7 +25,7 @@ export async function restart(
   const request = { action: "restart", ...selection, scope, ...timeout } as const;
 
   const plan = await fetchPlan(context, project, request);
-  if (plan.services.length === 0) return context.warn("no container to restart");
+  if (plan.services.length === 0) return context.note("no container to restart");
   const services = plan.services.map(({ service }) => service);
   await warnOfUnappliedEdits(invocation, "restart", project, services);
 

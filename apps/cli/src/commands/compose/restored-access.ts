@@ -1,4 +1,5 @@
 // The access to the machines that a rollback restores. `up` makes the same rows from its converted files.
+
 import {
   ClientError,
   type DeploymentPlan,
@@ -6,6 +7,7 @@ import {
   splitPins,
   withPins,
 } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { hostPathsOf, serviceFacts } from "@flotilla/compose/convert";
 import { hostPathRows, isTimer, type ServiceFile } from "@flotilla/deploy/internal";
 import { parseUnitFile, podContainerFiles, readComposeSection } from "@flotilla/units";
@@ -27,7 +29,7 @@ export async function accessRows(
   } catch (error) {
     if (!ClientError.is(error)) throw error;
     const what = `the host paths and Docker sockets that revision ${plan.restores} mounts`;
-    context.warn(`warning: cannot list ${what}: ${printable(error.message)}`);
+    context.warn(harmless(`warning: cannot list ${what}: ${printable(error.message)}`));
     return [];
   }
 }

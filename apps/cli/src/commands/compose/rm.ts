@@ -23,7 +23,7 @@ export async function rm(
   options: RmOptions,
 ): Promise<void> {
   const { context } = invocation;
-  const { output, warn } = context;
+  const { output, note } = context;
   const unstopped = options.stop ? await requestStop(invocation, given, {}) : [];
   const project = await projectNameOf(invocation);
   const selection = await readSelection(invocation, given);
@@ -37,7 +37,7 @@ export async function rm(
   printWarnings(context, plan);
   const { containers } = plan;
   if (containers.length === 0) {
-    if (plan.undone === undefined) warn("No stopped containers");
+    if (plan.undone === undefined) note("No stopped containers");
     return failIfUndone(context, [...unstopped, ...(plan.undone ?? [])]);
   }
 

@@ -37,7 +37,13 @@ async function printed(plan, options, revisionFiles = async () => []): Promise<s
     units: async () => [],
     states: async () => [],
   };
-  const context = { api, output, consent: new Consent(), warn: (line) => print(`${line}\n`) };
+  const context = {
+    api,
+    output,
+    consent: new Consent(),
+    note: (line) => print(`${line}\n`),
+    warn: (line) => print(`${line}\n`),
+  };
   const command = { optsWithGlobals: () => ({ projectName: "shop" }) };
   await rollback({ context, command, environment: {} }, [], options);
   return parts.join("");

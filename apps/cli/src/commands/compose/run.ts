@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
 import { dockerContainers } from "@flotilla/client/docker";
+import { harmless } from "@flotilla/client/internal";
 import type { Mount, Project } from "@flotilla/compose";
 import { type BindPlan, bindMountsOf } from "@flotilla/compose/convert";
 import type { ImageOptions } from "@flotilla/deploy/internal";
@@ -57,7 +58,9 @@ export async function runInService(
   const all = (options.volume ?? []).map((text) => parseRunMount(text, project.directory));
   const { depends_on: needs = {}, network_mode: mode } = project.services[service] ?? {};
   if (mode?.startsWith("service:")) {
-    context.warn(printable(`warning: it joins the networks of ${mode}, but has its own localhost`));
+    context.warn(
+      harmless(printable(`warning: it joins the networks of ${mode}, but has its own localhost`)),
+    );
   }
 
   // Start the services that it depends on.
@@ -215,6 +218,9 @@ async function detach(
     await api.put(unit, { desired: "loaded" });
     throw error;
   }
-  if (rm) warn(`warning: a detached container stays until flotilla compose rm ${service} or down`);
+  if (rm)
+    warn(
+      harmless(`warning: a detached container stays until flotilla compose rm ${service} or down`),
+    );
   await output.write(`${unit}\n`);
 }

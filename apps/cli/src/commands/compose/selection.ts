@@ -1,5 +1,7 @@
 // Reads the facts from which the cluster selects the services of a command for existing containers.
+
 import type { CommandScope, ServiceSelection } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Project } from "@flotilla/compose";
 import { fetchSourceInfo, keepsSources, loadsWithoutOptions } from "@flotilla/deploy/internal";
 import { isForwarded } from "@flotilla/deploy/internal/light";
@@ -94,7 +96,9 @@ async function selectingFile(
   return loadComposeProject(command, environment, { quiet: true }).catch((error: unknown) => {
     if (file.length === 0 || names.length > 0) return undefined;
     context.warn(
-      printable(`warning: the services are selected as they were deployed: ${messageOf(error)}`),
+      harmless(
+        printable(`warning: the services are selected as they were deployed: ${messageOf(error)}`),
+      ),
     );
     return undefined;
   });

@@ -1,3 +1,4 @@
+import { harmless } from "@flotilla/client/internal";
 import type { Project, Service } from "@flotilla/compose";
 import {
   type BuildPlan,
@@ -60,7 +61,7 @@ export async function pull(
         isPresent &&
         "the cluster has its image") ||
       (build !== undefined && options.ignoreBuildable && "its image can be built");
-    if (skip && !options.quiet) context.warn(printable(`Skipped ${service}: ${skip}`));
+    if (skip && !options.quiet) context.note(printable(`Skipped ${service}: ${skip}`));
     if (skip || done.has(reference)) continue;
     done.add(reference);
     const settings = {
@@ -75,9 +76,10 @@ export async function pull(
       reference,
       settings,
     ).catch((error: unknown) => {
-      context.warn(errorText(toCliError(error)));
+      context.note(errorText(toCliError(error)));
       const builder = services.find((one) => one.image.reference === reference && one.image.build);
-      if (builder) context.warn(`warning: build it with flotilla compose build ${builder.service}`);
+      if (builder)
+        context.warn(harmless(`warning: build it with flotilla compose build ${builder.service}`));
       else hasFailed = true;
     });
   }
@@ -114,7 +116,7 @@ export async function build(
     project: project.name,
     ...(options.pull && { pull: "always" }),
   });
-  if (builders.size === 0) invocation.context.warn("warning: no services to build");
+  if (builders.size === 0) invocation.context.warn(harmless("warning: no services to build"));
   if (options.push) await push(invocation, names, selection);
 }
 
@@ -130,7 +132,7 @@ export async function push(
   for (const { service, image } of services) {
     const own = (image.build?.tags ?? []).filter((tag) => !isLocal(tag));
     if (own.length === 0 && !options.quiet) {
-      context.warn(
+      context.note(
         printable(`Skipped ${service}: it needs both build and the image of a registry`),
       );
     }
@@ -142,7 +144,7 @@ export async function push(
       quiet: options.quiet === true,
     }).catch((error: unknown) => {
       if (!options.ignorePushFailures) throw error;
-      context.warn(errorText(toCliError(error)));
+      context.note(errorText(toCliError(error)));
     });
   }
 }

@@ -5,6 +5,7 @@ import {
   type ImageCheck,
   type UpdateRequest,
 } from "@flotilla/client";
+import { requested } from "@flotilla/client/internal";
 import { familiarReference, formatReference, parseReference } from "@flotilla/image/reference";
 import { ownUndoOf, undoOf } from "@flotilla/internal/compose";
 import { CliError } from "../../errors.js";
@@ -56,7 +57,7 @@ export async function update(
   await output.say(restartsText(plan) + checkpointText(plan));
   printWarnings(context, plan);
   const pause = pauseWarning(plan);
-  if (pause !== undefined) context.warn(pause);
+  if (pause !== undefined) context.warn(requested(pause));
   await acceptPlan(context, plan, options);
   if (options.dryRun) return output.show({ project, images, plan }, () => "");
 

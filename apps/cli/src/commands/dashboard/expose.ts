@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client, IngressInfo, PutDashboard } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { type Command, Option } from "commander";
 import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
@@ -44,7 +45,7 @@ export function addExposure(dashboard: Command, context: ContextOf): void {
 }
 
 async function expose(context: Context, request: PutDashboard): Promise<void> {
-  const { api, output, warn } = context;
+  const { api, output, note, warn } = context;
   const result = await api.dashboard.expose(request);
   if (result.upstream !== undefined) return await showOwnProxy(context, result);
   const { host, warnings } = result;
@@ -54,9 +55,9 @@ async function expose(context: Context, request: PutDashboard): Promise<void> {
   const problems = ingress.proxies.flatMap(({ error }) => error ?? []);
   const certificate = ingress.routes.find((route) => route.host === host)?.certificate;
   if (certificate?.error) problems.push(`${host}: ${certificate.error}`);
-  for (const problem of new Set(problems)) warn(`${problem}; see flotilla doctor`);
+  for (const problem of new Set(problems)) warn(harmless(`${problem}; see flotilla doctor`));
   if (certificate?.source === "internal") {
-    warn("Browsers warn about its certificate until they trust the one from flotilla ingress ca.");
+    note("Browsers warn about its certificate until they trust the one from flotilla ingress ca.");
   }
 
   const { url } = await api.dashboard.info();

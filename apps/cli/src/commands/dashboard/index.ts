@@ -55,16 +55,16 @@ async function run(context: Context, options: Options, environment: Environment)
   const browser = options.open ? browserOf(environment) : undefined;
   if (browser !== undefined) {
     spawn(browser, [proxy.oneTimeUrl], { stdio: "ignore", detached: true })
-      .on("error", () => context.warn(`cannot start ${browser}; open the link yourself`))
+      .on("error", () => context.note(`cannot start ${browser}; open the link yourself`))
       .unref();
   } else if (options.open && environment["SSH_CONNECTION"] !== undefined) {
     const local = new URL(proxy.url).port;
-    context.warn(`To open it, run on your own computer: ssh -L ${local}:127.0.0.1:${local} HOST`);
+    context.note(`To open it, run on your own computer: ssh -L ${local}:127.0.0.1:${local} HOST`);
   }
-  context.warn("Anyone on this computer who has that link has your access. Press Ctrl-C to stop.");
+  context.note("Anyone on this computer who has that link has your access. Press Ctrl-C to stop.");
   if (!context.output.isData) {
     const lines = link === undefined ? [] : await linkLines(link, context);
-    for (const line of ["", ...lines, ...advice]) context.warn(line);
+    for (const line of ["", ...lines, ...advice]) context.note(line);
   }
   await stopped;
   await proxy[Symbol.asyncDispose]();

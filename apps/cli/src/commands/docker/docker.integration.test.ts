@@ -26,7 +26,12 @@ import { ls, rm } from "./volumes.js";
 function invocationWith(api: object, environment = {}) {
   const lines: string[] = [];
   const output = new Output({ format: "table", write: async (text) => void lines.push(text) });
-  const context = { api, output, warn: (line: string) => lines.push(line) };
+  const context = {
+    api,
+    output,
+    note: (line: string) => lines.push(line),
+    warn: (line: string) => lines.push(line),
+  };
   return { context, command: new Command(), environment, lines };
 }
 

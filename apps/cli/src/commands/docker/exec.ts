@@ -69,8 +69,8 @@ export async function variablesOf(
 /** `flotilla docker cp`. Like Docker's, it reports success only on a terminal. */
 export const cp: Verb<CpOptions & { quiet?: boolean }> = (invocation, paths, options) => {
   const { context } = invocation;
-  const warn = options.quiet || !process.stderr.isTTY ? (): void => undefined : context.warn;
-  return copy({ ...invocation, context: { ...context, warn } }, paths, options, async (_, name) => [
+  const note = options.quiet || !process.stderr.isTTY ? (): void => undefined : context.note;
+  return copy({ ...invocation, context: { ...context, note } }, paths, options, async (_, name) => [
     await placedContainer(context, name),
   ]);
 };

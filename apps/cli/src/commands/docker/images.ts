@@ -1,5 +1,6 @@
 import { type Client, ClientError, type ImageDetail, type ImageRemoval } from "@flotilla/client";
 import { inspectImage, isDanglingImage, referencePattern, splitTag } from "@flotilla/client/docker";
+import { requested } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import { type BuildOptions, build as buildImage } from "../../images/build.js";
@@ -92,7 +93,7 @@ export const tag: Verb = async ({ context }, [source = "", target = ""]) =>
 /** `flotilla docker login`. */
 export const login: Verb<LoginOptions> = async ({ context }, [server], options) => {
   await logIn(muted(context), server, options);
-  context.warn("The login is stored in the cluster, for all of its machines.");
+  context.note("The login is stored in the cluster, for all of its machines.");
   await context.output.write("Login Succeeded\n");
 };
 
@@ -108,7 +109,8 @@ export const rm: Verb<{ force?: boolean }> = ({ context }, names, { force }) =>
 export const prune: Verb<{ all?: boolean; force?: boolean }> = async ({ context }, _, options) => {
   const { all = false, force } = options;
   const kind = all ? "unused" : "dangling";
-  if (!force) context.warn(`WARNING! This will remove the ${kind} images of all machines.`);
+  if (!force)
+    context.warn(requested(`WARNING! This will remove the ${kind} images of all machines.`));
   if (!force && !(await confirm())) return;
   const removal = await context.api.images.prune({ all });
   const total = `Total reclaimed space: ${dockerSize(removal.reclaimedBytes)}\n`;

@@ -7,7 +7,7 @@ import {
   NETWORK_RECORD_SUFFIX,
   networkId,
 } from "@flotilla/client/docker";
-import { consequence } from "@flotilla/client/internal";
+import { consequence, harmless } from "@flotilla/client/internal";
 import { createdNetworks, ifAbsent } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import { withDetails } from "../../containers/details.js";
@@ -73,7 +73,11 @@ function poolOf({ warn }: Context, options: CreateOptions): NetworkSubnet | unde
   const known = isDirect ? ["parent", `${driver}_mode`] : [];
   const [parent, mode] = known.map((key) => opt.findLast((one) => one.startsWith(`${key}=`)));
   for (const other of opt.filter((one) => one !== parent && one !== mode)) {
-    warn(printable(`warning: --opt ${other} is ignored: the cluster's network settings apply`));
+    warn(
+      harmless(
+        printable(`warning: --opt ${other} is ignored: the cluster's network settings apply`),
+      ),
+    );
   }
   const settings: Omit<NetworkSubnet, "subnet"> = {
     ...(gateway && { gateway }),

@@ -1,5 +1,6 @@
 import { devNull } from "node:os";
 import { Readable } from "node:stream";
+import { harmless } from "@flotilla/client/internal";
 import { loadProject, type Project } from "@flotilla/compose";
 import { convertProject, localFiles } from "@flotilla/compose/convert";
 import { externalRestrictions } from "@flotilla/deploy/internal/light";
@@ -68,7 +69,8 @@ export async function runUnit(
       files: localFiles,
       externalNetworks,
     });
-    for (const { message } of notices) warn(printable(`warning: ${withoutPlace(message)}`));
+    for (const { message } of notices)
+      warn(harmless(printable(`warning: ${withoutPlace(message)}`)));
 
     return await oneOffUnit(name, {
       command: "docker",

@@ -1,4 +1,5 @@
 import type { DockerRight, DockerSocketSettings } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
@@ -74,7 +75,11 @@ async function changeRights(context: Context, name: string, options: SocketOptio
     (user) => user.project === project && user.service === service && user.access !== "host",
   );
   if (granted.length > 0 && !hasSocket) {
-    warn(`warning: no container of ${name} has Flotilla's socket; the grant applies once one has`);
+    warn(
+      harmless(
+        `warning: no container of ${name} has Flotilla's socket; the grant applies once one has`,
+      ),
+    );
   } else if (granted.includes("variables")) {
     const restart = `flotilla compose -p ${project} restart ${service}`;
     await output.write(`A proxy reads the variables again when it starts:\n  ${restart}\n`);

@@ -14,7 +14,7 @@ export type Verb<Options = object> = (
 
 /** Acts on each name. As in Docker, a failure does not stop the others, and gives the code 1. */
 export async function forEach(
-  { warn }: Context,
+  { note }: Context,
   names: readonly string[],
   action: (name: string) => unknown,
 ): Promise<void> {
@@ -25,7 +25,7 @@ export async function forEach(
     } catch (error) {
       const isRefusal = ClientError.is(error) ? error.status : DeployError.is(error);
       if (!(error instanceof CliError || isRefusal)) throw error;
-      warn(errorText(toCliError(error)));
+      note(errorText(toCliError(error)));
       hasFailed = true;
     }
   }

@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { consequence, harmless } from "@flotilla/client/internal";
 import type { Context } from "../../command-context.js";
 import { withDetails } from "../../containers/details.js";
 import { getContainer, listContainers } from "../../containers/names.js";
@@ -17,7 +18,7 @@ export interface Inherited {
  * volume whose name starts with `copies.prefix`. The caller deletes those in `copies.names`.
  */
 export async function volumesFrom(
-  { api, warn }: Context,
+  { api, consent, warn }: Context,
   given: readonly string[],
   copies: { readonly prefix: string; readonly names: string[] } | undefined,
 ): Promise<Inherited> {
@@ -33,7 +34,10 @@ export async function volumesFrom(
       const { kind, destination, subpath } = mount;
       let { source, readOnly } = mount;
       if (kind === "upload") {
-        warn(printable(`warning: ${destination} is left out: it is a copy of the project's files`));
+        const message = `${destination} is left out: it is a copy of the project's files`;
+        // A backup that is made in this way would lack what the container has written there.
+        if (readOnly) warn(harmless(printable(`warning: ${message}`)));
+        else await consent.require([consequence("missing-mount", destination, message)]);
         continue;
       }
       if (kind === "anonymous") {
@@ -41,7 +45,11 @@ export async function volumesFrom(
           const hint = "give that container a named volume, or use --rm without --detach";
           throw new CliError(`cannot share the anonymous volume at ${destination}`, { hint });
         }
-        warn(printable(`warning: ${destination} is a read-only copy of the volume ${source}`));
+        warn(
+          harmless(
+            printable(`warning: ${destination} is a read-only copy of the volume ${source}`),
+          ),
+        );
         const archive = await api.volumes.backup(source, { live: true, machine });
         [source, readOnly] = [`${copies.prefix}copy-${randomBytes(6).toString("hex")}`, true];
         await api.volumes.restore(source, archive, { machine });

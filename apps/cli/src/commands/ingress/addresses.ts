@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { IngressAddress, IngressAddressSettings } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
@@ -98,7 +99,7 @@ async function list(context: Context): Promise<void> {
   await output.show(addresses, (all) => rowsText(all, columns, Object.keys(columns), output));
   if (output.isData) return;
   for (const { address, state, error } of addresses) {
-    if (state === "unheld") warn(`no machine holds ${address}; see flotilla doctor`);
-    if (error !== undefined) warn(`the command of ${address} fails: ${error}`);
+    if (state === "unheld") warn(harmless(`no machine holds ${address}; see flotilla doctor`));
+    if (error !== undefined) warn(harmless(`the command of ${address} fails: ${error}`));
   }
 }

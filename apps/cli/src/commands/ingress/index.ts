@@ -1,4 +1,5 @@
 import type { IngressCertificate, IngressRoute } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";
@@ -76,7 +77,7 @@ async function list({ api, output, warn }: Context, fields: string[]): Promise<v
       certificate?.error ? `${host}: ${certificate.error}` : [],
     ),
   ];
-  for (const problem of new Set(problems)) warn(`${problem}; see flotilla doctor`);
+  for (const problem of new Set(problems)) warn(harmless(`${problem}; see flotilla doctor`));
 }
 
 function certificateText(certificate: IngressCertificate | undefined): string {

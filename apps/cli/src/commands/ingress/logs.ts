@@ -28,7 +28,7 @@ export function addLogs(ingress: Command, context: ContextOf): void {
 }
 
 async function logs(context: Context, host: string | undefined, flags: LogFlags): Promise<void> {
-  const { api, output, warn } = context;
+  const { api, output, note } = context;
   if (!/^\d+$/.test(flags.lines) || Number(flags.lines) > LINES_MAX) {
     const message = `--lines: "${flags.lines}" is not a number from 0 to ${LINES_MAX}`;
     throw new CliError(message, { exitCode: 2 });
@@ -42,11 +42,11 @@ async function logs(context: Context, host: string | undefined, flags: LogFlags)
     api.ingress.info(),
   ]);
   if (settings?.accessLog === false) {
-    warn("the access log is off; turn it on with flotilla ingress settings --access-log on");
+    note("the access log is off; turn it on with flotilla ingress settings --access-log on");
   }
   const names = [host, host?.replace(/^[^.]+/, "*")].map((name) => name?.toLowerCase());
   const isKnown = host?.startsWith("*") || routes.some((route) => names.includes(route.host));
-  if (host !== undefined && !isKnown) warn(`flotilla ingress ls lists no route for ${host}`);
+  if (host !== undefined && !isKnown) note(`flotilla ingress ls lists no route for ${host}`);
   const text = (request: IngressRequest): string => {
     const { time, machine, client, user = "-", method, path, status, bytes, durationMs } = request;
     const who = `${new Date(time).toISOString()} ${nameOf(machine)} ${client} ${user}`;
@@ -58,7 +58,7 @@ async function logs(context: Context, host: string | undefined, flags: LogFlags)
   let reported: readonly string[] = [];
   for (;;) {
     const { requests, cursor, errors } = log;
-    for (const error of errors) if (!reported.includes(error)) warn(printable(error));
+    for (const error of errors) if (!reported.includes(error)) note(printable(error));
     reported = errors;
     if (!flags.follow) return await output.show(requests, (all) => all.map(text).join(""));
     for (const request of requests) await output.next(request, text);
@@ -68,6 +68,6 @@ async function logs(context: Context, host: string | undefined, flags: LogFlags)
       if (!ClientError.is(error) || (error.status ?? 500) < 500) throw error;
       return { requests: [], cursor, errors: [error.message] };
     });
-    if (log.requests.length === LINES_MAX) warn("requests arrive too fast, so some are left out");
+    if (log.requests.length === LINES_MAX) note("requests arrive too fast, so some are left out");
   }
 }

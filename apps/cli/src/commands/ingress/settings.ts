@@ -1,4 +1,5 @@
 import type { IngressSettings } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { readAddressRange } from "@flotilla/units";
 import { type Command, Option } from "commander";
 import { requireKeptSettings } from "../../cluster/kept-settings.js";
@@ -71,6 +72,6 @@ async function settings({ api, output, warn }: Context, flags: SettingsFlags): P
   );
   if (proxyProtocol !== "on") return;
   for (const { code, where, what, hint } of (await api.doctor()).findings) {
-    if (/^ingress-\w+-too-old$/.test(code)) warn(`${where}: ${what}; ${hint}`);
+    if (/^ingress-\w+-too-old$/.test(code)) warn(harmless(`${where}: ${what}; ${hint}`));
   }
 }

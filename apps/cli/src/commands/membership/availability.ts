@@ -5,6 +5,7 @@ import {
   type Rebalancing,
   type UnitInfo,
 } from "@flotilla/client";
+import { harmless, requested } from "@flotilla/client/internal";
 import { type Command, Option } from "commander";
 import { getMachine } from "../../cluster/find-machine.js";
 import { untilArrived } from "../../cluster-units/replaced.js";
@@ -110,7 +111,7 @@ async function drain(
     });
   } catch (error) {
     const names = left.map(({ name }) => name).join(" ");
-    if (names !== "") context.warn(cordonedStill(names));
+    if (names !== "") context.note(cordonedStill(names));
     throw error;
   }
 }
@@ -138,7 +139,7 @@ async function checkData(
       },
     );
   }
-  for (const { text } of left) warn(`warning: ${text}`);
+  for (const { text } of left) warn(requested(`warning: ${text}`));
 }
 
 /**
@@ -164,7 +165,7 @@ async function drainOne(
   await api.setAvailability(machine.id, { availability, atOnce: options.atOnce });
   const staying = await stayingOf(context, before);
   if (!options.block) {
-    for (const line of staying.values()) context.warn(line);
+    for (const line of staying.values()) context.note(line);
     const text = `Triggered drain of ${legend(context, machine)}\n`;
     return { availability, triggered: true, text };
   }
@@ -199,7 +200,9 @@ async function drainOne(
   });
   for (const { name } of unhealthy) {
     context.warn(
-      `warning: ${name} has left ${machine.name}, but is not healthy; see flotilla status ${name}`,
+      harmless(
+        `warning: ${name} has left ${machine.name}, but is not healthy; see flotilla status ${name}`,
+      ),
     );
   }
   const details = before.flatMap((unit) => staying.get(unit) ?? []);

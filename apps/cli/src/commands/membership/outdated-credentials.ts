@@ -1,4 +1,5 @@
 import { ClientError } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 
@@ -13,6 +14,6 @@ export async function warnOfCredentials({
   });
   for (const { code, what, hint = "" } of report?.findings ?? []) {
     if (code === "context-outdated")
-      warn(`warning: ${printable(what)}\n  hint: ${printable(hint)}`);
+      warn(harmless(`warning: ${printable(what)}\n  hint: ${printable(hint)}`));
   }
 }

@@ -1,6 +1,8 @@
 // Keeps this computer's contexts working after `machine remove`.
+
 import type { MemberInfo } from "@flotilla/client";
 import { type NamedContext, readContexts } from "@flotilla/client/context";
+import { harmless } from "@flotilla/client/internal";
 import type { Context } from "../../command-context.js";
 import type { Environment } from "../../options/global-options.js";
 import { writeContexts } from "../../saved-contexts/contexts-file.js";
@@ -18,7 +20,7 @@ export interface Removal {
  * still opens, but leads nowhere once the firewalls of the others refuse it.
  */
 export function updateContexts(
-  { files, warn }: Pick<Context, "files" | "warn">,
+  { files, note, warn }: Pick<Context, "files" | "note" | "warn">,
   environment: Environment,
   { removed, remaining }: Removal,
 ): void {
@@ -48,11 +50,13 @@ export function updateContexts(
       const { sshUsername: _, ...rest } = next;
       const { address, username } = gate;
       next = { ...rest, tunnel: address, ...(username && { sshUsername: username }) };
-      warn(`The context ${name} now connects through ${address}.`);
+      note(`The context ${name} now connects through ${address}.`);
     } else if (hasLostGate) {
       warn(
-        `warning: the context ${name} connects through a removed machine\n` +
-          `  hint: choose another with flotilla context set ${name} --tunnel HOST`,
+        harmless(
+          `warning: the context ${name} connects through a removed machine\n` +
+            `  hint: choose another with flotilla context set ${name} --tunnel HOST`,
+        ),
       );
     }
     if (next.endpoint !== context.endpoint || next.tunnel !== context.tunnel) changed[name] = next;

@@ -186,7 +186,7 @@ async function undoFirewalls(
   if (![...removed, ...remaining].some(({ id }) => mayHaveRules(logins[id]))) return;
   if (!block) {
     // A manager needs its ports until it has left the store.
-    return context.warn(
+    return context.note(
       "To delete the set-up's firewall rules, repeat the command without --no-wait.",
     );
   }
@@ -195,26 +195,26 @@ async function undoFirewalls(
 }
 
 function advise(
-  { warn }: Context,
+  { note }: Context,
   members: readonly MemberInfo[],
   removed: readonly MemberInfo[],
 ): void {
   if (members.filter(({ role, state }) => role === "manager" && state !== "removed").length === 2) {
-    warn(
+    note(
       "With two managers, only one votes in the store. Add or promote a third to survive the loss of any machine.",
     );
   }
   if (removed.length > 0) {
-    warn(
+    note(
       "If a removed machine is not trusted, revoke the join tokens it knows: flotilla machine token ls",
     );
   }
   if (removed.some(({ role }) => role === "manager")) {
     // The rotation of the CA waits for this context, so it comes first.
-    warn(
+    note(
       "If the cluster was created on it, its root user still has the context admin: flotilla context revoke admin",
     );
-    warn(
+    note(
       "A manager knows the cluster's keys. To replace them: flotilla secret key rotate, then flotilla machine ca rotate",
     );
   }

@@ -67,7 +67,7 @@ async function rotate(connect: () => Context, { force, ...given }: Options): Pro
   await renew();
   await context.output.show(result, () => summary(result));
   if (before.phase === "done" && before.generation === generation) {
-    context.warn("That rotation had ended before this command. To start another, repeat it.");
+    context.note("That rotation had ended before this command. To start another, repeat it.");
   }
 }
 

@@ -38,7 +38,7 @@ export async function listUnenrolled({
 
 /** `flotilla machine remove` in such a cluster. It cannot lock a machine out, but it forgets one that is down. */
 export async function forgetMachines(context: Context, names: readonly string[]): Promise<void> {
-  const { api, output, warn } = context;
+  const { api, output, note } = context;
   const [rows, { store }] = await Promise.all([machineRows(api), api.cluster()]);
   const targets = new Set(names.flatMap((name) => downMachinesCalled(name, rows)));
   await using outcomes = output.outcomes<{ id: string; name: string; result: "removed" }>();
@@ -47,7 +47,7 @@ export async function forgetMachines(context: Context, names: readonly string[])
     await outcomes.add({ id, name, result: "removed" }, `Machine ${name} is removed\n`);
     const isReplaced = rows.some((row) => row.name === name && row.state === "up");
     if (isReplaced || !store.members.some((member) => member.name === name)) continue;
-    warn(`${name} is still a member of the store. Remove it with: flotilla member remove ${name}`);
+    note(`${name} is still a member of the store. Remove it with: flotilla member remove ${name}`);
   }
 }
 

@@ -16,12 +16,12 @@ export async function raftInspect(
   const entries = chosenEntries(report.entries, range);
   await context.output.show(asJson(report, entries), () => asText(report, entries));
   if (report.inUse) {
-    context.warn(
+    context.note(
       "flotilla: a running member has this directory open; writes in progress may appear incomplete",
     );
   }
   if (report.damages.length > 0) {
-    context.warn(
+    context.note(
       `flotilla: damage found in ${report.damages.length} place(s); run flotilla raft verify for details`,
     );
   }

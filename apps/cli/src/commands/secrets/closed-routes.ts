@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { IngressRoute } from "@flotilla/client";
+import { requested } from "@flotilla/client/internal";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 
@@ -8,7 +9,10 @@ const POLL_MS = 100;
 const WAIT_MS = 3_000;
 
 /** Warns of each route that a change of its `basic-auth` secret has closed. It never fails. */
-export async function warnOfClosedRoutes({ api, warn }: Context, secret: string): Promise<void> {
+export async function warnOfClosedRoutes(
+  { api, note, warn }: Context,
+  secret: string,
+): Promise<void> {
   const read = async (): Promise<IngressRoute[]> => {
     const { routes } = await api.ingress.info().catch(() => ({ routes: [] }));
     return routes.filter(({ users }) => users?.secret === secret);
@@ -21,7 +25,7 @@ export async function warnOfClosedRoutes({ api, warn }: Context, secret: string)
   }
   for (const { host, path, closed, users } of routes) {
     if (closed === undefined || !users?.checked) continue;
-    warn(`warning: ${printable(`${host}${path} refuses all requests: ${closed}`)}`);
-    warn("  hint: flotilla doctor prints the fix");
+    warn(requested(`warning: ${printable(`${host}${path} refuses all requests: ${closed}`)}`));
+    note("  hint: flotilla doctor prints the fix");
   }
 }

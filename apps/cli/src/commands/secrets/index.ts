@@ -41,8 +41,8 @@ function addVerbs(parent: Command, kind: SecretKind, context: ContextOf): void {
     .addOption(formatOption())
     .action(
       async (name: string, file: string, options: { allowEmpty?: true }, command: Command) => {
-        const { api, output, warn } = context(command);
-        const value = await readValue(file, warn);
+        const { api, output, note } = context(command);
+        const value = await readValue(file, note);
         // The usual cause is a command that failed earlier in the pipeline.
         if (value.length === 0 && !options.allowEmpty) {
           throw new CliError(`the value for ${kind} ${name} is empty`, {

@@ -31,8 +31,8 @@ export function addKeyCommands(secret: Command, context: ContextOf): void {
     .description("give an exported key to a restored cluster; - reads standard input")
     .addOption(formatOption())
     .action(async (file: string, _: unknown, command: Command) => {
-      const { api, output, warn } = context(command);
-      await api.secrets.importKey((await readValue(file, warn)).toString("utf8"));
+      const { api, output, note } = context(command);
+      await api.secrets.importKey((await readValue(file, note)).toString("utf8"));
       await output.show({ result: "imported" }, () => "Imported the cluster key\n");
     });
   addKeyRotation(key, context);

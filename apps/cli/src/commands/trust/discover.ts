@@ -45,7 +45,7 @@ export async function addDiscoveredKeys(
 
   const accepted: string[] = [];
   for (const { fingerprint: offered, users, url, key } of found) {
-    context.warn([`Key ${offered} at ${url}`, ...users].join("\n  "));
+    context.note([`Key ${offered} at ${url}`, ...users].join("\n  "));
     if (wanted === undefined ? await confirms(name) : offered === wanted) accepted.push(key);
   }
   if (accepted.length > 0) return trustKeys(context, ACI_SCHEME + name, accepted);

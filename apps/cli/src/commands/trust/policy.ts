@@ -1,4 +1,5 @@
 import type { TrustChange, TrustedKey } from "@flotilla/client";
+import { requested } from "@flotilla/client/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { familiar } from "../../images/image-names.js";
@@ -61,7 +62,7 @@ export async function setScope(context: Context, scope: string): Promise<void> {
 }
 
 /** `flotilla trust ls`. */
-export async function listKeys({ api, output, warn }: Context): Promise<void> {
+export async function listKeys({ api, output, note }: Context): Promise<void> {
   const info = await api.trust.info();
   const columns: Columns<TrustedKey> = {
     prefix: ({ prefix }) => printable(prefix),
@@ -73,7 +74,7 @@ export async function listKeys({ api, output, warn }: Context): Promise<void> {
     (a, b) => a.prefix.localeCompare(b.prefix) || a.addedAt - b.addedAt,
   );
   await output.show(info, () => rowsText(keys, columns, Object.keys(columns), output));
-  if (info.requireSignatures && !output.isData) warn(scopeText(true));
+  if (info.requireSignatures && !output.isData) note(scopeText(true));
 }
 
 function scopeText(all: boolean): string {
@@ -86,8 +87,9 @@ async function report({ output, warn }: Context, change: TrustChange, lines: str
   await output.show(change, () => lines.map((line) => `${line}\n`).join(""));
   for (const { unit, image, reason } of change.unverified.slice(0, UNITS_SHOWN)) {
     const why = `image ${familiar(image)} is not trusted: ${printable(reason)}`;
-    warn(`warning: the next start of ${unit} will fail: ${why}`);
+    warn(requested(`warning: the next start of ${unit} will fail: ${why}`));
   }
   const more = change.unverified.length - UNITS_SHOWN;
-  if (more > 0) warn(`warning: so will that of ${more} more units; flotilla doctor lists them`);
+  if (more > 0)
+    warn(requested(`warning: so will that of ${more} more units; flotilla doctor lists them`));
 }

@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
+import { harmless } from "@flotilla/client/internal";
 import {
   fingerprintOf,
   generateKeyPair,
@@ -41,7 +42,8 @@ export async function sign(
   );
   const name = familiar(`${repository}@${digest}`);
   await output.show(result, () => `Signed ${name} in ${places.join(" and ")}\n`);
-  if (!result.trusted) warn(`warning: the cluster does not trust this key for ${repository}`);
+  if (!result.trusted)
+    warn(harmless(`warning: the cluster does not trust this key for ${repository}`));
 }
 
 /** `flotilla trust keygen`. It replaces no file. */

@@ -64,12 +64,12 @@ The other machines are up to date: they run VERSION.`,
   expect(await applied([["done"], ["skipped", "0.9.0"]])).toMatch(/n2: skipped.*VERSION: done$/s);
 });
 
-it("warns that an update in progress keeps its own options", async () => {
+it("follows an update in progress, but refuses options that it would not apply", async () => {
   const running = { selector: {}, windows: [], ...policyOf(POLICY) };
-  expect(await applied([["waiting", "0.9.0"]], { running })).not.toContain("warning");
-  expect(
-    await applied([["waiting", "0.9.0"]], {
-      running: { ...running, windows: ["Sat 22:00-04:00"] },
-    }),
-  ).toMatch(/^warning: .* already running with other options.*flotilla update pause/s);
+  expect(await applied([["waiting", "0.9.0"]], { running })).toMatch(/VERSION: done$/);
+  const windowed = { ...running, windows: ["Sat 22:00-04:00"] };
+  await expect(applied([["waiting", "0.9.0"]], { running: windowed })).rejects.toMatchObject({
+    message: expect.stringContaining("already running with other options"),
+    hint: expect.stringContaining("flotilla update pause"),
+  });
 });

@@ -7,6 +7,7 @@ import type { UpdateStatus } from "@flotilla/client";
 import { writeRelease } from "@flotilla/update";
 import type { Context } from "../../command-context.js";
 import { chooseSource, releaseVersion, type SourceOptions } from "../../distribution/source.js";
+import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
 import { printable } from "../../output/printable.js";
 import { type PolicyOptions, policyOf, STORED_FORMAT } from "./policy-options.js";
@@ -55,10 +56,10 @@ export async function apply(
   // Without a selector or a window, this command asks for all machines, now.
   const wanted = { ...update?.policy, selector: {}, windows: [], ...policy };
   if (isRunning && !isDeepStrictEqual(update.policy, wanted)) {
-    context.warn(
-      `warning: the update to ${version} is already running with other options, which it keeps\n` +
-        "  hint: to change them, run flotilla update pause, and repeat this command",
-    );
+    throw new CliError(`the update to ${version} is already running with other options`, {
+      code: "update-conflict",
+      hint: "to change them, run flotilla update pause, and repeat this command",
+    });
   }
   const status = isRunning
     ? before

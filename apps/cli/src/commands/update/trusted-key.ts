@@ -16,7 +16,7 @@ import type { Environment } from "../../options/global-options.js";
  * cluster that trusts no key is made to trust it.
  */
 export async function trustedKey(
-  { api, warn }: Pick<Context, "api" | "warn">,
+  { api, note }: Pick<Context, "api" | "note">,
   { keys, releases }: Pick<UpdateStatus, "keys" | "releases">,
   given: string | undefined,
   environment: Environment,
@@ -47,7 +47,7 @@ export async function trustedKey(
     );
   }
   await api.updates.trust(pem);
-  warn(`The cluster now trusts key ${id}. Later updates need it, so keep a copy of ${file}`);
+  note(`The cluster now trusts key ${id}. Later updates need it, so keep a copy of ${file}`);
   return privateKey;
 }
 

@@ -202,6 +202,7 @@ function silent(context: Context): Context {
   return {
     ...context,
     output: context.output.writingBy(async () => undefined),
+    note: () => undefined,
     warn: () => undefined,
   };
 }

@@ -1,4 +1,5 @@
 import { mkdirSync, symlinkSync } from "node:fs";
+import { Consent } from "@flotilla/client/internal";
 import { beforeEach, expect, it, vi } from "vitest";
 import { bind, dockerContainer } from "../../../test/docker-container.js";
 import { folderWith } from "../../../test/folder.js";
@@ -55,7 +56,13 @@ async function createMove(step) {
     kept: [],
   };
   const journal = { state: { projects: [] }, save() {}, releaseSpace() {}, endMove: vi.fn() };
-  const session = { docker, journal, context: { warn: vi.fn() }, compose: {}, say() {} };
+  const session = {
+    docker,
+    journal,
+    context: { warn: vi.fn(), consent: new Consent() },
+    compose: {},
+    say() {},
+  };
   const start = (name, fields = { Mounts }) => {
     all.push(dockerContainer(name, { Id: `new-${name}`, ...fields }));
     return all.at(-1);
@@ -97,6 +104,10 @@ it("stops Flotilla's side for an intruder after the start, and continues once th
   expect(session.journal.endMove).not.toHaveBeenCalled();
 
   (await session.docker.container("new-second")).State = stoppedSince(AFTER);
+  await expect(resumeArrival(session, move)).rejects.toMatchObject({
+    consequences: [{ name: "data-in-docker:second" }],
+  });
+  session.context.consent = new Consent({ accept: ["data-in-docker:second"] });
   await resumeArrival(session, move);
   expect(session.journal.endMove).toHaveBeenCalled();
   expect(resumeDeparture).not.toHaveBeenCalled();

@@ -1,5 +1,6 @@
 // Leaves one writer on a project's data after an intruder has started. The move's own containers give way,
 // because a service would only start the intruder again.
+import { consequence, harmless } from "@flotilla/client/internal";
 import { CliError } from "../../errors.js";
 import { allSettled } from "../all-settled.js";
 import { stopProject } from "../cluster/projects.js";
@@ -19,9 +20,14 @@ export async function settleIntruders(
   await stopInFlotilla(session, running);
   if (running.length > 0) throw haltError(running);
 
-  session.context.warn(
-    `warning: Docker has run ${namesOf(intruders).join(" ")} since the copy; what they wrote to volumes stays in Docker`,
+  const leftBehind = namesOf(intruders).map((name) =>
+    consequence(
+      "data-in-docker",
+      name,
+      `Docker has run ${name} since the copy, and what it wrote to volumes would stay in Docker`,
+    ),
   );
+  await session.context.consent.require(leftBehind);
   const containers = intruders.map(({ container }) => container);
   await retire(session, containers);
   const starts = containers.map(({ Id, State }) => [Id, State.StartedAt]);
@@ -66,7 +72,9 @@ export async function withoutSecondWriters(
     const held = (await existingContainers(docker, toStart)).map(nameOf).join(" ");
     const others = namesOf(inItsPlace).join(" ");
     context.warn(
-      `warning: the undo does not start ${project.name}, because Docker runs ${others} with its name or data; once that has stopped, run docker start ${held}`,
+      harmless(
+        `warning: the undo does not start ${project.name}, because Docker runs ${others} with its name or data; once that has stopped, run docker start ${held}`,
+      ),
     );
     const containers = project.containers.map(({ id }) => ({ id, wasRunning: false }));
     result.push({ ...project, containers });

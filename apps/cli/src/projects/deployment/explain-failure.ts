@@ -29,7 +29,7 @@ export async function explainFailure(
   );
   for (const failure of failures.slice(1)) {
     const error = await errorOf(context, failure);
-    context.warn(errorText(error));
+    context.note(errorText(error));
   }
 
   const firstFailure = failures[0] ?? deployment.failure;
@@ -52,7 +52,7 @@ function withEditedPaths(
 }
 
 /** Prints the skipped services, the versions that run now, and the way back to a checkpoint. */
-function printOutcome({ warn }: Context, deployment: DeploymentInfo): void {
+function printOutcome({ note }: Context, deployment: DeploymentInfo): void {
   const { project, action, services, data, checkpointOf } = deployment;
   const skipped = services
     .filter((progress) => progress.state === "skipped" && progress.action !== "none")
@@ -60,18 +60,18 @@ function printOutcome({ warn }: Context, deployment: DeploymentInfo): void {
     .map((progress) => progress.service);
   if (skipped.length > 0) {
     const verbs = isOneOf(action, ["up", "rollback"]) ? "started or updated" : "finished";
-    warn(printable(`not ${verbs}: ${skipped.join(", ")}`));
+    note(printable(`not ${verbs}: ${skipped.join(", ")}`));
   }
 
-  for (const line of versionLines(deployment)) warn(line);
+  for (const line of versionLines(deployment)) note(line);
 
   const own = ownUndoOf(deployment);
   if (own && data === "done" && checkpointOf) {
     const command = undoCommand(project, own);
-    warn(`To return to the services and the data from before this ${action}: ${command}`);
+    note(`To return to the services and the data from before this ${action}: ${command}`);
   }
   const undo = undoOf(deployment);
-  if (undo?.includesEarlier) warn(earlierUndoText(project, undo));
+  if (undo?.includesEarlier) note(earlierUndoText(project, undo));
 }
 
 /** Turns a failure into an error that includes the last journal lines of the failed unit. */

@@ -10,6 +10,7 @@ it.each(["done", "cancelled"])(
     const context = {
       api: { deployments: { follow: () => [deployment] } },
       output: { say: async () => undefined },
+      note: (line: string) => lines.push(line),
       warn: (line: string) => lines.push(line),
     };
     await follow(context, { deployment, plan: { services: [], containers: [] } }).catch((error) =>
@@ -30,6 +31,7 @@ it("prints the warnings of a down's plan once, before its progress", async () =>
   const context = {
     api: { deployments: { follow: progress } },
     output: { say: async () => undefined },
+    note: (line: string) => lines.push(line),
     warn: (line: string) => lines.push(line),
   };
   await follow(context, { deployment, plan: { services: [], containers: [], warnings } });

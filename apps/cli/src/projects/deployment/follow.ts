@@ -49,15 +49,15 @@ export class ProgressPrinter implements Disposable {
   readonly #interruption: Disposable;
 
   constructor(context: Context, followed: Followed) {
-    const { warn } = context;
+    const { note } = context;
     const { project } = followed.deployment;
     this.#context = context;
     this.#followed = followed;
     this.#lines = new ProgressLines(followed);
     this.#interruption = onInterrupt(() => {
-      warn("Interrupted. The cluster continues the deployment.");
-      warn(`  hint: flotilla compose -p ${project} follow shows its progress`);
-      warn(`  hint: flotilla compose -p ${project} cancel stops it`);
+      note("Interrupted. The cluster continues the deployment.");
+      note(`  hint: flotilla compose -p ${project} follow shows its progress`);
+      note(`  hint: flotilla compose -p ${project} cancel stops it`);
     });
   }
 

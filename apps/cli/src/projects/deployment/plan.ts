@@ -31,8 +31,8 @@ export function printConsequences(
   for (const each of consequences) {
     const isAccepted = context.consent.missing([each]).length === 0;
     const state = isAccepted ? "accepted" : `needs ${acceptOptions([each])}`;
-    context.warn(printable(`${state}: ${each.message}`));
-    if (!isAccepted && each.hint) context.warn(printable(`  hint: ${each.hint}`));
+    context.note(printable(`${state}: ${each.message}`));
+    if (!isAccepted && each.hint) context.note(printable(`  hint: ${each.hint}`));
   }
 }
 

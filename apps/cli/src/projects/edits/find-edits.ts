@@ -35,7 +35,10 @@ export async function findEdits(
   given: Invocation,
   services: readonly string[],
 ): Promise<Comparison[]> {
-  const invocation = { ...given, context: { ...given.context, warn: () => undefined } };
+  const invocation = {
+    ...given,
+    context: { ...given.context, note: () => undefined, warn: () => undefined },
+  };
   const { command, environment } = invocation;
   const project = await loadComposeProject(command, environment, { quiet: true });
   const active = services.filter((service) => Object.hasOwn(project.services, service));

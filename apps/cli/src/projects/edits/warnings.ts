@@ -1,5 +1,7 @@
 // Names the local edits that `start`, `restart` or an `up` of some services does not apply.
+
 import { composeCommand } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { ReadProject, UpSettings } from "@flotilla/deploy/internal";
 import { deployedServices, pathInProject, portablePath } from "@flotilla/deploy/internal";
 import { messageOf } from "@flotilla/internal";
@@ -67,7 +69,7 @@ async function printWarnings(context: Context, find: () => AsyncIterable<string>
   } catch (error) {
     warnings.add(`cannot check for edits that are not applied: ${messageOf(error)}`);
   }
-  for (const warning of warnings) context.warn(printable(`warning: ${warning}`));
+  for (const warning of warnings) context.warn(harmless(printable(`warning: ${warning}`)));
 }
 
 function* serviceWarnings(

@@ -1,6 +1,8 @@
 // Values from env_file and variables are secrets, which Docker's socket shows only with a grant. But
 // nginx-proxy and acme-companion take a site's settings from there, among them its access rule.
+
 import type { DockerSocketUser } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { Context } from "../../command-context.js";
@@ -40,7 +42,7 @@ export async function hiddenVariableRows(
   const readers = await findReaders(context, project.name, services);
   const excluded = readers.filter(({ isGranted }) => !isGranted).map(({ name }) => name);
   if (excluded.length === readers.length) {
-    for (const line of warningsOf(sites, excluded)) context.warn(printable(line));
+    for (const line of warningsOf(sites, excluded)) context.warn(harmless(printable(line)));
   }
 
   if (readers.length > 0 && excluded.length === 0) return [];

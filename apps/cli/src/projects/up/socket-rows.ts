@@ -1,4 +1,5 @@
 import type { DockerSocketUser } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { Context } from "../../command-context.js";
 
@@ -44,6 +45,6 @@ export async function socketRows(
   if (mounting.length === 0) return [];
   const units = mounting.map(({ unit: name, content }) => ({ name, content }));
   const users = await api.dockerSocket.plan({ units, isCopy });
-  for (const line of users.flatMap(blindWarnings)) warn(line);
+  for (const line of users.flatMap(blindWarnings)) warn(harmless(line));
   return users.map((user) => ["socket", user.service ?? user.unit, accessText(user)]);
 }

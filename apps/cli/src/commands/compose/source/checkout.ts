@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { composeCommand, SOURCE_LIMITS, type SourceInfo } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { portablePath } from "@flotilla/deploy/internal";
 import { messageOf } from "@flotilla/internal";
 import { CliError } from "../../../errors.js";
@@ -31,10 +32,10 @@ export async function checkout(
   for (const { path, origin, result } of files) {
     if (result === "missing") {
       const reason = `the project's files exceeded ${SOURCE_LIMITS.bytes / 1024} KiB`;
-      warn(printable(`warning: ${origin} was not kept: ${reason}`));
+      warn(harmless(printable(`warning: ${origin} was not kept: ${reason}`)));
     } else if (path.startsWith(`${OUTSIDE_FOLDER}/`)) {
       const advice = `if a Compose file names it, copy ${path} to that place`;
-      warn(printable(`warning: ${origin} was outside the project directory; ${advice}`));
+      warn(harmless(printable(`warning: ${origin} was outside the project directory; ${advice}`)));
     }
   }
 

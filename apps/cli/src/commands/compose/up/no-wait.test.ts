@@ -38,7 +38,7 @@ describe("the hint", () => {
   function hintsFor(statuses, { options = {}, condition = "started" } = {}) {
     const lines = [];
     const services = [{ dependencies: [{ service: "db", state: condition }] }];
-    using hint = new WaitHint({ warn: (line) => lines.push(line) }, services, options);
+    using hint = new WaitHint({ note: (line) => lines.push(line) }, services, options);
     for (const status of statuses) {
       hint.observe({ phase: "running", containers: [{ service: "db", status }] });
       vi.advanceTimersByTime(6_000);

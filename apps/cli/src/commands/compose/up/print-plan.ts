@@ -1,3 +1,4 @@
+import { requested } from "@flotilla/client/internal";
 import { type PlannedUp, plannedDeployments } from "@flotilla/deploy/internal";
 import type { Context } from "../../../command-context.js";
 import { pauseWarning } from "../../../projects/checkpoints.js";
@@ -23,7 +24,7 @@ export async function printPlan(
   await output.say(planText(plan, deployments, [...pathRows, ...platforms, ...sockets, ...hidden]));
 
   const pause = pauseWarning(plan);
-  if (pause) context.warn(pause);
+  if (pause) context.warn(requested(pause));
   if (!isDryRun) return;
   printConsequences(context, plan.consequences);
   await output.show(plan, () => `${containersText(plan)}Dry run: nothing was changed.\n`);

@@ -6,6 +6,7 @@ import {
   type MachineInfo,
   type UnitStateInfo,
 } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { ProjectPlan } from "@flotilla/deploy/internal";
 import { hasCapability } from "@flotilla/internal";
@@ -54,7 +55,7 @@ export async function readEndpoints(
 
 /** Prints the result of a successful `up`, with the addresses that the project serves. */
 export async function printSummary(
-  { api, output, warn }: Context,
+  { api, output, note, warn }: Context,
   plan: ProjectPlan,
   services: readonly ConvertedService[],
   known: {
@@ -86,7 +87,7 @@ export async function printSummary(
   const isTooEarly = !waits && isChanged && ingress.isPending;
   const problems = isTooEarly ? [] : ingress.problems;
   for (const problem of new Set([...problems, ...unserved])) {
-    warn(`warning: ${printable(problem)}; see flotilla ingress ls`);
+    warn(harmless(`warning: ${printable(problem)}; see flotilla ingress ls`));
   }
   const untrusted = ownRoutes(endpoints.ingress, services).filter(
     ({ certificate }) => certificate?.needsAcme,
@@ -94,9 +95,11 @@ export async function printSummary(
   if (untrusted.length > 0) {
     const hosts = printable([...new Set(untrusted.map(({ host }) => host))].join(", "));
     warn(
-      `warning: browsers do not trust the certificate of ${hosts}, which is from the ingress CA`,
+      harmless(
+        `warning: browsers do not trust the certificate of ${hosts}, which is from the ingress CA`,
+      ),
     );
-    warn(
+    note(
       "  hint: to get one from Let's Encrypt, run: flotilla ingress acme --directory letsencrypt",
     );
   }

@@ -60,7 +60,7 @@ export async function untilExit(
   if (code === 0) return failIfUndone(invocation.context, undone);
 
   // The container's failure decides the exit code.
-  for (const { message } of undone) invocation.context.warn(printable(`flotilla: ${message}`));
+  for (const { message } of undone) invocation.context.note(printable(`flotilla: ${message}`));
   throw new Exit(code);
 }
 

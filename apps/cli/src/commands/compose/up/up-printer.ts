@@ -1,4 +1,5 @@
 import type { SubmittedDeployment } from "@flotilla/client";
+import { requested } from "@flotilla/client/internal";
 import {
   type DeployEvent,
   deploymentsOf,
@@ -52,7 +53,7 @@ export class UpPrinter implements UpObserver, Disposable {
     const { context } = this.#invocation;
     await context.output.say(revisedText(printed, revised, deploymentsOf(read.services)));
     const pause = pauseWarning(revised);
-    if (pause && pause !== pauseWarning(printed)) context.warn(pause);
+    if (pause && pause !== pauseWarning(printed)) context.warn(requested(pause));
 
     const onlyCreates = this.#settings.start === false;
     const editedPaths = read.outdatedMounts;

@@ -8,21 +8,21 @@ const LONG_MS = 10_000;
 
 /** Names `--no-wait` once, if `up` waits long for a container that the option would not wait for. */
 export class WaitHint implements Disposable {
-  readonly #warn: Context["warn"];
+  readonly #note: Context["note"];
   /** The services whose health or completion another one needs. Every `up` waits for those. */
   readonly #needed: ReadonlySet<string>;
   #isWanted: boolean;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(
-    { warn }: Pick<Context, "warn">,
+    { note }: Pick<Context, "note">,
     services: readonly Pick<ConvertedService, "dependencies">[],
     options: UpSettings,
   ) {
     const needed = services
       .flatMap(({ dependencies }) => dependencies)
       .filter(({ state }) => state !== "started");
-    this.#warn = warn;
+    this.#note = note;
     this.#needed = new Set(needed.map(({ service }) => service));
     // A user who has asked to wait knows the choice.
     this.#isWanted = options.wait === undefined && goalOf(options) === "ready";
@@ -50,7 +50,7 @@ export class WaitHint implements Disposable {
 
   #print(): void {
     this.#isWanted = false;
-    this.#warn(
+    this.#note(
       "  hint: with --no-wait, up exits once the containers have started; FLOTILLA_WAIT=false makes that the default",
     );
   }

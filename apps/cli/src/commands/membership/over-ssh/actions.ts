@@ -1,6 +1,7 @@
 import { hostname } from "node:os";
 import type { Client } from "@flotilla/client";
 import { decodeBundle } from "@flotilla/client/context";
+import { harmless } from "@flotilla/client/internal";
 import type { SshOptions } from "@flotilla/client/ssh";
 import type { Command } from "commander";
 import type { Context } from "../../../command-context.js";
@@ -65,7 +66,8 @@ interface Run {
   readonly archives: Map<string, Buffer>;
 }
 
-const warn = (line: string): void => void process.stderr.write(`${line}\n`);
+const note = (line: string): void => void process.stderr.write(`${line}\n`);
+const warn: Context["warn"] = note;
 
 function startRun(options: SetupOptions, command: Command, environment: Environment): Run {
   const ssh = sshOptions(command.optsWithGlobals<GlobalOptions>());
@@ -73,7 +75,7 @@ function startRun(options: SetupOptions, command: Command, environment: Environm
 }
 
 function serversOf({ ssh }: Run, labels: readonly string[]): Server[] {
-  return [...new Set(labels)].map((label) => new Server(label, ssh, warn));
+  return [...new Set(labels)].map((label) => new Server(label, ssh, note));
 }
 
 /** Runs `flotilla machine init` without a server. `flotillad init` gives root its own context. */
@@ -84,7 +86,7 @@ export async function initHere(
 ): Promise<void> {
   const run = startRun(options, command, environment);
   const { output, ssh } = run;
-  const [plan] = await prepare(run, [new ThisComputer("localhost", ssh, warn)], undefined);
+  const [plan] = await prepare(run, [new ThisComputer("localhost", ssh, note)], undefined);
   if (plan === undefined) return;
   await install(run, plan);
 
@@ -183,7 +185,7 @@ async function clusterOf({ environment, ssh }: Run, api: Client): Promise<Existi
     .sort((a, b) => Number(b.role === "manager") - Number(a.role === "manager"))
     .map(({ id, ip }) => {
       const login = logins[id];
-      return { ip, server: login && Server.ofLogin(login, ssh, warn) };
+      return { ip, server: login && Server.ofLogin(login, ssh, note) };
     });
   return { id: clusterId, members, removed: new Map(removed.map(({ id, name }) => [id, name])) };
 }
@@ -216,9 +218,9 @@ async function prepare(
     .join("");
   await (dryRun ? output.show(shown, () => text) : output.say(text));
   const firewalls = [...plans, ...others].filter(({ changes }) => changes.length > 0);
-  for (const line of plans.flatMap(webServerWarning)) warn(line);
-  for (const line of plans.flatMap(limitWarning)) warn(line);
-  if (!openPorts) for (const line of firewallWarnings(firewalls)) warn(line);
+  for (const line of plans.flatMap(webServerWarning)) warn(harmless(line));
+  for (const line of plans.flatMap(limitWarning)) warn(harmless(line));
+  if (!openPorts) for (const line of firewallWarnings(firewalls)) warn(harmless(line));
   // The user may run the commands of a dry run too.
   for (const { server } of firewalls) noteFirewall(environment, server);
   if (dryRun) return [];
@@ -317,7 +319,7 @@ async function finish(
   saveLogin(environment, id, { ...login, ...former, cluster, dataDirectory, hasUfw: hasFirewall });
   // The warning about the firewall has said more.
   const isExplained = !options.openPorts && plan.changes.some(({ isForPeer }) => !isForPeer);
-  if (!isExplained) for (const line of await closedWarning(plan)) warn(line);
+  if (!isExplained) for (const line of await closedWarning(plan)) warn(harmless(line));
   return machine;
 }
 

@@ -1,5 +1,7 @@
 // Deletes the firewall rules that the set-up has added for machines which are now removed.
+
 import type { MemberInfo } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { SshOptions } from "@flotilla/client/ssh";
 import type { Context } from "../../../command-context.js";
 import { CliError } from "../../../errors.js";
@@ -20,7 +22,7 @@ export interface ReachableRemoval extends Removal {
 
 /** Closes the ports on each server that this computer has set up. A failure is only a warning. */
 export async function closePorts(
-  { output, warn }: Pick<Context, "output" | "warn">,
+  { output, note, warn }: Pick<Context, "output" | "note" | "warn">,
   { removed, remaining, logins, ssh }: ReachableRemoval,
 ): Promise<void> {
   // A new machine may have taken a removed one's address, and needs the same rules.
@@ -35,7 +37,7 @@ export async function closePorts(
   async function close(machine: MemberInfo): Promise<void> {
     const login = logins[machine.id];
     if (!mayHaveRules(login)) return;
-    const server = Server.ofLogin(login, ssh, warn);
+    const server = Server.ofLogin(login, ssh, note);
     const isGone = gone.includes(machine);
     try {
       const listing = await listRules(server, login, machine.id);
@@ -50,7 +52,9 @@ export async function closePorts(
         ? "if it starts again, it may not learn of its removal; run flotillad uninstall there"
         : `when it can be reached, run ${again}`;
       warn(
-        `warning: ${error.message}, so any firewall rules of the set-up stay there\n  hint: ${hint}`,
+        harmless(
+          `warning: ${error.message}, so any firewall rules of the set-up stay there\n  hint: ${hint}`,
+        ),
       );
     }
   }
@@ -65,7 +69,7 @@ export async function closePorts(
   }
   const unknown = remaining.filter(({ id }) => logins[id] === undefined).map(({ name }) => name);
   if (hasDeleted && unknown.length > 0) {
-    warn(
+    note(
       `This computer has not set up ${unknown.join(", ")}. Delete any firewall rules for ${peers.join(", ")} there yourself.`,
     );
   }

@@ -1,6 +1,8 @@
 // Decides what the set-up does on each server, before it changes any.
+
 import { isIP } from "node:net";
-import type { JoinRole } from "@flotilla/client";
+import type { JoinRole, Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import { chooseSource, type Source, type SourceOptions } from "../../../distribution/source.js";
 import { CliError } from "../../../errors.js";
 import { addressNear, reachedAddress, sharedNetworks } from "./addresses.js";
@@ -98,7 +100,7 @@ export async function makePlans(
   servers: readonly Server[],
   cluster: ExistingCluster | undefined,
   options: SetupOptions,
-  warn: (line: string) => void,
+  warn: (warning: Warning) => void,
 ): Promise<{ readonly plans: Plan[]; readonly others: FirewallPlan[] }> {
   const settings = daemonSettings(options, servers.length);
   const setting = (name: string): string | undefined => settingOf(settings, name);
@@ -168,7 +170,7 @@ function usesWebPorts(settings: readonly string[]): boolean {
 async function inspectAll(
   servers: readonly Server[],
   selection: Selection,
-  warn: (line: string) => void,
+  warn: (warning: Warning) => void,
 ): Promise<Inspected[]> {
   const inspected: Inspected[] = [];
   for (const server of servers) {
@@ -176,7 +178,12 @@ async function inspectAll(
     const { identity } = facts;
     const same = inspected.find((each) => identity && each.facts.identity === identity);
     if (same === undefined) inspected.push({ server, facts });
-    else warn(`warning: skipping ${server.label}: it is the same server as ${same.server.label}`);
+    else
+      warn(
+        harmless(
+          `warning: skipping ${server.label}: it is the same server as ${same.server.label}`,
+        ),
+      );
   }
   return inspected;
 }

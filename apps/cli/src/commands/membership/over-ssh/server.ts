@@ -60,11 +60,11 @@ export class Server {
   readonly address: string;
   readonly username: string | undefined;
   readonly #options: SshOptions;
-  readonly #warn: (line: string) => void;
+  readonly #note: (line: string) => void;
   /** It is held until this process exits, because a download between two steps may take minutes. */
   #connection: SharedConnection | undefined;
 
-  constructor(label: string, options: SshOptions, warn: (line: string) => void) {
+  constructor(label: string, options: SshOptions, note: (line: string) => void) {
     const [, user, address = ""] = /^(?:(\w[\w.@\\-]*)@)?([\w[:][\w.:%[\]-]*)$/.exec(label) ?? [];
     if (address === "") {
       throw new CliError(`"${printable(label)}" is not [USER@]HOST[:PORT]`, { exitCode: 2 });
@@ -73,13 +73,13 @@ export class Server {
     this.address = address;
     this.username = user ?? options.username;
     this.#options = options;
-    this.#warn = warn;
+    this.#note = note;
   }
 
   /** Returns the server of a saved login. The given options come first. */
-  static ofLogin(login: Login, options: SshOptions, warn: (line: string) => void): Server {
+  static ofLogin(login: Login, options: SshOptions, note: (line: string) => void): Server {
     const user = login.username === undefined ? "" : `${login.username}@`;
-    return new Server(user + login.address, { ...login, ...options }, warn);
+    return new Server(user + login.address, { ...login, ...options }, note);
   }
 
   /** The settings to save for later logins. */
@@ -111,7 +111,7 @@ export class Server {
     });
     const errors: string[] = [];
     createInterface(child.stderr).on("line", (line) => {
-      if (line.startsWith("warning: ")) this.#warn(`${this.label}: ${printable(line)}`);
+      if (line.startsWith("warning: ")) this.#note(`${this.label}: ${printable(line)}`);
       else if (line.trim() !== "" && errors.push(printable(line.trim())) > ERROR_LINES_MAX) {
         errors.shift();
       }
