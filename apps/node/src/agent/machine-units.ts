@@ -260,7 +260,7 @@ export class MachineUnits {
   }
 
   #createStops(): UnitStops {
-    const { store, keys, view, presence, saveState, log } = this.#context;
+    const { store, keys, view, presence, saveState, recordData, log } = this.#context;
     const { supervisor, files, machineId, loadedUnit } = this.#context;
     return new UnitStops({
       store,
@@ -268,6 +268,7 @@ export class MachineUnits {
       view,
       presence,
       saveState,
+      recordData,
       supervisor,
       files,
       machineId,

@@ -35,6 +35,8 @@ export interface MachineUnitsOptions {
   readonly proxyDrains?: readonly ProxyDrain[];
   /** Saves the view on disk. A unit with data stops only afterwards, because its data may then move. */
   readonly saveState?: () => Promise<void>;
+  /** Tells the cluster of data that a unit has written lately, before a planned stop. It never rejects. */
+  readonly recordData?: (unit: string) => Promise<void>;
   readonly log: Logger;
 }
 

@@ -191,6 +191,9 @@ function startUnits(
     hooks: features.flatMap((feature) => feature.hooks ?? []),
     proxyDrains: features.flatMap((feature) => feature.proxyDrain ?? []),
     saveState: () => lastState.save(),
+    async recordData(unit) {
+      for (const feature of features) await feature.beforeUnitStop?.(unit);
+    },
     log,
   });
 }

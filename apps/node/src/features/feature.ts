@@ -99,6 +99,8 @@ export interface Feature {
   readonly contributions?: readonly Contribution[];
   /** Makes a unit wait, before it stops, until a proxy has dropped it, or until it has drained as a proxy. */
   readonly proxyDrain?: ProxyDrain;
+  /** Runs before a planned stop of a unit, to write records that its placement depends on. It never rejects. */
+  beforeUnitStop?(unit: string): Promise<void>;
   /** Runs on the leader before each plan, to write records that the plan depends on. */
   beforePlan?(leadership: number): Promise<void>;
   /** Adds routes, controllers and background tasks. */

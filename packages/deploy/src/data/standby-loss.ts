@@ -44,14 +44,14 @@ export function standbyLosses(
       ({ source }) =>
         `${service} writes to the machine's ${source}, which a failover leaves behind`,
     );
-  const uploads = binds
+  const uploads = (converted.facts.sticky === false ? [] : binds)
     .filter(
       ({ source, destination, readOnly }) =>
         !readOnly && source.startsWith("%") && !NOT_DATA.test(destination),
     )
     .map(
       ({ destination }) =>
-        `a failover loses what ${service} writes to the upload at ${destination}; add :ro if it only reads it`,
+        `no failover happens by itself once ${service} has written to the upload at ${destination}; add :ro if it only reads it`,
     );
   return [...anonymous, ...named, ...paths, ...uploads];
 }

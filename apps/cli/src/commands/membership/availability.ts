@@ -176,6 +176,10 @@ async function drainOne(
     const { present, arriving, jobs } = await unitsOf(context, machine.id);
     const here = [...new Set([...copying, ...present])];
     const gone = before.filter((unit) => !here.includes(unit));
+    // The machine may find a unit's writes to an upload only as it stops it. The unit then stays after all.
+    const next = copying.length === 0 ? here.find((unit) => !staying.has(unit)) : undefined;
+    for (const [unit, line] of await stayingOf(context, next ? [next] : []))
+      staying.set(unit, line);
     const left = here.filter((unit) => !staying.has(unit));
     before = here;
     for (const unit of gone) await report(await whereTo(context, unit, machine));

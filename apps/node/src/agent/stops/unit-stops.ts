@@ -23,12 +23,14 @@ export interface UnitStopsOptions extends ReplacementsOptions {
   readonly loadedHash: (name: string) => string | undefined;
   /** Saves the view on disk. */
   readonly saveState: (() => Promise<void>) | undefined;
+  /** Tells the cluster of data that a unit has written lately. */
+  readonly recordData?: ((unit: string) => Promise<void>) | undefined;
 }
 
 /**
  * The one way in which this machine stops a unit on purpose, whichever operation has asked for it:
  *
- * 1. If the unit will run again, the cluster is told, so that clients wait for it.
+ * 1. If the unit will run again, the cluster is told of its new data, and that clients are to wait for it.
  * 2. A `start-first` service gets an extra instance.
  * 3. Dependants that leave the machine with it go first.
  * 4. The unit is taken out of traffic, and requests in progress finish.
@@ -109,14 +111,17 @@ export class UnitStops implements Disposable {
   #prepare(name: string, stop: PlannedStop | undefined): Promise<void> {
     if (stop === undefined) return this.#leaveTraffic(name, stop);
 
-    const { pods, files } = this.#options;
+    const { pods, files, recordData } = this.#options;
     const isLeaving = stop.cause === "move" || stop.cause === "shutdown";
     const leaving = isLeaving ? files.loaded(pods.podOf(name) ?? name)?.model : undefined;
     const takeSteps = async (): Promise<void> => {
       const units = [name, ...pods.containersOf(name)];
+      if (recordData) await Promise.all(units.map(recordData));
       await Promise.all(units.map((unit) => this.#replacements.begin(unit, stop)));
       if (leaving) await this.#order.untilUnneeded(leaving);
       await this.#leaveTraffic(name, stop);
+      // Its last requests may have written too.
+      if (recordData) await Promise.all(units.map(recordData));
     };
     return leaving ? this.#order.track(leaving, takeSteps()) : takeSteps();
   }

@@ -5,7 +5,7 @@ import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { encodeRecord, type RolloutRecord } from "../../state/records.js";
 import { givenIn } from "../../state/rollouts/file-on.js";
 import { baseOf } from "../../state/rollouts/rollout-history.js";
-import { replicasOf, surgeObstacle, surgeOf } from "../../state/rollouts/surge.js";
+import { replicasOf, surgeObstacle, surgeOf, wouldLackWrites } from "../../state/rollouts/surge.js";
 import { nextFile } from "../../state/units/next-file.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -73,7 +73,7 @@ export class RolloutController implements Controller {
     if (record.given && !isMoving(record)) return;
     const write = record.given ? this.#byMachine(name, record) : this.#byUnit(name, record);
     const due = this.#observer.takeDue();
-    if (write.step.type === "wait") return due;
+    if (write.step.type === "wait" && write.success.length === 0) return due;
     const result = await commit(this.#options, leadership, {
       compare: [unchanged(keys.rollout(name), modRevision), ...write.compare],
       success: write.success,
@@ -95,6 +95,14 @@ export class RolloutController implements Controller {
     // A leader of an earlier release ends a rollout without removing its extra instance.
     if (record.surge && hasEnded(record)) {
       return this.#turn(name, record, { type: "turn", phase: record.phase, reason: record.reason });
+    }
+    // A replica's first write may be reported only after the extra instance was created.
+    const { surge, ...withoutExtra } = record;
+    if (surge && wouldLackWrites(name, record.contents[record.hash] ?? "", view)) {
+      this.#observer.forget(surge.unit);
+      const { compare, success } = endExtra(this.#options, surge);
+      const put = putOp(keys.rollout(name), encodeRecord("rollout", withoutExtra));
+      return { step: { type: "wait" }, compare, success: [put, ...success] };
     }
     const { gates = [] } = this.#options;
     const admitted = admit(gates, name, nextStep(record, look));
@@ -152,7 +160,10 @@ export class RolloutController implements Controller {
       fileFor: (unit) => {
         const hash = wantedHash(record, unit) ?? "";
         const file = models.get(unit, { hash, content: record.contents[hash] ?? "" });
-        return surgeObstacle(file) === undefined ? hash : undefined;
+        const lacksWrites = [hash, record.hash].some((one) =>
+          wouldLackWrites(template, record.contents[one] ?? "", view),
+        );
+        return surgeObstacle(file) === undefined && !lacksWrites ? hash : undefined;
       },
     };
   }

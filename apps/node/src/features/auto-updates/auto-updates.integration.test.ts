@@ -58,14 +58,17 @@ describe("automatic updates", () => {
     expect([world.digests(), world.findings()]).toEqual([new Set([THIRD]), []]);
   });
 
-  it("do not undo a version that may have written to an upload", async () => {
-    const lines = "HealthCmd=true\nVolume=%C/flotilla-compose/%n/0/content:/app/db.json";
+  it.each([
+    ["do not undo a version if", true, "web:/etc/app.yml, which no checkpoint holds"],
+    ["undo a version unless", false, "was restored"],
+  ])("%s its service has written to an upload", async (_, isWritten, what) => {
+    const lines = "HealthCmd=true\nVolume=%C/flotilla-compose/%n.app-abcdef/content:/etc/app.yml";
     const world = await startWatching([app("web", "hourly", { lines })]);
+    const unit = "shop-web@1.service";
+    if (isWritten) await world.put("writtenUpload", `${unit}.app-abcdef/m1`, { unit });
     world.registry.digest = SECOND;
     await world.nextHour(world.failing(SECOND));
-    expect(world.findings()).toMatchObject([
-      { what: expect.stringContaining("web:/app/db.json, which no checkpoint holds") },
-    ]);
+    expect(world.findings()).toMatchObject([{ what: expect.stringContaining(what) }]);
   });
 
   it("undo a version that is never healthy, report it, and try only the next one", async () => {

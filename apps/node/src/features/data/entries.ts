@@ -12,7 +12,7 @@ import type { Known, Use } from "./uses.js";
  * A piece of data on one machine: a volume, a part of one that has its own settings, a path, an upload or a share.
  * Backups and checkpoints each take every entry, or list it with a reason.
  */
-export interface Entry extends DataRef, Pick<Use, "isOverride" | "isConfiguration"> {
+export interface Entry extends DataRef, Pick<Use, "isOverride"> {
   readonly type: Use["type"];
   /** Empty unless it is on one machine. */
   readonly machine: string;
@@ -166,7 +166,6 @@ function fromUses(uses: readonly Use[]): Omit<Entry, "type" | "name" | "machine"
     isWritten: uses.some(({ writable }) => writable),
     isRetired: uses.every(({ isRetired }) => isRetired),
     ...(uses.some((use) => use.isOverride) && { isOverride: true }),
-    ...(uses.some((use) => use.isConfiguration) && { isConfiguration: true }),
     backup: {
       ...(method && { method }),
       ...(dump && { dump }),

@@ -18,7 +18,6 @@ import {
 import { allModels } from "../volumes/index.js";
 import { DataMap, isHostPath, machineOfData } from "./map.js";
 import { overridesOfProject } from "./overrides.js";
-import { isConfigurationTarget } from "./places.js";
 
 /** A manager's view of the cluster. */
 export interface Known extends Pick<FeatureContext, "view" | "models"> {
@@ -43,8 +42,6 @@ export interface Use {
   readonly isRetired?: boolean;
   /** The path is mounted in place of an upload. It is data even if it is only read. */
   readonly isOverride?: boolean;
-  /** The target of the upload suggests that programs only read it. */
-  readonly isConfiguration?: boolean;
   /** The path of the container's copy of an upload, if it keeps its writes on one known machine. */
   readonly copy?: string;
   readonly backup: DataEntry["backup"];
@@ -104,13 +101,10 @@ export function usesOfUnit(
     const overrides = machine === undefined && project ? overridesOfProject(known, project) : [];
     if (overrides.some((other) => other.service === service && other.target === destination))
       return [];
-    const isConfiguration = isConfigurationTarget(destination);
     const isOneOff = ONE_OFF_LABEL in (model.container?.labels ?? {});
     const isKept = !!machine && source.startsWith(UPLOADS_DIRECTORY) && !isOneOff;
     const name = `${service}:${destination}`;
-    return [
-      { ...use, type: "upload", name, isConfiguration, ...(isKept && { machine, copy: source }) },
-    ];
+    return [{ ...use, type: "upload", name, ...(isKept && { machine, copy: source }) }];
   });
 }
 
@@ -162,10 +156,7 @@ function usesOfDatum({ view }: Known, project: string, datum: ProjectDatum): Use
       );
     }
     case "upload":
-      if (!writable) return [];
-      return [
-        { ...use, type: "upload", name, isConfiguration: isConfigurationTarget(source.target) },
-      ];
+      return writable ? [{ ...use, type: "upload", name }] : [];
     case "anonymous":
       return datum.volumes.map((volume) => ({ ...use, type: "volume", name: volume.name }));
     case "share":

@@ -21,9 +21,10 @@ import { leftOverrideFindings, missingOverrideFindings } from "./old-uploads.js"
 import { overrideRoutes } from "./override-routes.js";
 import { LOCAL_PATH_KINDS } from "./records.js";
 import { projectPathRoutes } from "./routes.js";
-import { replacedFileFindings } from "./uploads/findings.js";
+import { leftWriteFindings, replacedFileFindings } from "./uploads/findings.js";
 import { uploadsHook } from "./uploads/hook.js";
 import { uploadWriteRoutes } from "./uploads/routes.js";
+import { UploadWatch } from "./uploads/watch.js";
 
 export { movedButInDocker, removeGuardFromDocker } from "./docker-guard.js";
 export { overridesOf } from "./overrides.js";
@@ -41,12 +42,18 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
   async open(context, { projects }) {
     const { store, keys, view, models } = context;
     const tracker = new EditTracker(join(context.directory.path, "mounted-paths"));
+    const watch = new UploadWatch(context);
     return {
       contributions: [PROJECT_LEFTOVERS.contribute(leftoversOf(context))],
       capabilities: ["local-paths", "path-treatments", "docker-volumes", "docker-writers"],
-      hooks: [localPathsHook(context, tracker), uploadsHook(context)],
+      hooks: [localPathsHook(context, tracker), uploadsHook({ log: context.log, watch })],
+      beforeUnitStop: (unit) => watch.beforeStop(unit),
       checks: {
-        cluster: () => [...tieFindings(context), ...leftOverrideFindings(context)],
+        cluster: () => [
+          ...tieFindings(context),
+          ...leftOverrideFindings(context),
+          ...leftWriteFindings(context),
+        ],
         machine: async (signal) => [
           ...(await hiddenWriteFindings(context, signal)),
           ...(await replacedFileFindings(context)),
@@ -61,7 +68,9 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
         dockerVolumeRoutes(router, context);
         dockerWriterRoutes(router, context);
         uploadWriteRoutes(router, context);
+        watch.start();
       },
+      close: () => watch[Symbol.asyncDispose](),
     };
   },
 };

@@ -10,7 +10,7 @@ import { runOf, staysFinished } from "../../state/runs/run.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { neededImages } from "../images/index.js";
-import { hasEmptyCopy } from "../volumes/index.js";
+import { hasEmptyCopy, uploadsAtHome } from "../volumes/index.js";
 import { machinesOfPool, type PoolMachine } from "./record-helpers.js";
 
 /** A machine is busy if its units request at least this share of its CPU or memory. */
@@ -123,6 +123,8 @@ function protectionOf(
     if (value.empty && view.machines.has(id)) continue;
     return `it holds a copy of the volume ${key.split("@")[0]}`;
   }
+  const upload = uploadsAtHome(view).find(({ machine }) => machine === id);
+  if (upload !== undefined) return `it holds the writes of ${upload.unit} to an upload`;
   for (const { value } of volumeMove.values()) {
     if (value.to === id && value.failure === undefined) return "data is being moved to it";
   }

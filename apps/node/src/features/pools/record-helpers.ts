@@ -54,6 +54,7 @@ const DECISIVE = [
   "volumeMove",
   "volumeSnapshots",
   "volumeLease",
+  "writtenUpload",
 ] as const;
 
 /** Returns a record that cannot be read and without which a pool might delete the wrong server. */

@@ -16,6 +16,7 @@ import {
   markedInstance,
   startsFirst,
   surgeObstacle,
+  wouldLackWrites,
 } from "../../state/rollouts/surge.js";
 import { launchOf } from "../../state/runs/launch.js";
 import { podOf } from "../../state/units/pods.js";
@@ -109,6 +110,7 @@ export class ReplacementController implements Controller {
     const file = view.units.get(whole)?.value;
     if (file === undefined || surgeObstacle(models.get(whole, file)) !== undefined)
       return undefined;
+    if (wouldLackWrites(template, file.content, view)) return undefined;
 
     const hasMachine = [...view.machines.values()].some(
       ({ value }) => value.schedulable && (value.availability ?? "active") === "active",

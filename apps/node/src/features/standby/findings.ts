@@ -74,6 +74,9 @@ function missingHint({ view }: StandbyContext, group: StandbyGroup, facts: Group
   if (!isUpWith(view, group.primary, "snapshots")) {
     return `install btrfs-progs on ${primary}, and restart flotillad there`;
   }
+  if (group.hasWrittenUpload) {
+    return "keep the files that it writes in a volume with a standby, and not in an upload; Sticky=no (x-flotilla.sticky: false) gives them up";
+  }
   if (group.unprotected.length > 0) {
     return "give all volumes of its units a standby; flotilla volume ls shows where an anonymous one is mounted, and Sticky=no (x-flotilla.sticky: false) gives that up";
   }

@@ -10,6 +10,7 @@ import {
   copyKey,
   moveGroups,
   stillMounted,
+  uploadsKeptOn,
   usersByVolume,
 } from "../volumes/index.js";
 import { standbyVolumes } from "./state.js";
@@ -27,6 +28,8 @@ export interface StandbyGroup {
    * counts if it ties its unit, or is mounted inside a standby volume, which then only seems to have its files.
    */
   readonly unprotected: readonly string[];
+  /** `unprotected` includes the directory of a written upload, which not even a move copies. */
+  readonly hasWrittenUpload: boolean;
   /** Further volumes of these units that their machine has yet to create. */
   readonly empty: readonly string[];
 }
@@ -49,6 +52,7 @@ export class StandbyGroups {
       "volume",
       "volumeCopy",
       "sticky",
+      "writtenUpload",
     );
     if (version !== this.#version) this.#groups = this.#find();
     this.#version = version;
@@ -82,6 +86,10 @@ export class StandbyGroups {
       const { required } = moveGroups(this.#known, { units: [], volumes }, models);
       const others = required.volumes.filter((name) => !volumes.includes(name) && homes.has(name));
       const unfinished = required.units.filter((unit) => !required.finished?.includes(unit));
+      const uploads = models
+        .filter(({ name }) => unfinished.includes(name.name))
+        .flatMap((model) => uploadsKeptOn(primary, model, view))
+        .map(({ directory }) => directory);
       groups.push({
         primary,
         volumes: volumes.sort(),
@@ -90,7 +98,9 @@ export class StandbyGroups {
         unprotected: [
           ...others.filter(hasData),
           ...this.#anonymousOf(volumes, primary, unfinished),
+          ...uploads,
         ],
+        hasWrittenUpload: uploads.length > 0,
         empty: others.filter((name) => !hasData(name)),
       });
     }

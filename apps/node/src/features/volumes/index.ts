@@ -84,6 +84,12 @@ export { freeBytes } from "./snapshots/pool-file.js";
 export { RESERVE_BYTES } from "./snapshots/pool-size.js";
 export { anonymousCopies, stillMounted } from "./unit-homes.js";
 export { FILE_ENTRY, VolumeDisk } from "./volume-disk.js";
+export {
+  destinationOf,
+  uploadsAtHome,
+  uploadsKeptOn,
+  writtenUploads,
+} from "./written-uploads.js";
 export type { Frozen, LocalVolumes };
 
 /** The fields that other features add to a volume's description. */

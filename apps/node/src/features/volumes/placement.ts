@@ -7,10 +7,12 @@ import type { PlacementConstraint } from "../../state/placement/placement-constr
 import { hasHome, isSticky, volumesOf } from "../../state/placement/ties.js";
 import type { Records } from "../../state/records.js";
 import { withContainers } from "../../state/units/pods.js";
+import { parseUnit } from "../../state/units/unit-models.js";
 import type { ResolveRequest } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { conflict } from "./context.js";
 import { anonymousCopies, homesOfUnit, stillMounted, type UnitHome } from "./unit-homes.js";
+import { uploadsKeptOn } from "./written-uploads.js";
 
 /** A move or restore of volumes, or a move of sticky units. */
 export type VolumeMove = Records["volumeMove"];
@@ -27,9 +29,15 @@ export interface DataGroup {
 export const dataConstraint: PlacementConstraint = {
   tie: dataTie,
   hasHome: (model, view) => homesOfUnit(model, view).length > 0,
-  movesOnDrain: (model, view) => volumesOf(model).some((name) => hasActiveStandby(view, name)),
+  hasWrittenUpload,
+  movesOnDrain: (model, view) =>
+    volumesOf(model).some((name) => hasActiveStandby(view, name)) && !hasWrittenUpload(model, view),
   tiedUnits: (view) => [...view.records.volumeMove.values()].flatMap(({ value }) => value.units),
 };
+
+function hasWrittenUpload(model: UnitModel, view: ClusterView): boolean {
+  return uploadsKeptOn(view.schedule.get(model.name.name)?.value.machine, model, view).length > 0;
+}
 
 /** Returns the move in progress that involves one of these units or volumes. */
 export function activeMove(
@@ -114,9 +122,11 @@ function dataTie(model: UnitModel, view: ClusterView): Tie | undefined {
 }
 
 function reasonOf(
-  { unit, machineName, anonymous, untilStart }: UnitHome,
+  { unit, machineName, anonymous, upload, untilStart }: UnitHome,
   model: UnitModel,
 ): string {
+  if (upload)
+    return `${unit === model.name.name ? "it" : unit} has written to an upload on ${machineName}`;
   if (anonymous || untilStart) {
     return unit === model.name.name
       ? `its anonymous volume is on ${machineName}`
@@ -128,7 +138,10 @@ function reasonOf(
 }
 
 /** Refuses a new file for a running unit if its volumes are apart: the unit would stop and not start. */
-export function refuseSplitUpdate({ name, model }: ResolveRequest, view: ClusterView): void {
+export function refuseSplitUpdate(
+  { name, content, model }: ResolveRequest,
+  view: ClusterView,
+): void {
   const homes = volumesOf(model).flatMap((volume) => {
     const home = view.records.volume.get(volume)?.value;
     return home ? { ...home, volume } : [];
@@ -151,6 +164,15 @@ export function refuseSplitUpdate({ name, model }: ResolveRequest, view: Cluster
   for (const unit of model.flotilla.sticky === false ? [] : affected) {
     const home = view.records.sticky.get(unit)?.value;
     if (!home?.anonymous || home.machine === first.machine) continue;
+    // The model may be a template's, whose mounts name no instance's copy.
+    const own = model.name.isTemplate ? parseUnit(unit, content).model : model;
+    const [upload] = own === undefined ? [] : uploadsKeptOn(home.machine, own, view);
+    if (upload !== undefined) {
+      throw conflict(
+        `${split} ${unit} has written to an upload on ${home.machineName}`,
+        `run flotilla volume move ${first.volume} ${home.machineName} first`,
+      );
+    }
     if (stillMounted(anonymousCopies(view).get(unit) ?? [], model).length === 0) continue;
     throw conflict(
       `${split} the anonymous volume of ${unit} is on ${home.machineName}`,

@@ -99,8 +99,10 @@ const sticky = fields({
   machineName: v.string(),
   /** Differs if the machine was reinstalled under the same ID. */
   directoryId: v.exactOptional(v.string()),
-  /** The unit has this home only because of its anonymous volumes, and loses it with them. */
+  /** The unit has this home only because of its anonymous volumes or written uploads, and loses it with them. */
   anonymous: v.exactOptional(v.boolean()),
+  /** With `anonymous`: it has only written uploads. This chooses the words of messages. */
+  upload: v.exactOptional(v.boolean()),
   /** An anonymous volume was filled for the unit. It is tied until it has started, even with Sticky=no. */
   untilStart: v.exactOptional(v.boolean()),
 });
@@ -136,6 +138,13 @@ export const VOLUME_KINDS = {
   volumeSnapshots: {
     folder: "volume-snapshots",
     schema: fields({ volumes: v.array(name) }),
+    writer: "machine",
+    followers: "machine",
+  },
+  /** By `DIRECTORY/MACHINE`: a container has written to this copy of an upload. See `written-uploads.ts`. */
+  writtenUpload: {
+    folder: "written-uploads",
+    schema: fields({ unit: v.string() }),
     writer: "machine",
     followers: "machine",
   },

@@ -4,7 +4,14 @@ import type { DataAdvice, Rescue } from "../../state/data/data-advice.js";
 import { nameOfMachine } from "../../state/membership/roster.js";
 import { modelOf } from "../../state/placement/ties.js";
 import { attempt } from "./context.js";
-import { type MoveKnown, obstaclesOn, planMove, unitHomes } from "./controller/plan-move.js";
+import {
+  howToCopy,
+  type MoveKnown,
+  obstaclesOn,
+  planMove,
+  unitHomes,
+  uploadsLeft,
+} from "./controller/plan-move.js";
 import { keptCopies, timeOfId, type VolumeCopy } from "./copies.js";
 import { moveGroups, startOfMove } from "./move-group.js";
 import { activeMove, type DataGroup, refuseLosingStandby } from "./placement.js";
@@ -100,7 +107,13 @@ function stepsFor(known: AdviceContext, group: DataGroup): string {
     const unit = group.units.find((name) => !group.finished?.includes(name));
     const isForced = group.units.some((one) => obstaclesOn(known, one, group, to).left.length > 0);
     const what = unit === undefined ? group.volumes[0] : `--unit ${shellWord(unit)}`;
-    commands.push(`flotilla volume move ${isForced ? "--force " : ""}${what} ${target}`);
+    const uploads = uploadsLeft(known, group, to);
+    const force = isForced || uploads.length > 0 ? "--force " : "";
+    commands.push(`flotilla volume move ${force}${what} ${target}`);
+    if (uploads.length > 0)
+      remarks.push(
+        `a move leaves writes to uploads behind, so first ${howToCopy(known, uploads, to)}; start it again afterwards`,
+      );
     if (isForced) remarks.push("first copy the files outside volumes, which a move leaves behind");
   }
   return `run ${commands.join(", then ")}${remarks.length > 0 ? ` (${remarks.join("; ")})` : ""}`;

@@ -3,8 +3,9 @@ import type { StoredData } from "../../state/placement/placement-constraint.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { keptCopies } from "./copies.js";
 import { hasActiveStandby } from "./placement.js";
+import { uploadsAtHome } from "./written-uploads.js";
 
-/** Lists the volumes that hold data, users' snapshots, and the homes of units. */
+/** Lists the volumes that hold data, written uploads, users' snapshots, and the homes of units. */
 export function storedVolumes(view: ClusterView): StoredData[] {
   const { volume, sticky } = view.records;
   const copies = keptCopies(view).flatMap((copy): StoredData[] => {
@@ -34,5 +35,11 @@ export function storedVolumes(view: ClusterView): StoredData[] {
       hint: `flotilla volume snapshot ls ${name} lists its snapshots, and flotilla volume snapshot rm ID deletes one`,
     })),
   );
-  return [...copies, ...homes, ...snapshots];
+  const uploads = uploadsAtHome(view).map(({ machine, unit, directory }) => {
+    const path = directory.replaceAll(/\p{Cc}/gu, "?");
+    const hint = `copy the files that you need from ${path}, then delete that directory`;
+    const what = `the writes of ${unit} to an upload`;
+    return { machine, what, unit, ...(!view.units.has(unit) && { hint }) };
+  });
+  return [...copies, ...uploads, ...homes, ...snapshots];
 }

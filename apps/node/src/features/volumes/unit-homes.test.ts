@@ -1,7 +1,9 @@
 import { pino } from "pino";
 import { describe, expect, it } from "vitest";
 import { startBackupState } from "../../../test/support/backup-state.js";
+import { wouldLackWrites } from "../../state/rollouts/surge.js";
 import { parseUnit } from "../../state/units/unit-models.js";
+import { leftWriteFindings } from "../local-paths/uploads/findings.js";
 import { Binder } from "./controller/binder.js";
 import { planMove } from "./controller/plan-move.js";
 import { switchWrites } from "./controller/switch-writes.js";
@@ -98,6 +100,67 @@ describe("a unit whose machine is down", () => {
     const { revision } = await world.store.txn({ compare: [], success: switchWrites(world, move) });
     await world.view.reaches(revision);
     expect(await world.placed()).toEqual({ db: "m1", web: "m1" });
+  });
+});
+
+describe("a unit with a writable upload", () => {
+  const UPLOAD = "Volume=%C/flotilla-compose/%n.www-abcdef/content:/www";
+  const DIRECTORY = "/var/cache/flotilla-compose/web.service.www-abcdef";
+  const WEB = { units: ["web.service"], volumes: [] };
+  const write = (world, unit = "web.service") =>
+    world.put("writtenUpload", `${unit}.www-abcdef/m2`, { unit });
+
+  it.each([
+    ["waits for its machine once it has written", UPLOAD, "", true, []],
+    ["fails over if it has not written", UPLOAD, "", false, ["web"]],
+    ["fails over with Sticky=no", UPLOAD, "Sticky=no", true, ["web"]],
+    ["fails over once the mount is read-only", `${UPLOAD}:ro`, "", true, ["web"]],
+  ])("%s", async (_, lines, policy, hasWritten, placed) => {
+    const world = await startWorld();
+    await world.unit("web", lines, policy);
+    if (hasWritten) await write(world);
+    await world.remove("machine", "m2");
+    expect(Object.keys(await world.placed())).toEqual(placed);
+  });
+
+  it("leaves a lost machine after the printed command, and its writes are named later", async () => {
+    const world = await startWorld();
+    await world.unit("web", UPLOAD);
+    await write(world);
+    const m2 = world.value("machine", "m2");
+    await world.remove("machine", "m2");
+    await world.bind();
+    const [{ what, hint }] = clusterFindings({ ...world, advice: {} });
+    expect(what).toBe("it waits: it has written to an upload on m2, which is down");
+    expect(hint).toContain("--no-copy web.service m1 (web.service starts without the files");
+
+    const move = planMove(world, WEB, "m1", { copy: false });
+    const { revision } = await world.store.txn({ compare: [], success: switchWrites(world, move) });
+    await world.view.reaches(revision);
+    expect(await world.placed()).toEqual({ web: "m1" });
+    await world.put("machine", "m2", m2);
+    expect(leftWriteFindings(world)).toMatchObject([{ hint: expect.stringContaining(DIRECTORY) }]);
+  });
+
+  it("returns to a draining machine that found its writes as it stopped it", async () => {
+    const world = await startWorld();
+    await world.unit("web", UPLOAD);
+    await world.put("machine", "m2", { ...world.value("machine", "m2"), availability: "draining" });
+    await world.remove("schedule", "web.service");
+    await write(world);
+    expect(await world.placed()).toEqual({});
+    expect(world.value("schedule", "web.service").machine).toBe("m2");
+    expect(() => planMove(world, WEB, "m1", {})).toThrow("which a move does not copy");
+  });
+
+  it("gets no extra instance, unless its new file gives the writes up", async () => {
+    const world = await startWorld();
+    await world.unit("web@1", UPLOAD);
+    const { content } = world.value("unit", "web@1.service");
+    const lacks = (file) => wouldLackWrites("web@.service", file, world.view);
+    expect(lacks(content)).toBe(false);
+    await write(world, "web@1.service");
+    expect([lacks(content), lacks(`${content}Sticky=no\n`)]).toEqual([true, false]);
   });
 });
 

@@ -1,5 +1,6 @@
-// A unit's home is the machine that has the data which is its own: its anonymous volumes, and its files on the
-// host. The leader records it (`Binder`), and the record ties the unit (`homesOfUnit`) unless that has Sticky=no.
+// A unit's home is the machine that has the data which is its own: its anonymous volumes, its writes to
+// uploads, and its files on the host. The leader records it (`Binder`), and the record ties the unit (`homesOfUnit`)
+// unless that has Sticky=no.
 
 import { posix } from "node:path";
 import type { UnitModel } from "@flotilla/units";
@@ -68,8 +69,8 @@ export function stillMounted(copies: readonly VolumeCopy[], model: UnitModel): V
 
 /** The facts that decide which machine a unit's anonymous volumes tie it to. */
 export interface AnonymousFacts {
-  /** Its anonymous volumes on all machines, newest first. */
-  readonly copies: readonly VolumeCopy[];
+  /** Its anonymous volumes on all machines, newest first, and then its written uploads. */
+  readonly copies: readonly Pick<VolumeCopy, "machine" | "empty">[];
   readonly recorded: Home | undefined;
   /** The machine that the unit or its pod is placed on. */
   readonly placed: string | undefined;

@@ -1,7 +1,11 @@
 import type { Warning } from "@flotilla/client";
 import { requested } from "@flotilla/client/internal";
+import { UPLOAD_DIRECTORY } from "@flotilla/internal/compose";
 import { parseUnitFile, type UnitModel } from "@flotilla/units";
 import { isFromCompose } from "../units/unit-models.js";
+
+/** The directory into which a machine unpacks uploads, if its flotillad runs as root. */
+export const UPLOADS_DIRECTORY: string = `/var/cache/${UPLOAD_DIRECTORY}`;
 
 /**
  * Paths below these hold no lasting data, and /etc is mounted for its configuration. Compose

@@ -27,6 +27,8 @@ export interface PlacementConstraint extends ClaimSource {
   tie?(model: UnitModel, view: ClusterView): Tie | undefined;
   /** Tells whether the feature has recorded a machine for data that the unit's file need not show. */
   hasHome?(model: UnitModel, view: ClusterView): boolean;
+  /** Tells whether a placed unit has written to an upload that this file of it keeps. */
+  hasWrittenUpload?(model: UnitModel, view: ClusterView): boolean;
   /** Tells whether the feature itself moves the unit and its data off a drained machine. */
   movesOnDrain?(model: UnitModel, view: ClusterView): boolean;
   /** Tells whether the feature may add a machine for a unit that has none. */

@@ -7,7 +7,7 @@ import type { ClusterView } from "../view/cluster-view.js";
 import { unitHash, unknownUnit } from "../writes/registry.js";
 import { givenIn } from "./file-on.js";
 import { baseOf, commonest, isDone, nextHistory, revisionsOf } from "./rollout-history.js";
-import { replicasOf, surgeObstacle } from "./surge.js";
+import { replicasOf, surgeObstacle, wouldLackWrites } from "./surge.js";
 
 /**
  * The record that starts a rollout of a template or unit. Throws NodeError if one is in progress or
@@ -66,14 +66,16 @@ export function newRollout(
     strategy,
     ...(byMachine ? { given: { over: own.modRevision, files } } : {}),
     phase: "running",
-    reason: strategy.surge ? surgeNote(name, content) : "",
+    reason: strategy.surge ? surgeNote(name, content, view) : "",
   };
   return withPast(name.name, record, last);
 }
 
 /** Explains why a rollout that asks for an extra instance gets none. Empty if it gets one. */
-function surgeNote({ name }: UnitName, content: string): string {
-  const obstacle = surgeObstacle(parseUnit(name.replace("@.", "@1."), content));
+function surgeNote({ name }: UnitName, content: string, view: ClusterView): string {
+  const obstacle = wouldLackWrites(name, content, view)
+    ? "would lack the writes to an upload"
+    : surgeObstacle(parseUnit(name.replace("@.", "@1."), content));
   return obstacle === undefined ? "" : `instances stop first, because an extra one ${obstacle}`;
 }
 

@@ -1,7 +1,8 @@
+import { UPLOAD_DIRECTORY } from "@flotilla/internal/compose";
 import { attachmentOf } from "@flotilla/units";
 import { instancesOf } from "../units/instances.js";
 import { withContainers } from "../units/pods.js";
-import type { ParsedUnit } from "../units/unit-models.js";
+import { type ParsedUnit, parseUnit } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 
 /** The run of every extra instance begins with this. */
@@ -40,6 +41,15 @@ export function replicasOf(template: string, view: ClusterView): string[] {
 export function startsFirst(template: string, view: ClusterView): boolean {
   const [declared] = view.constraints.flatMap((rule) => rule.startsFirst?.(template, view) ?? []);
   return declared ?? view.rollouts.get(template)?.value.strategy.surge === true;
+}
+
+/** Tells whether an extra instance with this file would lack what a replica has written to an upload. */
+export function wouldLackWrites(template: string, content: string, view: ClusterView): boolean {
+  if (!content.includes(UPLOAD_DIRECTORY)) return false;
+  return replicasOf(template, view).some((unit) => {
+    const { model } = parseUnit(unit, content);
+    return model && view.constraints.some((rule) => rule.hasWrittenUpload?.(model, view));
+  });
 }
 
 /** Returns the reason why a file must not run in an extra instance, or undefined if it may. */

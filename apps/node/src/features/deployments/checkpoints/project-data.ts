@@ -1,9 +1,10 @@
 import type { UnitModel } from "@flotilla/units";
+import { modelOf } from "../../../state/placement/ties.js";
 import { DataMap, type DataRef } from "../../data/index.js";
 import { declarationOf, settingsOf } from "../../projects/index.js";
-import { allModels } from "../../volumes/index.js";
+import { allModels, destinationOf, writtenUploads } from "../../volumes/index.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
-import { type PlanOptions, selectData } from "./plan/select-data.js";
+import { type Left, type PlanOptions, selectData } from "./plan/select-data.js";
 
 /** A project's units and data as they are now. */
 export interface ProjectData {
@@ -26,8 +27,15 @@ export function projectData(project: string, options: PlanOptions): ProjectData 
   const units = options.reader.units(project);
   const own = new Set(units.map(({ name }) => name));
   const map = new DataMap(options);
-  // An upload of configuration is often writable by accident, and must not prevent automatic updates.
-  const lacking = omitted.filter((data) => !data.isConfiguration);
+  // An upload is often writable by accident, so it counts only once a container has written to it.
+  const written = writtenUploads(options.view);
+  const isWritten = ({ name, users = [] }: Left): boolean =>
+    written.some((copy) => {
+      const model = users.includes(copy.unit) && modelOf(copy.unit, options.view, options.models);
+      const destination = model && destinationOf(copy, model);
+      return destination && name.endsWith(`:${destination}`);
+    });
+  const lacking = omitted.filter((data) => data.type !== "upload" || isWritten(data));
   // Each container has its own copy of an upload, so it has no single place.
   const places = lacking.flatMap(({ name, users = [], ...place }): DataRef[] =>
     place.type === "upload"

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { isOneOf } from "@flotilla/internal";
 import { attachmentOf } from "@flotilla/units";
-import { startsFirst, surgeObstacle } from "../../../state/rollouts/surge.js";
+import { startsFirst, surgeObstacle, wouldLackWrites } from "../../../state/rollouts/surge.js";
 import { templateOf } from "../plan/names.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
@@ -121,6 +121,7 @@ function couldStartFirst({ name, pod = name }: ProjectUnit, { view, models }: So
   const parsed = file ? models.get(pod, file) : { model: undefined };
   const { model } = parsed;
   if (surgeObstacle(parsed) !== undefined || startsFirst(templateOf(pod), view)) return false;
+  if (wouldLackWrites(templateOf(pod), file?.content ?? "", view)) return false;
 
   const hasFixedPort = attachmentOf(model)?.publishedPorts.some(({ host }) => host !== undefined);
   return !hasFixedPort && model?.fleet.conflicts.length === 0;

@@ -144,6 +144,23 @@ it("lists only the container's writes, also after a merge", async () => {
   ]);
 });
 
+it.each([
+  ["nothing", () => {}, false],
+  ["a new mode", (content) => fs.chmodSync(join(content, "a"), 0o600), false],
+  ["a mount point", (content) => put(content, { "data/mounted": "" }), false],
+  ["a new file", (content) => put(content, { "uploads/photo": "p" }), true],
+  ["an edit", (content) => put(content, { a: "2" }), true],
+  ["a deletion", (content) => fs.rmSync(join(content, "a")), true],
+])("tells whether a move would lose %s, also after a merge", async (_, change, hasWrites) => {
+  const { start, content, directory } = site();
+  const look = () => new UploadCopy(directory).look(0, signal);
+  await start({ a: "1", b: "1" });
+  change(content);
+  expect(await look()).toMatchObject({ hasWrites });
+  await start({ a: "1", b: "2" });
+  expect(await look()).toMatchObject({ hasWrites });
+});
+
 it("leaves nothing behind of a copy without writes", async () => {
   const { start, stop, directory } = site();
   await start({ a: "1" });

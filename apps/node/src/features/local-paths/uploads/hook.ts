@@ -2,9 +2,11 @@ import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import type { PreparationHook, PreparationRequest } from "@flotilla/supervisor";
 import { parseUnitFile, readUploadCommand } from "@flotilla/units";
+import { ONE_OFF_LABEL } from "../../../state/runs/launch.js";
 import type { FeatureContext } from "../../feature.js";
 import { UPLOADS_DIRECTORY } from "../../projects/index.js";
 import { type NextUpload, UploadCopy } from "./upload-copy.js";
+import type { UploadWatch } from "./watch.js";
 
 /** Finds the label of a writable upload in the command that unpacks it. */
 const LABEL = /\/%n\.([\w.-]+) %d\//;
@@ -14,7 +16,7 @@ const LABEL = /\/%n\.([\w.-]+) %d\//;
  * after the hook that checks the archives.
  */
 export function uploadsHook(
-  { log }: Pick<FeatureContext, "log">,
+  { log, watch }: Pick<FeatureContext, "log"> & { readonly watch?: UploadWatch },
   root: string = UPLOADS_DIRECTORY,
 ): PreparationHook {
   const copiesOf = new Map<string, UploadCopy[]>();
@@ -23,6 +25,7 @@ export function uploadsHook(
     const { name: unit, signal } = request;
     const uploads = writableUploads(request, root);
     if (uploads.size > 0) copiesOf.set(unit, [...uploads.keys()]);
+    if (uploads.size > 0) watch?.suspend(unit);
 
     for (const [copy, upload] of uploads) {
       if (isStopped && (await copy.isWritten(signal))) {
@@ -34,6 +37,9 @@ export function uploadsHook(
         log.warn({ unit, reason: messageOf(error) }, "cannot keep the archive of an upload");
       });
     }
+    // `compose run` takes the writes of a one-off container back to the local path.
+    const isOneOff = ONE_OFF_LABEL in (request.model.container?.labels ?? {});
+    if (!isOneOff) watch?.watch(unit, [...uploads.keys()]);
   }
 
   return {
@@ -44,6 +50,7 @@ export function uploadsHook(
     async release(unit) {
       const copies = copiesOf.get(unit) ?? [];
       copiesOf.delete(unit);
+      await watch?.release(unit);
       for (const copy of copies) await copy.tidy();
     },
   };

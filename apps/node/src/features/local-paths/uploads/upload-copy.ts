@@ -7,7 +7,7 @@
  * - `uploaded.VERSION.tgz`, the archive of that version.
  * - `replaced.VERSION.TIME`, the container's files that were in the way when that version was left.
  */
-import { mkdir, readFile, rename, rm, rmdir, stat, utimes } from "node:fs/promises";
+import { lstat, mkdir, readFile, rename, rm, rmdir, stat, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import type { UploadWrites } from "@flotilla/client";
 import { replaceFile } from "@flotilla/internal/node";
@@ -19,6 +19,7 @@ import {
   type Entry,
   ifAbsent,
   isSame,
+  pathIn,
   readEntry,
   type Tree,
   treeOfArchive,
@@ -35,6 +36,12 @@ export interface NextUpload {
   /** The variables of the unit's commands. Their locale affects the version's name. */
   readonly environment: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
+}
+
+/** The result of {@link UploadCopy.look}. */
+export interface Look {
+  readonly hasWrites: boolean;
+  readonly entries: number;
 }
 
 /** The directory of one container's copy. */
@@ -134,6 +141,51 @@ export class UploadCopy {
       files.push({ path, sha256: entry.value, ...origin });
     }
     return files;
+  }
+
+  /**
+   * Looks for a write that a move would lose, and counts the entries that it has read. It runs no program, and
+   * opens only files that have changed after `sinceMs`. New owners, modes and mount points are no writes.
+   */
+  async look(sinceMs: number, signal: AbortSignal): Promise<Look> {
+    const stamp = () => stat(this.#path("version")).catch(ifAbsent);
+    const before = await stamp();
+    if (before === undefined) return { hasWrites: false, entries: 0 };
+
+    const names = new Set<string>();
+    const changed: string[] = [];
+    for await (const [name, { ctimeMs }] of walk(this.directory)) {
+      signal.throwIfAborted();
+      names.add(name);
+      if (ctimeMs > Math.max(sinceMs, before.mtimeMs)) changed.push(name);
+    }
+    const differs = changed.length > 0 && (await this.#differs(changed, names, signal));
+    // The unit's commands may have deleted the copy meanwhile, beginning with its version.
+    const hasWrites = differs && (await stamp())?.ctimeMs === before.ctimeMs;
+    return { hasWrites, entries: names.size };
+  }
+
+  /** Tells whether one of the `changed` entries is not the upload's, or one of the upload's is not `present`. */
+  async #differs(
+    changed: readonly string[],
+    present: ReadonlySet<string>,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const base = await this.#uploaded();
+    if (base?.keys().some((name) => !present.has(name))) return true;
+    for (const name of changed) {
+      signal.throwIfAborted();
+      const stats = await lstat(pathIn(this.directory, name)).catch(ifAbsent);
+      if (!stats?.isFile() && !stats?.isSymbolicLink()) continue;
+      const uploaded = base?.get(name);
+      if (uploaded === undefined) {
+        // A new, empty file is most likely the mount point of another one.
+        if (stats.size > 0) return true;
+      } else if (!isSame(await readEntry(this.directory, name).catch(ifAbsent), uploaded)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** The version gets the oldest time, so that the unit's commands always count the copy as written. */

@@ -25,10 +25,11 @@ export function leftoverKeys(
       deleted.set(id, removedAt);
   }
   if (deleted.size === 0) return [];
-  const owned = (["override", "imageCopy", "volumeCopy"] as const).flatMap((kind) =>
-    [...records[kind].keys()]
-      .filter((name) => deleted.has(name.split("/").at(-1) ?? ""))
-      .map((name) => keys.of(kind, name)),
+  const owned = (["override", "imageCopy", "volumeCopy", "writtenUpload"] as const).flatMap(
+    (kind) =>
+      [...records[kind].keys()]
+        .filter((name) => deleted.has(name.split("/").at(-1) ?? ""))
+        .map((name) => keys.of(kind, name)),
   );
   const expired = [...deleted].filter(([, removedAt]) => removedAt < expiredBefore);
   return [...owned, ...expired.map(([id]) => keys.of("member", id))];

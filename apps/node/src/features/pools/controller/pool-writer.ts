@@ -25,6 +25,7 @@ const PROTECTING = [
   "volumeCopy",
   "volumeMove",
   "volumeSnapshots",
+  "writtenUpload",
   "sticky",
   "claimFence",
 ] as const;

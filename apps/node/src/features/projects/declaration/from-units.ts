@@ -9,7 +9,6 @@ import {
   projectOfBindVolume,
   serviceOfUnitName,
   storedFilePrefix,
-  UPLOAD_DIRECTORY,
   volumeSuffix,
   withoutRecreateMark,
   withoutUploadVersion,
@@ -39,9 +38,6 @@ export interface ImportedService {
 
 /** A unit file and its name. */
 export type NamedFile = Pick<UnitGroup, "name" | "content">;
-
-/** The directory into which a machine unpacks uploads, if its flotillad runs as root. */
-export const UPLOADS_DIRECTORY: string = `/var/cache/${UPLOAD_DIRECTORY}`;
 
 /** Most readings find the same files as the one before. */
 const imported = new WeakMap<ParsedUnit, readonly ImportedService[]>();

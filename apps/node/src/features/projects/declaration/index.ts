@@ -1,3 +1,4 @@
+export { UPLOADS_DIRECTORY } from "../../../state/data/local-data.js";
 export { backupOfPath, listData, ownedVolumes, type ProjectDatum } from "./data.js";
 export {
   backupOfMount,
@@ -5,7 +6,6 @@ export {
   importServices,
   importVolume,
   isGeneratedFile,
-  UPLOADS_DIRECTORY,
 } from "./from-units.js";
 export { changesDeclaration, declarationAfter, policyAfter, type Statement } from "./pending.js";
 export {

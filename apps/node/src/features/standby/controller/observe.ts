@@ -38,6 +38,7 @@ export function observe(
     maxLossMs: Math.min(...states.map(({ home }) => home.standby?.maxLossMs ?? 0)),
     replica,
     unprotected: group.unprotected,
+    hasWrittenUpload: group.hasWrittenUpload,
     standby: assigned && isAssigned ? { machine: assigned, unfitMs: unfitMs(assigned) } : undefined,
     obstacleOn,
     candidate: () =>

@@ -1,4 +1,4 @@
-import type { KeyValue } from "@flotilla/kv";
+import type { KeyValue, RequestOp } from "@flotilla/kv";
 import type { UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import { commit } from "../../../engine/commit.js";
@@ -8,13 +8,15 @@ import type { ClusterPlanner } from "../../../state/placement/cluster-planner.js
 import { modelOf, volumesOf } from "../../../state/placement/ties.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { isExtraInstance } from "../../../state/rollouts/surge.js";
-import { isLeftOver } from "../../../state/units/pods.js";
+import { isLeftOver, withContainers } from "../../../state/units/pods.js";
 import type { UnitModels } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { TrackedNames } from "../../../state/view/tracked-names.js";
 import { unreadableOfUnit } from "../../../state/view/unreadable.js";
 import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
+import { allModels } from "../catalog.js";
 import { keptCopies, newCopyId, type VolumeCopy } from "../copies.js";
+import { companionsOf } from "../move-group.js";
 import { activeMove } from "../placement.js";
 import {
   anonymousCopies,
@@ -24,6 +26,7 @@ import {
   hasStagedData,
   stillMounted,
 } from "../unit-homes.js";
+import { destinationOf, writtenUploads } from "../written-uploads.js";
 import { chooseHome } from "./homes.js";
 
 type Home = Records["sticky"];
@@ -89,11 +92,13 @@ export class Binder {
       "sticky",
       "volumeCopy",
       "volumeMove",
+      "writtenUpload",
     );
     if (version === this.#settled) return;
 
     const copies = anonymousCopies(view);
-    for (const unit of new Set([...copies.keys(), ...view.records.sticky.keys()])) {
+    const writers = writtenUploads(view).map(({ unit }) => unit);
+    for (const unit of new Set([...copies.keys(), ...writers, ...view.records.sticky.keys()])) {
       await this.#updateHome(unit, copies.get(unit) ?? [], leadership);
     }
     // After a write, the version is another, and the next run checks the result.
@@ -113,13 +118,36 @@ export class Binder {
     if (home === recorded) return;
 
     const key = keys.of("sticky", unit);
+    const write = home === undefined ? deleteOp(key) : putOp(key, encodeRecord("sticky", home));
+    const returns = recorded === undefined && home?.upload ? this.#undoDrain(unit, home) : [];
     const { succeeded } = await commit(this.#options, leadership, {
       compare: [unchanged(key, modRevision), view.lookup("unit", unit).unchanged],
-      success: [home === undefined ? deleteOp(key) : putOp(key, encodeRecord("sticky", home))],
+      success: [write, ...returns],
     });
     // No plan may follow without the record.
     if (!succeeded && recorded === undefined)
       throw new Error(`cannot bind ${unit}: a concurrent change came first`);
+  }
+
+  /**
+   * Returns the writes that put a unit back on a draining machine, which found its writes only as it
+   * stopped it. No plan would, because such a machine accepts no unit.
+   */
+  #undoDrain(unit: string, { machine }: Home): RequestOp[] {
+    const { view, keys } = this.#options;
+    const { availability, schedulable } = view.machines.get(machine)?.value ?? {};
+    const whole = this.#model(this.#model(unit)?.container?.pod?.unit ?? unit);
+    if (availability !== "draining" || !schedulable || whole === undefined) return [];
+
+    const names = [whole, ...companionsOf([whole], allModels(this.#options))]
+      .filter(({ fleet }) => !fleet.global)
+      .flatMap(withContainers)
+      .map(({ name }) => name.name);
+    const record = encodeRecord("schedule", { machine, reason: "it has written to an upload" });
+    return [...new Set(names)]
+      .filter((name) => view.isAbsent("schedule", name))
+      .filter((name) => (view.desired.get(name)?.value.state ?? "inactive") !== "inactive")
+      .map((name) => putOp(keys.of("schedule", name), record));
   }
 
   /** Returns the record that a unit should have. That is `recorded` itself if nothing is to change. */
@@ -142,12 +170,19 @@ export class Binder {
     if (flotilla?.sticky === false || fleet?.global) return undefined;
     if (recorded?.anonymous && hasStagedData(unit, view)) return recorded;
 
-    const copies = model === undefined ? all : stillMounted(all, model);
+    const volumes = model === undefined ? all : stillMounted(all, model);
+    const uploads = writtenUploads(view).filter((copy) =>
+      model === undefined ? copy.unit === unit : destinationOf(copy, model),
+    );
+    const copies = [...volumes, ...uploads];
     const placed = view.schedule.get(pod ?? unit)?.value.machine;
     const machine = anonymousHome({ copies, recorded, placed, isGone: model === undefined }, view);
     if (machine === undefined) return undefined;
-    const isRecorded = recorded?.anonymous && recorded.machine === machine;
-    return isRecorded ? recorded : { ...stickyRecord(view, machine), anonymous: true };
+    const upload = volumes.length === 0;
+    const isRecorded =
+      recorded?.anonymous && recorded.machine === machine && (recorded.upload ?? false) === upload;
+    if (isRecorded) return recorded;
+    return { ...stickyRecord(view, machine), anonymous: true, ...(upload && { upload }) };
   }
 
   async #bind(unit: string, leadership: number): Promise<void> {

@@ -1,4 +1,5 @@
 import type { PostMove } from "@flotilla/client";
+import { shellWord } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { isUpWith } from "../../../state/capabilities/queries.js";
 import { requireUpdated } from "../../../state/capabilities/require-updated.js";
@@ -16,6 +17,7 @@ import type { DataGroup, VolumeMove } from "../placement.js";
 import { needsConversion } from "../policy.js";
 import { withPrecopies } from "../precopy/warming.js";
 import { homesOfUnit, type UnitHome } from "../unit-homes.js";
+import { uploadsKeptOn, type WrittenUpload } from "../written-uploads.js";
 import type { VolumeControllerOptions } from "./binder.js";
 
 /** The parts that the plan of a move depends on. */
@@ -56,7 +58,10 @@ function planGroupMove(
   const { view } = known;
   const all = allModels(known);
   const members = all.filter(({ name }) => group.units.includes(name.name));
-  if (!force) checkTarget(known, group, to);
+  if (!force) {
+    checkTarget(known, group, to);
+    refuseLeavingUploads(known, group, to);
+  }
   const copies = keptCopies(view);
   const canShip = isUpWith(view, to, "snapshots");
   const switched = copy ? new Map<string, string>() : switches(known, start, group, to, wanted);
@@ -184,6 +189,39 @@ export function checkTarget(known: MoveKnown, group: DataGroup, to: string): voi
       `stop the unit, copy that data to ${target}, and repeat the command with --force`,
     );
   }
+}
+
+/** Returns the written uploads that a group's units would leave on a machine that is up. */
+export function uploadsLeft(known: MoveKnown, { units }: DataGroup, to: string): WrittenUpload[] {
+  const { view, models } = known;
+  return units.flatMap((unit) => {
+    const model = modelOf(unit, view, models);
+    const home = model && homesOfUnit(model, view)[0]?.machine;
+    if (model === undefined || home === to || !view.machines.has(home ?? "")) return [];
+    return uploadsKeptOn(home, model, view);
+  });
+}
+
+/** Returns the steps that take written uploads to another machine. They end with the units stopped. */
+export function howToCopy(
+  { view }: Pick<MoveKnown, "view">,
+  uploads: readonly WrittenUpload[],
+  to: string,
+): string {
+  const units = [...new Set(uploads.map(({ unit }) => shellWord(unit)))].join(" ");
+  const paths = uploads.map(
+    ({ directory, machine }) => `${shellWord(directory)} from ${nameOfMachine(view, machine)}`,
+  );
+  return `stop ${units}, and copy ${paths.join(" and ")} with its owners and modes to the same path on ${nameOfMachine(view, to)}`;
+}
+
+function refuseLeavingUploads(known: MoveKnown, group: DataGroup, to: string): void {
+  const uploads = uploadsLeft(known, group, to);
+  if (uploads[0] === undefined) return;
+  throw conflict(
+    `${uploads[0].unit} has written to an upload, which a move does not copy`,
+    `${howToCopy(known, uploads, to)}; then repeat the command with --force, and start it again`,
+  );
 }
 
 function fetched(

@@ -90,10 +90,14 @@ function stickyWrites({ view, keys, models }: Known, { to, units }: VolumeMove):
   });
   return [...new Set(owners)].flatMap((unit) => {
     const model = modelOf(unit, view, models);
-    const { anonymous, untilStart } = view.records.sticky.get(unit)?.value ?? {};
+    const { anonymous, upload, untilStart } = view.records.sticky.get(unit)?.value ?? {};
     const hasLasting = model !== undefined && view.records.sticky.has(unit) && !untilStart;
     if (!anonymous && !hasLasting && !(model && isSticky(model))) return [];
-    const home = { ...stickyRecord(view, to), ...(anonymous && { anonymous }) };
+    const home = {
+      ...stickyRecord(view, to),
+      ...(anonymous && { anonymous }),
+      ...(upload && { upload }),
+    };
     return putOp(keys.of("sticky", unit), encodeRecord("sticky", home));
   });
 }

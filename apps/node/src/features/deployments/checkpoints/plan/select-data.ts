@@ -43,7 +43,7 @@ export interface PlanOptions
 /** Data that a checkpoint leaves out. */
 export type Left = DataRef &
   OmittedData &
-  Partial<Pick<Entry, "type" | "users" | "isConfiguration">> & {
+  Partial<Pick<Entry, "type" | "users">> & {
     /** Present if it is left out because of this writer. */
     readonly sharedWith?: OtherWriter;
   };
