@@ -43,8 +43,8 @@ describe.runIf(canRunNetworkCluster)("Compose on a manager and a worker", () => 
       expect(await app.ok("up", "late")).toMatch(
         /late-1: keeps exiting.*no database.*late-1: running/s,
       );
-      const { code, stderr } = await app.run("up", "--wait-timeout=2", "never");
-      expect([code, stderr]).toEqual([124, expect.stringContaining("timed out after 2 s")]);
+      const { code, stderr } = await app.run("up", "--wait-timeout=8", "never");
+      expect([code, stderr]).toEqual([1, expect.stringContaining("never-1 keeps exiting")]);
       expect((await app.run("up", "typo")).stderr).toContain("typo-1 cannot run its command");
       await app.ok("down");
     },

@@ -54,7 +54,10 @@ describe("the queue", () => {
   it("gives a crashing container the whole time limit while it is empty", async () => {
     const world = await startWorld();
     const { failure } = await world.up([web(1, { act: "crash" })], { deadlineMs: 20_000 });
-    expect(failure.code).toBe("timeout");
+    expect(failure).toMatchObject({
+      code: "service-failed",
+      message: "cannot start web: shop-web-1 keeps exiting",
+    });
   });
 
   it("drops a place that was given up, or is no longer renewed", async () => {
@@ -226,16 +229,16 @@ describe("a container that restarts while the deployment waits for another", () 
   });
 
   it.each([
-    ["up", {}, "timeout"],
-    ["deploy", { update: { ...DEFAULT_UPDATE, monitorsStarts: true } }, "service-failed"],
-  ])("fails a repeated %s that finds it between two crashes", async (_, settings, code) => {
+    ["up", {}],
+    ["deploy", { update: { ...DEFAULT_UPDATE, monitorsStarts: true } }],
+  ])("fails a repeated %s that finds it between two crashes", async (_, settings) => {
     const world = await startWorld();
     const request = up(service("worker", settings));
     await world.deploy(request);
     await crashSlowly(world);
     const { id, plan } = await world.submit(request);
     expect(plan.settled).toBe(false);
-    expect((await world.finish(id, () => crashSlowly(world))).failure?.code).toBe(code);
+    expect((await world.finish(id, () => crashSlowly(world))).failure?.code).toBe("service-failed");
   });
 
   it("is not confirmed by another up that finds it between two crashes", async () => {

@@ -4,7 +4,7 @@ import { awaitedBy } from "../../../api/explain-state.js";
 import { containerChanges } from "../../pods/index.js";
 import type { AwaitStep, Step } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
-import { keepsCrashing } from "../plan/readiness.js";
+import { isInCrashLoop, keepsCrashing } from "../plan/readiness.js";
 import { blockedStart } from "./dependencies.js";
 import { CANNOT_RUN, isUnprepared, judgeContainer } from "./judge-container.js";
 import { restartsOf } from "./late-restarts.js";
@@ -26,6 +26,7 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
   let waiting: ProjectUnit | undefined;
   let ms: number | undefined;
   let ifSuperseded: DeploymentFailure | undefined;
+  let ifLate: Outcome | undefined;
   for (const name of units) {
     const unit = reader.unit(project, name);
     if (unit === undefined && mayVanish) continue;
@@ -44,6 +45,10 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
         return { ...outcome, notExecuted: verdict === CANNOT_RUN };
       }
       if (verdict.type !== "ready") waiting ??= unit;
+      const ageMs = Date.now() - (container.state?.changedAt ?? 0);
+      if (verdict.type !== "ready" && isInCrashLoop(container, ageMs)) {
+        ifLate ??= failed(unit, container, "keeps exiting", step, run);
+      }
       if (keepsCrashing(container)) ifSuperseded ??= superseded(unit);
       if (verdict.type === "waiting" && verdict.leftMs)
         ms = Math.min(ms ?? Infinity, verdict.leftMs);
@@ -56,7 +61,8 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
     hint: timeoutHint(waiting, run),
     ...(awaits ? { details: [awaits] } : { unit: waiting.name }),
   });
-  if (outcome.type !== "wait") return outcome;
+  // A program may crash only until its database is up, so a loop is certain only at the time limit.
+  if (outcome.type !== "wait") return ifLate ?? outcome;
   return { type: "wait", ...(ms !== undefined && { ms }), ...(ifSuperseded && { ifSuperseded }) };
 }
 

@@ -39,6 +39,15 @@ export function recoveryMsOf({ state }: Container): number {
   return state?.restarts ? (state.crashes?.settleMs ?? RECOVERED_MS) : 0;
 }
 
+/** Tells whether a container has crashed repeatedly, and has not stayed up since. `ageMs` is its state's age. */
+export function isInCrashLoop(container: Container, ageMs: number): boolean {
+  const { status, state } = container;
+  if (keepsCrashing(container)) return true;
+  return (
+    state?.crashes !== undefined && (status === "restarting" || ageMs < state.crashes.settleMs)
+  );
+}
+
 /** The rules for one container. */
 export interface ReadinessOptions {
   /** It ran before, or an update has monitored it, so it is known to stay up. */
