@@ -108,6 +108,27 @@ describe("a copy", () => {
     expect(world.ownership.copy(project)).toBeUndefined();
   });
 
+  it("is not made of a project that is down, until that is removed", async () => {
+    const world = await startWithShop();
+    const plain = { action: "up", services: [inCopy(service("web"))] };
+    await world.deploy(plain);
+    await world.deploy({ action: "down" });
+    const prepare = (body) =>
+      world.deployer.prepare("try", randomUUID(), { ...body, copy: { from: "shop" } }, ADMIN);
+    await prepare({ failed: true });
+    expect(world.ownership.copy("try")).toBeUndefined();
+    const refusal = { hint: expect.stringContaining("flotilla project rm try") };
+    await expect(prepare({})).rejects.toMatchObject(refusal);
+    await expect(world.deploy(world.up({}))).rejects.toMatchObject(refusal);
+    await world.deploy(plain);
+    expect(world.file()).not.toContain("internal=true");
+
+    await world.deploy({ action: "down" });
+    await removeProject("try", world);
+    await world.deploy(world.up({}));
+    expect(world.ownership.copy("try").state).toBe("ready");
+  });
+
   it("is not made by the reservation of a caller that may not copy its source", async () => {
     const world = await startWithShop();
     const body = { copy: { from: "shop" } };

@@ -31,6 +31,13 @@ export function isEmpty(project: string, source: CopySource): boolean {
   return !hasUnit && ownedVolumes(project, source).size === 0;
 }
 
+/** Tells whether a project has run, and not as a copy. Once it is down, its data may be only in host paths. */
+export async function hasRunAsOriginal(project: string, options: CopyOptions): Promise<boolean> {
+  if (options.ownership.copy(project) !== undefined) return false;
+  const { readable, unreadable } = await options.revisions.read(project);
+  return unreadable.length > 0 || readable.some(({ groups }) => groups.length > 0);
+}
+
 /**
  * Returns the record that `up --from` gives a new or existing copy. Throws NodeError if the project
  * cannot be that copy.
@@ -58,6 +65,9 @@ export async function recordFor(
     refuse("it is the source of that copy", hint);
   }
   if (known === undefined && !isEmpty(project, options)) refuse("it exists already", another);
+  if (await hasRunAsOriginal(project, options)) {
+    refuse("it exists already", `${another}, or free this one with flotilla project rm ${project}`);
+  }
 
   // A copy that has its data keeps it, and so cannot get another source.
   const hasData = known !== undefined && known.state !== "filling";

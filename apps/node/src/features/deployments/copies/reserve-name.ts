@@ -2,7 +2,7 @@ import { isActiveDeployment } from "@flotilla/client";
 import type { Caller } from "../../../api/auth/caller.js";
 import { type CopyRecord, isFolderProject } from "../../projects/index.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
-import { type CopyOptions, isEmpty } from "./copy-record.js";
+import { type CopyOptions, hasRunAsOriginal, isEmpty } from "./copy-record.js";
 import { mayCopy } from "./plan-copy.js";
 
 /**
@@ -16,6 +16,7 @@ export async function reserveAsCopy(
   options: CopyOptions & { readonly deployments: DeploymentLog },
 ): Promise<void> {
   const { writer, deployments } = options;
+  if (await hasRunAsOriginal(project, options)) return;
   const isDeploying = deployments.list(project).some(({ record }) => isActiveDeployment(record));
   const isUsed = isDeploying || !isEmpty(project, options) || isFolderProject(project, options);
   // A copy inherits its source's images. A caller that may not copy it cannot mount its data either.
