@@ -1,14 +1,14 @@
 /** Finds the files that containers have written to their copies of uploads, and that a deployment would take away. */
 import { lstat } from "node:fs/promises";
 import { join, posix } from "node:path";
-import { ClientError, type Consequence, type UploadWrites } from "@flotilla/client";
+import { ClientError, type Consequence, type UnitInfo, type UploadWrites } from "@flotilla/client";
 import { consequence } from "@flotilla/client/internal";
 import { writableUploadName } from "@flotilla/compose/convert";
 import { concurrently, shellWord } from "@flotilla/internal";
 import { unitPrefix } from "@flotilla/internal/compose";
 import type { DeployContext } from "../context.js";
 import type { ClusterPaths } from "./cluster-conversion.js";
-import type { DataUser } from "./groups.js";
+import type { DataFacts, DataUser } from "./groups.js";
 import { sha256Of } from "./local-listing.js";
 import type { PlannedBind } from "./planned-bind.js";
 import { andMore } from "./terms.js";
@@ -16,6 +16,8 @@ import { andMore } from "./terms.js";
 /** A mount whose containers may have written to their copies of an upload. */
 interface Upload {
   readonly service: string;
+  /** Its unit or template. */
+  readonly owner: string;
   readonly target: string;
   /** Undefined if the service is no longer defined. */
   readonly user: DataUser | undefined;
@@ -89,8 +91,15 @@ function affectedUploads(
       isMerged: boolean,
     ): void {
       const user = services.find((candidate) => candidate.service === service);
-      const unit = user?.unit ?? `${unitPrefix(facts.project)}${service}@.service`;
-      uploads.set(writableUploadName(unit, target), { service, target, user, bind, isMerged });
+      const owner = user?.unit ?? `${unitPrefix(facts.project)}${service}@.service`;
+      uploads.set(writableUploadName(owner, target), {
+        service,
+        owner,
+        target,
+        user,
+        bind,
+        isMerged,
+      });
     }
 
     const hadUpload = bind.earlier === "upload" || (bind.earlier === "override" && bind.isWritable);
@@ -113,12 +122,35 @@ async function readCopies(
   { facts }: ClusterPaths,
 ): Promise<Copy[]> {
   const copies: Copy[] = [];
-  await concurrently(uploads.size === 0 ? [] : facts.machines, async (machine) => {
-    const request = { machine: machine.id, uploads: [...uploads.keys()] };
-    const found = await api.volumes.uploadWrites(request).catch(ifLimited);
+  await concurrently(facts.machines, async (machine) => {
+    const asked = [...uploads].filter(([, upload]) => mayBeOn(machine.id, upload, facts));
+    if (asked.length === 0) return;
+
+    const request = { machine: machine.id, uploads: asked.map(([name]) => name) };
+    const isNeeded = asked.some(([, upload]) => hasBeenDeployed(upload, facts));
+    const found = await api.volumes.uploadWrites(request).catch(isNeeded ? ifLimited : () => []);
     for (const writes of found) copies.push({ ...uploads.get(writes.upload)!, ...writes, machine });
   });
   return copies;
+}
+
+/**
+ * Tells whether a machine may have a copy that the deployment affects. A container uses only the copy on
+ * its machine, but one without a machine, as after `down`, may have left its copy anywhere.
+ */
+function mayBeOn(machine: string, upload: Upload, facts: DataFacts): boolean {
+  if (upload.bind.override?.machine === machine) return true;
+  const units = unitsOf(upload, facts);
+  return units.length === 0 || units.some(({ target = machine }) => target === machine);
+}
+
+/** A first deployment looks only for the copies of a project that was removed. */
+function hasBeenDeployed(upload: Upload, facts: DataFacts): boolean {
+  return upload.bind.earlier !== "new" || !upload.isMerged || unitsOf(upload, facts).length > 0;
+}
+
+function unitsOf({ owner }: Upload, { units }: DataFacts): UnitInfo[] {
+  return units.filter(({ name }) => !name.includes("@.") && name.replace(/@.+\./, "@.") === owner);
 }
 
 /** Releases up to 0.7.0 refuse a limited credential. The writes then stay on their machine. */
