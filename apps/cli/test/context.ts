@@ -18,7 +18,12 @@ export function contextOf(
   });
   const context = {
     consent: new Consent(),
-    api: { downMachines: async () => [], machines: async () => [], ...api },
+    api: {
+      downMachines: async () => [],
+      machines: async () => [],
+      rollout: async () => undefined,
+      ...api,
+    },
     output,
     outcomes: output.outcomes(),
     failures: [],

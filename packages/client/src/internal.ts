@@ -8,5 +8,6 @@ export {
 } from "./consequences.js";
 export { withRetries } from "./outages.js";
 export { isOvertaken, QueueTicket } from "./queue-ticket.js";
+export { type MountingUnit, secondWriter } from "./second-writer.js";
 export { describeUndone, missedBy, missedRequests, unconfirmedStops } from "./undone.js";
 export { harmless, requested, reworded } from "./warnings.js";

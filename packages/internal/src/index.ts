@@ -8,6 +8,7 @@ export {
 } from "./capabilities.js";
 export { withoutColours } from "./colours.js";
 export { concurrently } from "./concurrently.js";
+export { isDataPath, isTemporaryPath } from "./data-paths.js";
 export { isWithin } from "./is-within.js";
 export { MASKED_KERNEL_PATHS, READONLY_KERNEL_PATHS } from "./kernel-paths.js";
 export { printable } from "./printable.js";

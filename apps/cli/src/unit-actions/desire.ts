@@ -29,7 +29,7 @@ import type { Draft } from "../folder-compiler/draft.js";
 import { companionsOf } from "../folder-plan/companions.js";
 import { folderOf } from "../folder-plan/deployed.js";
 import { singleDrafts, warnOfIdleLinks } from "../folder-plan/idle-links.js";
-import { instanceContent } from "../unit-files/instance-content.js";
+import { findTemplateSource, instanceContent } from "../unit-files/instance-content.js";
 import { podFileOf } from "../unit-files/pod-files.js";
 import { isSameFile } from "../unit-files/same-file.js";
 import { type UnitArgument, unitArgument } from "../unit-files/unit-argument.js";
@@ -260,7 +260,9 @@ async function newInstanceRequest(
 ): Promise<PutRequest> {
   const body = { content: await instanceContent(context.api, unit), desired };
   const hasLocalTemplate = readTemplateFile(unit) !== undefined;
-  const stored = hasLocalTemplate ? await context.api.findUnit(unit.name.template!) : undefined;
+  const stored = hasLocalTemplate
+    ? await findTemplateSource(context.api, unit.name.template!)
+    : undefined;
   const unapplied = stored && (await unappliedEdit(context, unit, stored));
   return { body, known: undefined, unapplied };
 }

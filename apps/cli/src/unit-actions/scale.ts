@@ -1,6 +1,8 @@
 import type { Client, Consequence, ScalePlan, UnitInfo } from "@flotilla/client";
 import { ClientError } from "@flotilla/client";
+import { secondWriter } from "@flotilla/client/internal";
 import { requireUpdated } from "@flotilla/deploy/internal/light";
+import { loadUnit, parseUnitFile } from "@flotilla/units";
 import type { UnitContext } from "../cluster-units/outcome.js";
 import { podPathOf, withTheirContainers } from "../cluster-units/pod-arguments.js";
 import { poll, type WaitOptions } from "../cluster-units/wait.js";
@@ -8,7 +10,12 @@ import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { instanceDropIns } from "../unit-files/local-drop-ins.js";
 import { unitArgument } from "../unit-files/unit-argument.js";
-import { dropInOwner, hasContainerSection, readUnitFile } from "../unit-files/unit-source.js";
+import {
+  dropInOwner,
+  hasContainerSection,
+  readTemplateFile,
+  readUnitFile,
+} from "../unit-files/unit-source.js";
 import { raiseState, report } from "./desire.js";
 import { destroy, reportRemovals } from "./destroy.js";
 
@@ -129,7 +136,32 @@ export async function instancesToScale(
   // Keep the argument's directory, so that the template's file is found there.
   const asGiven = (name: string): string =>
     path.replace(/@(?=\.\w+$)/, name.slice(name.lastIndexOf("@"), name.lastIndexOf(".")));
-  return { missing: start.map(asGiven), surplus: remove, consequences };
+
+  const addsSecond = wanted >= 2 && wanted - start.length < 2;
+  const local = addsSecond ? await localSecondWriter(api, template.name, path) : undefined;
+  const isNew = local !== undefined && !consequences.some(({ name }) => name === local.name);
+  return {
+    missing: start.map(asGiven),
+    surplus: remove,
+    consequences: isNew ? [...consequences, local] : consequences,
+  };
+}
+
+/** Returns the consequence of a second instance of a template that is only a local file, unknown to the cluster's plan. */
+async function localSecondWriter(
+  api: Client,
+  template: string,
+  path: string,
+): Promise<Consequence | undefined> {
+  const models = [1, 2].map((number) => {
+    const unit = unitArgument(path.replace(/@(?=\.\w+$)/, `@${number}`));
+    const content = readUnitFile(unit) ?? readTemplateFile(unit);
+    return content === undefined
+      ? undefined
+      : loadUnit(unit.name.name, parseUnitFile(content)).unit;
+  });
+  const found = secondWriter(template, models);
+  return found && (await api.findUnit(template)) === undefined ? found : undefined;
 }
 
 async function planScale(api: Client, template: string, count: number): Promise<ScalePlan> {

@@ -1,4 +1,10 @@
-import { type Client, splitPins, type UnitInfo } from "@flotilla/client";
+import {
+  type Client,
+  ClientError,
+  splitPins,
+  type UnitDetail,
+  type UnitInfo,
+} from "@flotilla/client";
 import { parseUnitName } from "@flotilla/units";
 import { CliError } from "../errors.js";
 import { instanceDropIns, withDropIns } from "./local-drop-ins.js";
@@ -15,7 +21,7 @@ const listed = new WeakMap<Client, Promise<readonly UnitInfo[]>>();
 export async function instanceContent(api: Client, unit: UnitArgument): Promise<string> {
   const { name, template } = unit.name;
   if (template !== undefined) {
-    const stored = await api.findUnit(template);
+    const stored = await findTemplateSource(api, template);
     if (stored !== undefined) {
       const owner = dropInOwner(unit, hasContainerSection(stored.content));
       return withDropIns(name, stored.content, instanceDropIns(owner));
@@ -28,6 +34,26 @@ export async function instanceContent(api: Client, unit: UnitArgument): Promise<
     code: "unknown-unit",
     hint: "give the path of its unit file",
   });
+}
+
+/**
+ * Returns the unit whose file new instances get. That is the template, unless a failed update has left its
+ * version on an instance: the template's earlier image must not start on that data.
+ */
+export async function findTemplateSource(
+  api: Client,
+  template: string,
+): Promise<UnitDetail | undefined> {
+  const rollout = await api.rollout(template).catch(ifNone);
+  const isKept = rollout?.phase === "failed" && rollout.failure?.newerData !== undefined;
+  const kept = isKept ? rollout.units.find(({ updated }) => updated) : undefined;
+  return api.findUnit(kept?.name ?? template);
+}
+
+/** A limited credential is refused the rollout of a template that its project does not have. */
+function ifNone(error: unknown): undefined {
+  if (ClientError.is(error) && (error.status === 404 || error.status === 403)) return undefined;
+  throw error;
 }
 
 async function withSiblingPins(api: Client, template: string, local: string): Promise<string> {

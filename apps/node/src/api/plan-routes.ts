@@ -6,6 +6,7 @@ import { dryRun } from "../engine/placement/dry-run.js";
 import { NodeError } from "../errors.js";
 import { clusterState, jobFrom, machineOf } from "../state/placement/cluster-state.js";
 import type { Desired } from "../state/records.js";
+import { contentForInstance } from "../state/rollouts/kept-version.js";
 import { runOf, startsAgain } from "../state/runs/run.js";
 import { instancesOf } from "../state/units/instances.js";
 import { parseUnit, type UnitModels } from "../state/units/unit-models.js";
@@ -129,9 +130,7 @@ function planUnit(
   // A plan resolves no references: an unchanged file keeps its pins.
   const isSame = known !== undefined && splitPins(known).source === goal.content;
   const content =
-    (isSame ? known : goal.content) ??
-    known ??
-    (template && view.units.get(template)?.value.content);
+    (isSame ? known : goal.content) ?? known ?? (template && contentForInstance(template, view));
   if (content === undefined) throw unknownUnit(name);
   const desired = goal.desired ?? before?.desired ?? "inactive";
   refuseRunningTemplate(unit, desired);

@@ -12,6 +12,7 @@ import { revisionsOf } from "../state/rollouts/rollout-history.js";
 import { surgeOf } from "../state/rollouts/surge.js";
 import { checkPodChange } from "../state/units/pods.js";
 import {
+  checkEdits,
   consequencesOf,
   fenceFor,
   type NamedFile,
@@ -174,7 +175,10 @@ async function begin(call: Call, options: RolloutRoutesOptions): Promise<Warning
   if (call.query.has("keepProtection")) {
     const keepsProtection = flagOption(call.query, "keepProtection");
     for (const line of reviewRestored(name.name, files, keepsProtection, resolvers)) warn(line);
-  } else refuseUnaccepted(consequencesOf(resolvers, files), { accept });
+  } else {
+    checkEdits(resolvers, files);
+    refuseUnaccepted(consequencesOf(resolvers, files), { accept });
+  }
   await registry.putRollout(name.name, rollout, fenceFor(resolvers, files, { project }));
   return [...warnings];
 }

@@ -20,9 +20,11 @@ import { standbyWarnings } from "../state/data/local-data.js";
 import type { ClusterPlanner } from "../state/placement/cluster-planner.js";
 import { departuresOf } from "../state/placement/departures.js";
 import { whyItStays } from "../state/placement/ties.js";
+import { contentForInstance } from "../state/rollouts/kept-version.js";
 import { refuseDashboardUnit } from "../state/units/reserved-units.js";
 import { parseUnit, type UnitModels } from "../state/units/unit-models.js";
 import {
+  checkEdits,
   consequencesOf,
   fenceFor,
   resolveUnit,
@@ -138,6 +140,7 @@ async function putUnit(
     const files = [{ name: name.name, content: pinned }];
     // Without `replace`, the write itself refuses a file that differs.
     if (replace || !view.units.has(name.name)) {
+      checkEdits(resolvers, files);
       refuseUnaccepted(consequencesOf(resolvers, files), body);
     }
     const fencing = fenceFor(resolvers, files, { project });
@@ -153,7 +156,7 @@ async function putUnit(
 /** Returns the template's content for an instance that does not exist yet. */
 function templateContent(name: UnitName, view: ClusterView): string | undefined {
   if (view.units.has(name.name) || name.template === undefined) return undefined;
-  return view.units.get(name.template)?.value.content;
+  return contentForInstance(name.template, view);
 }
 
 /**

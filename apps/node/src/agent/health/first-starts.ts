@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { readdir, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { isTemporaryPath } from "@flotilla/internal";
 import { isUploadSource } from "@flotilla/internal/compose";
 import { replaceFile } from "@flotilla/internal/node";
 import type { PreparationHook, PreparationRequest, PreparedImage } from "@flotilla/supervisor";
@@ -9,7 +10,6 @@ import { type ContainerSection, healthTestCommand, type UnitModel } from "@floti
 import type { Logger } from "pino";
 import * as v from "valibot";
 import { backgroundTask } from "../../background-task.js";
-import { isTemporaryPath } from "../../state/data/local-data.js";
 import { isFromCompose } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { exposedTcpPorts } from "./client-ports.js";

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { splitPins } from "@flotilla/client";
 import * as v from "valibot";
 import {
+  checkEdits,
   consequencesOf,
   fenceFor,
   resolveUnit,
@@ -269,6 +270,7 @@ class FleetCall {
       checkUnit(unit, content);
       const pinned = await resolveUnit(resolvers, item, content);
       const files = [{ name: item, content: pinned }];
+      checkEdits(resolvers, files);
       refuseUnaccepted(consequencesOf(resolvers, files), {});
       const fencing = fenceFor(resolvers, files);
       await registry.putUnit(item, pinned, desired, { replace: true, fencing });

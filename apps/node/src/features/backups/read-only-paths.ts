@@ -1,6 +1,6 @@
 import { posix } from "node:path";
+import { isDataPath } from "@flotilla/internal";
 import { isUploadSource } from "@flotilla/internal/compose";
-import { isDataPath } from "../../state/data/local-data.js";
 import { nameOfMachine } from "../../state/membership/roster.js";
 import { DataMap, type DataRef, machineOfData, whyNotData } from "../data/index.js";
 import { allModels } from "../volumes/index.js";

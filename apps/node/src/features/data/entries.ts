@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { VolumeInfo } from "@flotilla/client";
-import { isDataPath, isTemporaryPath } from "../../state/data/local-data.js";
+import { isDataPath, isTemporaryPath } from "@flotilla/internal";
 import { modelOf } from "../../state/placement/ties.js";
 import { type DataEntry, ownerOfUnit } from "../projects/index.js";
 import { listVolumes } from "../volumes/index.js";

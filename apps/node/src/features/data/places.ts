@@ -1,6 +1,5 @@
 import { posix } from "node:path";
-import { isWithin } from "@flotilla/internal";
-import { isDataPath } from "../../state/data/local-data.js";
+import { isDataPath, isWithin } from "@flotilla/internal";
 
 /**
  * Where files are. `path` is a real path of the machine, or else `VOLUME` or `VOLUME/SUBPATH` for a

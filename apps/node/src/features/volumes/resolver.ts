@@ -8,6 +8,7 @@ import { conflict } from "./context.js";
 import { refuseSplitUpdate } from "./placement.js";
 import { refuseSplitPod } from "./pod-homes.js";
 import { checkPolicies, policiesOf } from "./policy.js";
+import { refuseStrandingFile } from "./refuse-stranding.js";
 
 /**
  * Returns the resolver that checks a unit's volumes before the unit is stored. Its pins keep the unit
@@ -32,7 +33,8 @@ export function volumeResolver(view: ClusterView): UnitResolver {
   const changedProtection = (files: readonly NamedFile[]): string[] => [
     ...new Set(files.flatMap((file) => lostPolicies(file, view))),
   ];
-  return Object.assign(resolve, { changedProtection });
+  const checkEdit = (file: NamedFile): void => refuseStrandingFile(file, view);
+  return Object.assign(resolve, { changedProtection, checkEdit });
 }
 
 /** Describes each standby and backup that a unit's data would lose with another file. */

@@ -1,4 +1,4 @@
-import { isTemporaryPath } from "../../state/data/local-data.js";
+import { isTemporaryPath } from "@flotilla/internal";
 import type { StoredData } from "../../state/placement/placement-constraint.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { keptCopies } from "./copies.js";

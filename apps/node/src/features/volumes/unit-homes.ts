@@ -3,8 +3,9 @@
 // unless that has Sticky=no.
 
 import { posix } from "node:path";
+import { isTemporaryPath } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
-import { hostDataOf, isTemporaryPath } from "../../state/data/local-data.js";
+import { hostDataOf } from "../../state/data/local-data.js";
 import { wasRemoved } from "../../state/membership/roster.js";
 import { isSticky } from "../../state/placement/ties.js";
 import type { Records } from "../../state/records.js";

@@ -1,30 +1,12 @@
 import type { Warning } from "@flotilla/client";
 import { requested } from "@flotilla/client/internal";
+import { isDataPath } from "@flotilla/internal";
 import { UPLOAD_DIRECTORY } from "@flotilla/internal/compose";
 import { parseUnitFile, type UnitModel } from "@flotilla/units";
 import { isFromCompose } from "../units/unit-models.js";
 
 /** The directory into which a machine unpacks uploads, if its flotillad runs as root. */
 export const UPLOADS_DIRECTORY: string = `/var/cache/${UPLOAD_DIRECTORY}`;
-
-/**
- * Paths below these hold no lasting data, and /etc is mounted for its configuration. Compose
- * unpacks its uploads into the cache directory, %C, before each start.
- */
-const NOT_DATA = /^(?:\/(?:dev|etc|proc|run|sys|tmp|var\/run|var\/tmp)|%[tTCEV])(?:\/|$)/;
-
-/** Containers share sockets and scratch files in volumes at these paths. */
-const TEMPORARY = /^(?:\/var)?\/(?:run|tmp)(?:\/|$)/;
-
-/** Tells whether a path of the host may hold lasting data. */
-export function isDataPath(path: string): boolean {
-  return !NOT_DATA.test(path);
-}
-
-/** Tells whether a container's path holds only sockets and scratch files. */
-export function isTemporaryPath(path: string): boolean {
-  return TEMPORARY.test(path);
-}
 
 /** Describes the directories of the host that a unit keeps data in. Flotilla never copies them. */
 export function hostDataOf(model: UnitModel, content: string): string[] {

@@ -57,6 +57,16 @@ export function machineOf(record: MachineRecord): Machine {
   return { id, metadata, availability, ...(capacity && { capacity }), ...avoided };
 }
 
+/** Tells whether a file's Machine=, MachineID= and MachineMetadata= allow a machine. */
+export function allowsMachine({ fleet, flotilla }: UnitModel, record: MachineRecord): boolean {
+  const { id, metadata } = machineOf(record);
+  const { machineId = "", machineMetadata } = onNamedMachines(fleet, flotilla.machines);
+  const hasMetadata = [...machineMetadata].every(([key, values]) =>
+    values.some((value) => value === metadata[key]),
+  );
+  return hasMetadata && id.startsWith(machineId);
+}
+
 /** Returns the model of a unit that a machine can run. It is much cheaper than {@link jobOf}. */
 export function runnableModel(
   name: string,

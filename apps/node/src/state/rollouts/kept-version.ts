@@ -13,3 +13,8 @@ export function unitWithKeptVersion(name: string, view: ClusterView): string | u
   if (Object.values(givenIn(rollout, name, view)).includes(hash)) return name;
   return units.find((unit) => unit !== name && view.units.get(unit)?.value.hash === hash);
 }
+
+/** Returns the file that a new instance gets from a template: the kept version, or else the template's own. */
+export function contentForInstance(template: string, view: ClusterView): string | undefined {
+  return view.units.get(unitWithKeptVersion(template, view) ?? template)?.value.content;
+}

@@ -59,6 +59,8 @@ export interface UnitResolver {
   readonly rewrite?: (name: string, content: string, submitter: Submitter) => string;
   /** Describes each protection that would end or be replaced if units had these files. */
   readonly changedProtection?: (files: readonly NamedFile[]) => string[];
+  /** See {@link checkEdits}. */
+  readonly checkEdit?: (file: NamedFile) => void;
   /** See {@link consequencesOf}. */
   readonly consequences?: (files: readonly NamedFile[], isRestored: boolean) => Consequence[];
   /** See {@link fenceFor}. All resolvers return the same fence, if any, so one stands for all. */
@@ -74,6 +76,14 @@ export function revokedIn(
   content: string,
 ): Pick<RevokedUse, "kind" | "name">[] {
   return resolvers.flatMap((resolver) => resolver.revokedIn?.(name, content) ?? []);
+}
+
+/**
+ * Throws NodeError if these files may not replace the present ones outside a deployment. A rollback is not
+ * checked, because the way back must stay open.
+ */
+export function checkEdits(resolvers: readonly UnitResolver[], files: readonly NamedFile[]): void {
+  for (const { checkEdit } of resolvers) for (const file of files) checkEdit?.(file);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { harmless } from "@flotilla/client/internal";
+import { isTemporaryPath } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
-import { isTemporaryPath } from "../../../state/data/local-data.js";
 import { Capture, findCoveredMounts, findHiddenJournal } from "../../data/index.js";
 import { UploadCopy } from "../../local-paths/index.js";
 import { errorText, type Job } from "../context.js";

@@ -1,6 +1,13 @@
+import { createClient } from "@flotilla/client";
 import { describe, expect, it } from "vitest";
 import { pod, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { digestOf } from "../../../../test/support/image-state.js";
+import { serve } from "../../../../test/support/serve.js";
+import { planRoutes } from "../../../api/plan-routes.js";
+import { Router } from "../../../api/router.js";
+import { UnitReader } from "../../../api/unit-info.js";
+import { unitRoutes } from "../../../api/unit-routes.js";
+import { Registry } from "../../../state/writes/registry.js";
 import { fileOf } from "../../scaling/instances.js";
 import { DEFAULT_UPDATE } from "../plan/project-state.js";
 
@@ -76,6 +83,23 @@ describe("a failed update with a new image", () => {
       expect(oldStarts(world)).toEqual([]);
       expect(fileOf("shop-app@.service", world.view).unit.content).toContain(NEW_IMAGE);
     }
+  });
+
+  it("is the version of an instance that is started by its name", async () => {
+    const world = await rebuilt(service("app", { lines: DATA }));
+    await world.up([service("app", { ...BROKEN, lines: DATA })]);
+    const { view, models } = world;
+    const router = new Router();
+    const reader = new UnitReader(view, models, { reason: () => undefined });
+    unitRoutes(router, { ...world, reader, registry: new Registry(world) });
+    planRoutes(router, { view, models, strategy: "least-units" });
+    const api = createClient({ endpoints: [(await serve(router)).url] });
+
+    const name = "shop-app@3.service";
+    const { units } = await api.plan({ units: [{ name, desired: "launched" }] });
+    expect(units[0].after.hash).toBe(view.units.get("shop-app@1.service").value.hash);
+    await api.put(name, { desired: "inactive" });
+    expect(world.files()[name]).toContain(NEW_IMAGE);
   });
 
   it("is judged for each container of a pod", async () => {

@@ -1,6 +1,7 @@
 /** The changes of a declaration. They are pure functions. */
+
+import { isDataPath } from "@flotilla/internal";
 import { withoutCheckout } from "@flotilla/internal/compose";
-import { isDataPath } from "../../../state/data/local-data.js";
 import { byMatchingOrder, isOpenRedirect, routeFor } from "../../../state/units/route-matching.js";
 import type { ImportedService } from "./from-units.js";
 import {

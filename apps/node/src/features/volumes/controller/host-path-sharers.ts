@@ -1,6 +1,5 @@
-import { isWithin } from "@flotilla/internal";
+import { isDataPath, isWithin } from "@flotilla/internal";
 import { parseUnitFile, readComposeSection, type UnitModel } from "@flotilla/units";
-import { isDataPath } from "../../../state/data/local-data.js";
 import { isSticky, volumesOf } from "../../../state/placement/ties.js";
 import { isFromCompose } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
