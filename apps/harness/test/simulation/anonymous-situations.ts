@@ -4,7 +4,7 @@ import { edit, fail, server, situation, succeed, wait } from "./situations.js";
 
 const home = "@home:shop:db";
 const db = server({ data: "anonymous" });
-const cluster = { machines: 3, keepsContainers: true };
+const cluster = { machines: 3 };
 const lose: Step[] = [wait(10), { type: "power-off", machine: home }, wait(60)];
 
 export const ANONYMOUS_SITUATIONS: Record<string, Scenario> = {

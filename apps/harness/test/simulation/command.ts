@@ -3,7 +3,7 @@ import type { Process } from "./kernel/host.js";
 import { isBuilt, type Project, servicesOf } from "./project.js";
 
 const WITH_VALUE =
-  /^(-p|-e|--(profile|project|pull|scale|from|expire|checkpoint-of|exit-code-from|user|rmi|host|machine|backup|as))$/;
+  /^(-p|-e|--(profile|project|pull|scale|from|expire|checkpoint-of|exit-code-from|user|rmi|host|machine|backup|as|accept|keep|schedule))$/;
 const READS =
   /^(doctor|explain|journal|status|list-\S+|\S+ (ls|logs|ps|inspect|history|follow|show|status))$/;
 const GROUPS = [
@@ -87,6 +87,18 @@ export class Command {
   /** The error that it ended with. */
   get error(): string {
     return /^flotilla: .*/ms.exec(this.output)?.[0].trim() ?? this.output.trim().split("\n").at(-1);
+  }
+
+  /** The consequences that it has printed as a reason to fail. */
+  get refused(): string[] {
+    if (this.has("--dry-run")) return [];
+    return [...this.output.matchAll(/--accept '?([a-z-]+:[^\s']+)/g)].map(([, name]) => name);
+  }
+
+  /** Tells whether it names one of these consequences. A code stands for each of its names. */
+  accepts(...consequences: string[]): boolean {
+    const names = this.argv.filter((_, index) => this.argv[index - 1] === "--accept");
+    return names.some((name) => consequences.some((one) => `${name}:`.startsWith(`${one}:`)));
   }
 
   has(...options: string[]): boolean {

@@ -72,6 +72,11 @@ class Operator {
     };
   }
 
+  /** Half of the time, it insists on a command that is refused for its consequences. */
+  mayAccept(): Step[] {
+    return this.random.chance(0.5) ? [{ type: "accept" }] : [];
+  }
+
   run(...words: string[]): Step {
     const line = words.filter(Boolean).join(" ");
     const step = { type: "command", directory: this.directory, line };
@@ -149,7 +154,7 @@ const ACTIONS: Record<string, [number, Action]> = {
     2,
     (o) => {
       const [edit, option] = change(o);
-      return [edit, up(o, option)];
+      return [edit, up(o, option), ...o.mayAccept()];
     },
   ],
   edit: [1.5, (o) => change(o)[0]],
@@ -240,6 +245,20 @@ const ACTIONS: Record<string, [number, Action]> = {
   ],
   prune: [2.5, (o, r) => o.run("image prune", r.pick(["", "--all"]))],
   backup: [2.5, (o) => o.run("backup run")],
+  configure: [
+    0.5,
+    (o, r) => [
+      o.run("backup configure", r.pick(["--schedule weekly", "--keep last=1", "--keep last=30"])),
+      ...o.mayAccept(),
+    ],
+  ],
+  scale: [
+    0.5,
+    (o, r) => {
+      const service = o.service(({ role, joins }) => role === "server" && !joins);
+      return o.run(`scale ${o.directory}-${service}@`, String(r.between(1, 2)));
+    },
+  ],
   restore: [
     1.5,
     (o, r) => o.run("backup restore", r.pick([`--project ${o.directory}`, o.volume()])),
@@ -270,6 +289,7 @@ const ACTIONS: Record<string, [number, Action]> = {
         )(`@machine:${r.between(0, 2)}`),
       ),
   ],
+  accept: [1, () => ({ type: "accept" })],
   doctor: [1.5, (o, r) => [o.run("doctor"), { type: "hint", choice: r.between(0, 5) }]],
   hint: [3, (_, r) => ({ type: "hint", choice: r.between(0, 5) })],
   reboot: [
@@ -324,7 +344,7 @@ export function generate(seed: number, length: number): Scenario {
       directory: "shop",
       line: "backup configure /mnt/backups --password-file ../password",
     });
-  } else Object.assign(weights, { backup: 0, restore: 0 });
+  } else Object.assign(weights, { backup: 0, configure: 0, restore: 0 });
   const repairs = new Set<string>();
   while (steps.length < length) {
     operator.directory = random.chance(0.7) ? "shop" : random.pick(Object.keys(projects));

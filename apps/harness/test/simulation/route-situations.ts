@@ -113,7 +113,7 @@ export const ROUTE_SITUATIONS: Record<string, Scenario> = {
       command("blog", "compose up"),
       edit("migrate", { seconds: 20 }, "blog"),
       edit("web", { routes: [blog], dependsOn: { migrate: "completed_successfully" } }, "blog"),
-      command("blog", "compose up", { nextAfter: 3 }),
+      command("blog", "compose up --accept route-moves", { nextAfter: 3 }),
       command("shop", "scale shop-web@.service 1", refused),
     ],
   ),

@@ -1,6 +1,7 @@
 import { ProcessExit } from "./kernel/host.js";
 import type { Product } from "./product.js";
 import { watchCheckpoints } from "./promises/checkpoints.js";
+import { watchConsequences } from "./promises/consequences.js";
 import { watchDeclarations } from "./promises/declarations.js";
 import { watchDeployments } from "./promises/deployments.js";
 import { watchFolders } from "./promises/folders.js";
@@ -36,6 +37,7 @@ const WATCHERS = [
   watchUpgrades,
   watchReboots,
   watchHints,
+  watchConsequences,
   watchDeclarations,
 ];
 /** A scenario with a folder has no Compose project. */
@@ -57,7 +59,7 @@ export async function run(
 ): Promise<World> {
   const world = new World(product, scenario, log);
   const hasFolder = scenario.steps.some(({ type }) => type === "write-folder");
-  for (const watch of hasFolder ? FOLDER_WATCHERS : WATCHERS) watch(world, scenario);
+  for (const watch of hasFolder ? FOLDER_WATCHERS : WATCHERS) watch(world);
   watchTimers(world, scenario);
 
   function onError(error): void {

@@ -11,6 +11,8 @@ export type Step =
   | { type: "command"; directory: string; line: string; nextAfter?: number; succeeds?: boolean }
   /** Runs a command that the last one has printed. */
   | { type: "hint"; choice: number; succeeds?: boolean }
+  /** Repeats the last command with the consequences that it has refused. */
+  | { type: "accept"; succeeds?: boolean }
   | { type: "edit"; directory: string; service: string; change: Partial<Service> }
   | { type: "edit-source"; directory: string; release: Release }
   /** Replaces the files of the folder of units. */
@@ -42,8 +44,6 @@ export interface Scenario {
   readonly units?: Readonly<Record<string, string>>;
   /** Its steps never keep a scheduled job from running, so each elapse must have a run. */
   readonly keepsSchedules?: boolean;
-  /** Its steps neither scale nor remove a container with an anonymous volume, so that must keep its rows. */
-  readonly keepsContainers?: boolean;
   readonly steps: readonly Step[];
 }
 

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { ANONYMOUS_SITUATIONS } from "./anonymous-situations.js";
+import { CONSEQUENCE_SITUATIONS } from "./consequence-situations.js";
 import { FOLDER_SITUATIONS } from "./folder-situations.js";
 import { generate } from "./generate.js";
 import { generateFolders } from "./generate-folders.js";
@@ -18,6 +19,7 @@ import { LIMIT, simulate } from "./spawn.js";
 const SITUATIONS = {
   ...OTHER_SITUATIONS,
   ...ANONYMOUS_SITUATIONS,
+  ...CONSEQUENCE_SITUATIONS,
   ...FOLDER_SITUATIONS,
   ...POD_SITUATIONS,
   ...ROUTE_SITUATIONS,
@@ -46,7 +48,7 @@ describe("a simulated cluster", () => {
     // A product that refuses everything breaks no promise, so the situation must also have arisen.
     expect(commands[0].succeeded, commands[0].output).toBe(true);
     expect(skipped).toEqual([]);
-    const steps = SITUATIONS[name].steps.filter(({ type }) => /^(command|hint)$/.test(type));
+    const steps = SITUATIONS[name].steps.filter(({ type }) => /^(command|hint|accept)$/.test(type));
     for (const [index, { succeeds }] of steps.entries()) {
       if (succeeds === undefined) continue;
       expect(commands[index].succeeded, commands[index].output).toBe(succeeds);

@@ -247,6 +247,11 @@ export class World extends EventEmitter {
         const argv = hints[step.choice % hints.length];
         return argv && this.#command(argv, previous.directory, undefined, previous);
       }
+      case "accept": {
+        const options = previous?.refused.flatMap((name) => ["--accept", name]) ?? [];
+        if (options.length === 0) return;
+        return this.#command([...options, ...previous.argv], previous.directory);
+      }
       case "edit": {
         const { services } = this.files[step.directory];
         if (services[step.service] === undefined) return;

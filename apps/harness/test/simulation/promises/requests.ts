@@ -112,15 +112,15 @@ export function watchRequests(world: World): void {
       const since = own.filter(
         (one) => !one.succeeded || (one.endedAt ?? at) >= route.protectedAt - 1_000,
       );
-      const announces = (line: string) =>
-        line.includes(route.host) && line.includes("loses its protection");
-      if (since.some(({ output }) => output.split("\n").some(announces))) continue;
+      const namesIt = (one: Command) =>
+        one.accepts("unprotected-route") || one.has("--revert-protection");
+      if (since.some(namesIt)) continue;
       const deployments = own.filter(({ verb }) => /^compose (up|rollback|create|run)$/.test(verb));
       const recent = deployments.filter((one) => since.includes(one) || one === deployments.at(-1));
       let cause = "its backend is gone";
       if (recent.some(({ verb }) => verb === "compose rollback")) cause = "a rollback dropped it";
       else if (recent.some((one) => !declaresPassword(one, route)))
-        cause = "the plan did not say so";
+        cause = "the request did not name that";
       world.report(`6/no password: ${cause}`, `${by.task.sandbox.id} answered ${urlOf(route)}`);
     }
     openings = [];

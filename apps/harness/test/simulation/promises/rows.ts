@@ -3,7 +3,7 @@ import type { Container } from "../application.js";
 import type { Command } from "../command.js";
 import type { Inode } from "../kernel/disk.js";
 import { MAX_LOSS_SECONDS } from "../project.js";
-import { isCopy, type Scenario } from "../scenario.js";
+import { isCopy } from "../scenario.js";
 import type { World } from "../world.js";
 
 /** The deployment of a command that did not succeed may take effect this much later. */
@@ -48,6 +48,7 @@ const isAcknowledged = (row: string) => !row.includes(" migrated ");
 /** Tells whether a command says that it deletes or replaces data of a project. */
 function replacesData(command: Command, project: string): boolean {
   const { verb, operands } = command;
+  if (command.accepts("abandoned-data", "overwritten-data")) return command.concerns(project);
   const namesVolume = operands.some((word) => word.startsWith(project));
   if (verb === "compose down") return command.project === project && command.has("-v", "--volumes");
   if (verb === "compose rollback") return command.project === project && command.has("--data");
@@ -58,6 +59,10 @@ function replacesData(command: Command, project: string): boolean {
   return verb === "volume promote" ? namesVolume : verb === "volume snapshot restore";
 }
 
+/** As in Docker, a container that is removed may take its anonymous volume along. */
+const removesContainers = ({ verb, argv }: Command) =>
+  /^(compose (down|rm)|docker rm|scale)$/.test(verb) || argv.includes("--scale");
+
 /** Tells whether a file of rows in this tree has the row. */
 function hasRow({ entries }: Inode, row: string): boolean {
   return [...entries].some(([name, node]) =>
@@ -67,7 +72,7 @@ function hasRow({ entries }: Inode, row: string): boolean {
   );
 }
 
-export function watchRows(world: World, { keepsContainers }: Scenario): void {
+export function watchRows(world: World): void {
   const { applications, clock } = world;
   const datasets = new Map<string, Dataset>();
   const written = new Map<string, Row>();
@@ -84,9 +89,9 @@ export function watchRows(world: World, { keepsContainers }: Scenario): void {
 
   function checkLoss(dataset: Dataset, present: ReadonlySet<string>): void {
     const lost = rowsOf(dataset.text).filter((row) => isAcknowledged(row) && !present.has(row));
-    // Copies expire, and each container has its own anonymous volume.
+    // Copies expire, and a service with `sticky: false` has declared its rows disposable.
     if (isCopy(dataset.project)) return;
-    if (kindOf(dataset) === "anonymous" && !keepsContainers) return;
+    if (world.files[dataset.project].services[dataset.name].sticky === false) return;
     if (lost.length === 0 || dataset.permits.length > 0) return;
     const spanMs = dataset.seenAt - (written.get(lost[0])?.at ?? 0);
     const mayFailOver = kindOf(dataset) === "standby" && faultAt >= dataset.seenAt - 60_000;
@@ -123,7 +128,12 @@ export function watchRows(world: World, { keepsContainers }: Scenario): void {
     if (missing) world.report("4/a copy lacks rows", `${dataset} lacks "${missing}"`);
   }
 
+  /** A one-off container and a further replica each have an anonymous volume of their own. */
+  const hasOwnVolume = ({ project, role, task }: Container, name: string) =>
+    kindOf({ project, name }) === "anonymous" && (role === "task" || !/@1\b/.test(task.sandbox.id));
+
   applications.on("read", (container: Container, name: string, text: string) => {
+    if (hasOwnVolume(container, name)) return;
     const dataset = datasetOf(container, name);
     const { project } = dataset;
     if (dataset.seenAt === 0 && isCopy(project)) checkCopy(dataset, new Set(rowsOf(text)));
@@ -144,6 +154,7 @@ export function watchRows(world: World, { keepsContainers }: Scenario): void {
   });
 
   applications.on("write", (container: Container, name: string, row: string) => {
+    if (hasOwnVolume(container, name)) return;
     const dataset = datasetOf(container, name);
     const [command, other] = world.running.filter((one) => one.concerns(dataset.project));
     const isRestoring = command?.verb === "compose rollback" && command.has("--data") && !other;
@@ -170,7 +181,8 @@ export function watchRows(world: World, { keepsContainers }: Scenario): void {
     for (const dataset of datasets.values()) {
       const { isExcluded } = world.files[dataset.project]?.services[dataset.name] ?? {};
       if (isExcluded && command.verb === "backup restore" && command.has("--project")) continue;
-      if (replacesData(command, dataset.project)) dataset.permits.push(command);
+      const isRemoved = kindOf(dataset) === "anonymous" && removesContainers(command);
+      if (isRemoved || replacesData(command, dataset.project)) dataset.permits.push(command);
     }
   });
 
