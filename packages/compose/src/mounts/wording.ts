@@ -60,9 +60,9 @@ export function wordProblem(problem: MountProblem, terms: MountTerms): WordedPro
     case "unreadable":
       return error(`cannot read it: ${problem.cause}`);
     case "volumes-left": {
-      const names = problem.volumes.join(" ");
-      const fact = `it no longer sees what was written to ${names}`;
-      return warning(`${fact}; that data stays until flotilla volume rm ${names}`);
+      // The deployment may yet be refused, and these volumes may have the only copy of their data.
+      const names = problem.volumes.join(", ");
+      return warning(`it will no longer see what was written to ${names}; that data is kept`);
     }
     case "comma-in-file-mount":
       return error("a comma is not supported here");

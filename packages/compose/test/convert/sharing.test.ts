@@ -156,7 +156,8 @@ describe("uploads", () => {
     expect(first.of("proxy").volumes).toEqual(first.of("app").volumes);
     const second = await convert(text, { "static/a.css": "2" }, after(first));
     expect(second.of("app").volumes).not.toEqual(first.of("app").volumes);
-    expect(second.notices[0].message).toContain(`volume rm ${first.of("app").volumes[0]}`);
+    expect(second.notices[0].message).toContain(first.of("app").volumes[0]);
+    expect(second.notices[0].message).not.toContain("volume rm");
   });
 
   it("stay apart, with a warning, if a service needs several machines", async () => {
