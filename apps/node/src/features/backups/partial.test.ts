@@ -34,7 +34,7 @@ it.for([
   const all = series.map((tags, time) => ({ ...item, time, backup: `b${time}`, ...tags }));
   const chosen = [...newestComplete(all, OWN).values()];
   expect(chosen).toMatchObject([{ backup }]);
-  expect(refusals(chosen, { good: all })).toEqual(
+  expect(refusals(chosen, { good: all, items: [] })).toEqual(
     warnings.map((text) => expect.stringContaining(text)),
   );
 });
@@ -45,8 +45,19 @@ it.for([
   ["one that lacks only the cluster's state", ["cluster 1 1", "db 2", "photos 2"], undefined],
   [
     "one of data with its own schedule",
-    ["photos 1", "cluster 1 2", "db 2", "cluster 2 2"],
+    ["weekly 1", "cluster 1 2", "db 2", "cluster 2 2"],
     undefined,
+  ],
+  ["one of only such data", ["db 1", "cluster 1 2", "weekly 2", "cluster 2 2"], undefined],
+  [
+    "a complete backup that skipped an upload",
+    ["db 1", "photos 1", "cluster 1 3", "db 2", "cluster 2 2"],
+    "photos comes from backup b1",
+  ],
+  [
+    "such a backup, and then one of data with its own schedule",
+    ["photos 1", "cluster 1 2", "db 2", "cluster 2 2", "weekly 3", "cluster 3 2"],
+    "photos comes from backup b1",
   ],
   [
     "such a one, if the other data's last backup has failed",
@@ -69,6 +80,8 @@ it.for([
     return { ...OWN, item, items, time: Number(day), backup: `b${day}`, began: `day ${day}` };
   });
   const data = [...newestComplete(good, OWN).values()].filter(({ item }) => item !== "cluster");
-  const facts = { good, hasFailed: (item) => item === "failed" };
+  const own = ["weekly", "failed"].map((key) => ({ key, schedule: "weekly" }));
+  const items = [{ key: "db" }, { key: "photos" }, ...own];
+  const facts = { good, items, hasFailed: (item) => item === "failed" };
   expect(refusals(data, facts)).toEqual(text ? [expect.stringContaining(text)] : []);
 });

@@ -2,7 +2,7 @@
 import type { Consequence, Warning } from "@flotilla/client";
 import { consequence, harmless, requested } from "@flotilla/client/internal";
 import { historyOf, type Maker } from "./history.js";
-import { CLUSTER } from "./items.js";
+import { CLUSTER, type Item } from "./items.js";
 import { lostMountsText } from "./lost-mounts.js";
 import { hasAllItems, newestByItem, type Snapshot } from "./restic/snapshots.js";
 import type { Judged } from "./restic/verdicts.js";
@@ -55,8 +55,10 @@ export interface RestoreFacts {
   /** The snapshots of the repository that can be restored. */
   readonly good: readonly Snapshot[];
   readonly skipDamaged?: boolean | undefined;
-  /** Tells whether the last attempt to save an item has failed. */
+  /** Tells whether the last attempt to save an item has failed, or has found nothing to save. */
   readonly hasFailed?: (item: string) => boolean;
+  /** The present data. */
+  readonly items: readonly Pick<Item, "key" | "schedule">[];
 }
 
 /** Describes the restore of snapshots that may lack data, or that are not of one backup. */
@@ -95,12 +97,12 @@ function noticesOf(snapshot: Chosen, { skipDamaged }: RestoreFacts): (Warning | 
 }
 
 /**
- * Names the data that is older than the rest. That needs no decision if no backup has missed it, as with a
- * schedule of its own.
+ * Names the data that is older than the rest. That needs no decision only if it has another schedule
+ * than all later data, and no backup has missed it.
  */
 function mixtureNotices(
   snapshots: readonly Chosen[],
-  { good, hasFailed }: RestoreFacts,
+  { good, hasFailed, items }: RestoreFacts,
 ): (Warning | Consequence)[] {
   // The others have a consequence of their own.
   const [newest, ...others] = snapshots
@@ -111,11 +113,16 @@ function mixtureNotices(
   const { backup, began, lastFinished } = newest;
   const hasAll = hasAllItems(good.filter((one) => one.backup === backup));
   const hint = lastFinished && `--backup ${lastFinished} restores the last finished backup`;
+  const schedules = new Map(items.map(({ key, schedule = "" }) => [key, schedule]));
+  const wasPassedOver = ({ item, time }: Chosen): boolean =>
+    [newest, ...others].some(
+      (later) => later.time > time && schedules.get(later.item) === (schedules.get(item) ?? ""),
+    );
   return others
     .filter((one) => one.backup !== backup)
     .map((one) => {
       const text = `${sourceOf(one)}, and ${nameOf(newest)} from the later backup ${backup} of ${began}`;
-      const wasMissed = !hasAll || hasFailed?.(one.item);
+      const wasMissed = !hasAll || hasFailed?.(one.item) || wasPassedOver(one);
       return wasMissed ? consequence("older-backup", nameOf(one), text, hint) : harmless(text);
     });
 }

@@ -163,8 +163,11 @@ export async function restoreSnapshots(
   const facts = {
     good: withoutIncomplete(all, incompleteSnapshots(view)),
     skipDamaged: request.skipDamaged,
-    hasFailed: (key: string): boolean =>
-      request.backup === undefined && view.records.backupResult.get(key)?.value.error !== undefined,
+    items,
+    hasFailed(key: string): boolean {
+      const { error, missing = false } = view.records.backupResult.get(key)?.value ?? {};
+      return request.backup === undefined && (error !== undefined || missing);
+    },
   };
   const sources = snapshots.filter(({ id }) => used.has(id));
   const { notices } = plan;

@@ -70,7 +70,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     const items = manifest.items.filter((item) => !ignored.includes(item));
     const used = skipData ? [] : items.flatMap(({ key }) => newest.get(key) ?? []);
     const notices = new Notices();
-    notices.add(...partialNotices(used, { good, skipDamaged: options.skipDamaged }));
+    notices.add(...partialNotices(used, { good, items, skipDamaged: options.skipDamaged }));
     refuseUnaccepted(notices.consequences, options);
 
     const texts = [...notices.warnings, ...notices.consequences.map(({ message }) => message)];
