@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { startBackupState } from "../../../test/support/backup-state.js";
 import { wouldLackWrites } from "../../state/rollouts/surge.js";
 import { parseUnit } from "../../state/units/unit-models.js";
+import { unsavedWritesError } from "../backups/upload-copies.js";
 import { leftWriteFindings } from "../local-paths/uploads/findings.js";
 import { Binder } from "./controller/binder.js";
 import { planMove } from "./controller/plan-move.js";
@@ -151,6 +152,26 @@ describe("a unit with a writable upload", () => {
     expect(await world.placed()).toEqual({});
     expect(world.value("schedule", "web.service").machine).toBe("m2");
     expect(() => planMove(world, WEB, "m1", {})).toThrow("which a move does not copy");
+  });
+
+  it.each([
+    ["on its machine", "", "m2", undefined],
+    [
+      "on its former machine",
+      "",
+      "m1",
+      `what web.service has written to ${DIRECTORY}/content on m2`,
+    ],
+    ["of a global unit", "[X-Fleet]\nGlobal=true", "m2", "the backup is partial"],
+    ["that are disposable", "Sticky=no", "m1", undefined],
+    ["of a global unit that are disposable", "Sticky=no\n[X-Fleet]\nGlobal=true", "m2", undefined],
+  ])("decides whether a backup lacks writes %s", async (_, policy, machine, text) => {
+    const world = await startWorld();
+    await world.unit("web", UPLOAD, policy, machine);
+    expect(world.models.get("web.service", world.value("unit", "web.service")).model).toBeDefined();
+    expect(unsavedWritesError(world)).toBeUndefined();
+    await write(world);
+    expect(unsavedWritesError(world)?.message).toEqual(text && expect.stringContaining(text));
   });
 
   it("gets no extra instance, unless its new file gives the writes up", async () => {

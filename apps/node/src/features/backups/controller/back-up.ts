@@ -33,6 +33,7 @@ import { LONG_MS, saveNote } from "../restic/transfer.js";
 import type { Judged } from "../restic/verdicts.js";
 import { expired } from "../retention.js";
 import { makerOf, mayBeCopy, refuseInTrial, requireSettings, type Settings } from "../settings.js";
+import { unsavedWritesError } from "../upload-copies.js";
 import type { Director } from "./director.js";
 import { noteRestore } from "./note-restore.js";
 import type { Failure, Operation } from "./operations.js";
@@ -62,6 +63,7 @@ export async function backUp(
   await noteRestore(director);
   const settings = requireSettings(view);
   const movedItems = moved === undefined ? [] : findMoved(items, moved);
+  const unsaved = unsavedWritesError(director);
   const intent = {
     type: "backup",
     credentials: settings.credentials,
@@ -92,7 +94,7 @@ export async function backUp(
     const all = await saveAll(
       director,
       restic,
-      { settings, tags, items, earlier, damage },
+      { settings, tags, items, earlier, damage, lacksWrites: unsaved !== undefined },
       operation,
     );
 
@@ -113,6 +115,7 @@ export async function backUp(
     throw new NodeError("failed", `the backup is partial: ${DAMAGED}`, { hint: damage.steps });
   }
   if (failures.size > 0) throw failureOf(failures, items);
+  if (unsaved !== undefined) throw unsaved;
 }
 
 /** Returns the host paths that a name stands for. Throws `not-found`. */
@@ -153,6 +156,7 @@ async function saveAll(
     items: readonly Item[];
     earlier: readonly Snapshot[];
     damage: DamageResponse;
+    lacksWrites: boolean;
   },
   operation: Operation,
 ): Promise<ItemOutcome[]> {
@@ -182,7 +186,11 @@ async function saveAll(
     );
     const finished = { lineage: tags.lineage, items, present: markLostMounts(judged) };
     const needed = data.filter((outcome) => skippedItem(finished, outcome) === undefined);
-    const lastTags = { ...tags, items: String(needed.length + 1) };
+    const lastTags = {
+      ...(backup.lacksWrites && { partial: "uploads" }),
+      ...tags,
+      items: String(needed.length + 1),
+    };
     const savesAllImages = rereads.includes(CLUSTER);
     return saveCluster(director, restic, { tags: lastTags, judged, savesAllImages }, operation);
   };

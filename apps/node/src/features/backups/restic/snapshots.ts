@@ -54,6 +54,7 @@ export interface Tags {
   /**
    * `yes` if it has all files of its item, but not the journal of a database among them. `unknown` if one
    * could not be seen. `changed` if it may lack folders that another program renamed during the copy.
+   * `uploads`, on the cluster's state, if the backup lacks a container's writes to an upload.
    * `unmounted` is never saved, but derived by `markLostMounts`.
    */
   readonly partial?: string;
