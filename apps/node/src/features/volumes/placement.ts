@@ -12,7 +12,7 @@ import type { ResolveRequest } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { conflict } from "./context.js";
 import { anonymousCopies, homesOfUnit, stillMounted, type UnitHome } from "./unit-homes.js";
-import { uploadsKeptOn } from "./written-uploads.js";
+import { uploadsKeptOn, uploadsWithWrites } from "./written-uploads.js";
 
 /** A move or restore of volumes, or a move of sticky units. */
 export type VolumeMove = Records["volumeMove"];
@@ -30,6 +30,7 @@ export const dataConstraint: PlacementConstraint = {
   tie: dataTie,
   hasHome: (model, view) => homesOfUnit(model, view).length > 0,
   hasWrittenUpload,
+  uploadsWithWrites,
   movesOnDrain: (model, view) =>
     volumesOf(model).some((name) => hasActiveStandby(view, name)) && !hasWrittenUpload(model, view),
   tiedUnits: (view) => [...view.records.volumeMove.values()].flatMap(({ value }) => value.units),

@@ -2,10 +2,12 @@
 // (`UploadWatch`), and the unit gets a home as for an anonymous volume. No move copies these files.
 
 import { basename, dirname, join } from "node:path";
-import { isUploadSource } from "@flotilla/internal/compose";
+import { isUploadSource, UPLOAD_DIRECTORY } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { UPLOADS_DIRECTORY } from "../../state/data/local-data.js";
+import type { UploadWithWrites } from "../../state/placement/placement-constraint.js";
 import { withContainers } from "../../state/units/pods.js";
+import { parseUnit } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 
 /** A container's copy of an upload, to which it has written. */
@@ -48,6 +50,26 @@ export function uploadsKeptOn(
   const owners = withContainers(model);
   return writtenUploads(view).filter(
     (copy) => copy.machine === machine && owners.some((owner) => destinationOf(copy, owner)),
+  );
+}
+
+/** Returns the written copies that a unit's file keeps on its home, or else on its machine. */
+export function uploadsWithWrites(
+  unit: string,
+  content: string,
+  view: ClusterView,
+): UploadWithWrites[] {
+  const machine = (view.records.sticky.get(unit) ?? view.schedule.get(unit))?.value.machine;
+  // A template may have thousands of instances, so parse only if there can be a result.
+  if (machine === undefined || view.records.writtenUpload.size === 0) return [];
+  const { model } = content.includes(UPLOAD_DIRECTORY) ? parseUnit(unit, content) : {};
+  if (model === undefined) return [];
+
+  return uploadsKeptOn(machine, model, view).flatMap((copy) =>
+    withContainers(model).flatMap((owner) => {
+      const destination = destinationOf(copy, owner);
+      return destination === undefined ? [] : { ...copy, destination };
+    }),
   );
 }
 

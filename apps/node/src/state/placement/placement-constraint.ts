@@ -18,6 +18,16 @@ export interface StoredData {
   readonly hint?: string;
 }
 
+/** A container's copy of an upload that has recorded writes. */
+export interface UploadWithWrites {
+  readonly unit: string;
+  readonly machine: string;
+  /** The directory of the copy on that machine. */
+  readonly directory: string;
+  /** The path in the container. */
+  readonly destination: string;
+}
+
 /**
  * A feature's rule about where units may run. It may depend only on the unit's file and on records
  * whose kind has `replans`. It also carries the feature's data and claims, which the core asks for.
@@ -29,6 +39,8 @@ export interface PlacementConstraint extends ClaimSource {
   hasHome?(model: UnitModel, view: ClusterView): boolean;
   /** Tells whether a placed unit has written to an upload that this file of it keeps. */
   hasWrittenUpload?(model: UnitModel, view: ClusterView): boolean;
+  /** Lists the written uploads that this file of a unit keeps on its home, even if the unit is destroyed. */
+  uploadsWithWrites?(unit: string, content: string, view: ClusterView): readonly UploadWithWrites[];
   /** Tells whether the feature itself moves the unit and its data off a drained machine. */
   movesOnDrain?(model: UnitModel, view: ClusterView): boolean;
   /** Tells whether the feature may add a machine for a unit that has none. */

@@ -12,6 +12,7 @@ import type { Program } from "../plan/program.js";
 import type { Submission } from "../plan/request.js";
 import type { Planned } from "../protection/candidate.js";
 import { reviewData } from "../protection/review-data.js";
+import { reviewReplicas } from "../protection/review-replicas.js";
 import { RouteGuard } from "../protection/route-guard.js";
 import type { Reservation, StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord } from "../records.js";
@@ -313,7 +314,7 @@ export class Deployer {
     const planned = await handlerOf(given).plan({ project, given, caller, staged }, this.#parts);
     refuseSecondContainers(planned.program, this.#parts);
     const namesLosses = given.action === "rollback" && given.revertProtection === true;
-    return reviewData(planned, this.#parts, { namesLosses });
+    return reviewData(reviewReplicas(planned, this.#parts.view), this.#parts, { namesLosses });
   }
 
   async #submitted(stored: StoredDeployment): Promise<Submitted> {

@@ -5,17 +5,12 @@ import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { NodeError } from "../../../errors.js";
 import { isActive } from "../../../state/rollouts/rollout-history.js";
-import {
-  countOf,
-  type NumberedInstance,
-  numberedInstances,
-  planCount,
-  progressOf,
-} from "../instances.js";
+import { countOf, type NumberedInstance, numberedInstances, planCount } from "../instances.js";
 import { checkPolicy, type Policies } from "../policy.js";
 import type { Scaler } from "../scaler.js";
 import { secondWriters } from "../second-writers.js";
 import { withSidekicks } from "../sidekicks.js";
+import { lostUploadWrites, worthOf } from "../written-uploads.js";
 import { Sampler, type SamplerOptions } from "./sampler.js";
 
 /** The parts of the daemon that {@link ServiceLoop} uses. */
@@ -88,9 +83,14 @@ export class ServiceLoop {
     const previous = this.#previous(policy, from);
     const { kind, count, reason, usage, state } = decideService(policy, observation, previous);
     if (kind === "scale") {
-      const own = planCount(template, all, count, (name) => progressOf(name, view));
+      const own = planCount(template, all, count, (name) => worthOf(name, view));
       const plan = withSidekicks(template, own, view);
       this.#refuseSecondWriters(plan, policy);
+      const [loss] = lostUploadWrites(plan, view);
+      if (loss) {
+        const hint = `${loss.hint}; to accept it, run flotilla scale ${template} ${count} ${acceptOptions([loss])}`;
+        throw new NodeError("not-accepted", loss.message, { hint });
+      }
       const decision = { kind, from, to: count, reason };
       if (!(await scaler.apply({ template, plan, decision, leadership: this.#leadership }))) {
         this.#state = undefined;

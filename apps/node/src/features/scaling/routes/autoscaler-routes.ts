@@ -18,11 +18,12 @@ import { NodeError } from "../../../errors.js";
 import { replicasOf } from "../../../state/rollouts/surge.js";
 import { unknownUnit } from "../../../state/writes/registry.js";
 import { withChange } from "../../../state/writes/settings.js";
-import { countOf, numberedInstances, planCount, progressOf } from "../instances.js";
+import { countOf, numberedInstances, planCount } from "../instances.js";
 import { baseOf, checkPolicy, policyText, withDefaults } from "../policy.js";
 import type { ScaleChange } from "../scaler.js";
 import { secondWriterOf } from "../second-writers.js";
-import { sidekicksOf } from "../sidekicks.js";
+import { sidekicksOf, withSidekicks } from "../sidekicks.js";
+import { lostUploadWrites, worthOf } from "../written-uploads.js";
 import { applyChange, type ScalingContext, templateOf } from "./context.js";
 
 const STATUSES = "GET /flotilla/v1/local/autoscalers";
@@ -106,7 +107,8 @@ function setting(
   const accepted = policy.max > 1 ? acceptSecondWriters(template, acceptance, context) : [];
   const from = countOf(instances);
   const to = Math.min(policy.max, Math.max(policy.min, from));
-  const plan = planCount(template, instances, to, (name) => progressOf(name, view));
+  const plan = planCount(template, instances, to, (name) => worthOf(name, view));
+  refuseUnaccepted(lostUploadWrites(withSidekicks(template, plan, view), view), acceptance);
   const reason = `the policy is now ${policyText(policy)}`;
   return { template, plan, policy, accepted, decision: { kind: "policy", from, to, reason } };
 }

@@ -10,6 +10,7 @@ import { countOf, numberedInstances, planRange, refuseSharedNames } from "../ins
 import type { ScaleChange } from "../scaler.js";
 import { secondWriters } from "../second-writers.js";
 import { withSidekicks } from "../sidekicks.js";
+import { lostUploadWrites } from "../written-uploads.js";
 import { applyChange, type ScalingContext, templateOf } from "./context.js";
 
 const INSTANCES_MAX = 99_999;
@@ -58,7 +59,10 @@ function manualChange(
   const plan = planRange(template, instances, count);
   const whole = withSidekicks(template, plan, context.view);
   refuseSharedNames(whole, context.view);
-  const consequences = secondWriters(whole, context.view);
+  const consequences = [
+    ...secondWriters(whole, context.view),
+    ...lostUploadWrites(whole, context.view),
+  ];
 
   const policy = context.policies.of(template)?.policy;
   if (policy === undefined) return { template, plan, consequences };

@@ -157,3 +157,70 @@ describe("a second writer", () => {
     expect(count()).toBeGreaterThan(1);
   });
 });
+
+describe("an upload", () => {
+  const UPLOAD = "Volume=%C/flotilla-compose/%n.www-abcdef/content:/www";
+  const refusal = (name) => ({ code: "not-accepted", consequences: [{ name }] });
+  function write(world, number) {
+    const unit = `shop-db@${number}.service`;
+    return world.put("writtenUpload", `${unit}.www-abcdef/m1`, { unit });
+  }
+
+  it("scales freely while it is only read", async () => {
+    const { up, scale, count } = await startScaling(UPLOAD);
+    await up(UPLOAD, { replicas: 3, scaled: true });
+    await scale({ count: 2 });
+    expect(count()).toBe(2);
+  });
+
+  it("with writes gets another replica only if that is accepted", async () => {
+    const { world, up, scale, autoscale, overload, count } = await startScaling(UPLOAD);
+    await write(world, 1);
+    const split = refusal("split-data:db");
+    await expect(up(UPLOAD, { replicas: 3, scaled: true })).rejects.toMatchObject(split);
+    await expect(scale({ count: 3 })).rejects.toMatchObject(split);
+    await expect(autoscale({ ...POLICY, min: 2 })).rejects.toMatchObject(split);
+    await autoscale(POLICY);
+    expect((await overload()).reason).toContain("another replica would not see them");
+    expect(count()).toBe(1);
+
+    await scale({ count: 3, accept: ["split-data:db"] });
+    expect((await up(UPLOAD, { replicas: 3 })).plan.consequences).toBeUndefined();
+    expect(count()).toBe(3);
+  });
+
+  it.each([VOLUME, `${UPLOAD}\n[X-Flotilla]\nSticky=no`])("follows the hint: %j", async (lines) => {
+    const { world, up, count } = await startScaling(UPLOAD);
+    await write(world, 1);
+    await up(lines, { replicas: 3, scaled: true });
+    expect(count()).toBe(3);
+  });
+
+  it("loses a replica with writes only if that is accepted", async () => {
+    const { world, up, plan, scale, autoscale, count } = await startScaling(UPLOAD, {
+      replicas: 4,
+    });
+    await write(world, 3);
+    await scale({ count: 3 });
+    const abandoned = refusal("abandoned-data:db");
+    await expect(up(UPLOAD, { replicas: 1, scaled: true })).rejects.toMatchObject(abandoned);
+    await expect(scale({ count: 0 })).rejects.toMatchObject(abandoned);
+    const [{ hint }] = (await plan(1)).consequences;
+    expect(hint).toContain("/shop-db@3.service.www-abcdef/content on m1");
+
+    await autoscale({ ...POLICY, max: 2 });
+    expect([count(), world.view.units.has("shop-db@3.service")]).toEqual([2, true]);
+    await scale({ count: 1, accept: ["abandoned-data:db"] });
+    expect(count()).toBe(1);
+  });
+
+  it("needs no acceptance for down and up, or for no replica and then one", async () => {
+    const { world, up, scale, count } = await startScaling(UPLOAD);
+    await write(world, 1);
+    await scale({ count: 0, keepTemplate: true });
+    await up(UPLOAD);
+    await world.deploy({ action: "down" });
+    await up(UPLOAD);
+    expect(count()).toBe(1);
+  });
+});
