@@ -20,6 +20,8 @@ import { proxyPaths } from "../../src/features/ingress/proxy/caddy-unit.js";
 import { MachineProxy } from "../../src/features/ingress/proxy/machine-proxy.js";
 import { ingressResolver } from "../../src/features/ingress/resolver.js";
 import { ingressInfo } from "../../src/features/ingress/status.js";
+import { usersGuard } from "../../src/features/ingress/users-guard.js";
+import { Vault } from "../../src/features/secrets/vault.js";
 import { consequencesOf, resolveUnit } from "../../src/state/units/unit-resolver.js";
 import { startImageState } from "../support/image-state.js";
 import { HTPASSWD } from "./caddy.js";
@@ -146,7 +148,7 @@ it("reports a closed route once the leader has checked the secret's current valu
   expect((await decided()).closed).toBe("secret users is not granted to the project");
 });
 
-it("refuses an uploaded file of users that would close its route", async () => {
+it("refuses a secret of users that would close its route", async () => {
   const { view, routes, put } = await cluster();
   const read = async (id: string) => Buffer.from(id.includes("bad") ? "ann:$apr1$a$b" : HTPASSWD);
   const submit = async (secret: string) => {
@@ -156,8 +158,22 @@ it("refuses an uploaded file of users that would close its route", async () => {
   };
   await submit("compose.shop.good.1");
   await expect(submit("compose.shop.bad.1")).rejects.toThrow("line 1 has an MD5 hash");
-  // `secret set` can correct this one.
-  await submit("bad");
+  await expect(submit("bad")).rejects.toThrow("line 1 has an MD5 hash");
+});
+
+it("refuses a new value that would close a route", async () => {
+  const state = await cluster();
+  await state.put("unit", "a.service", { content: file("a.test 1 basic-auth=users"), hash: "a" });
+  const sealer = { seal: async (_, value) => value, unseal: async (_, value) => value };
+  const vault = new Vault({
+    ...state,
+    sealer,
+    valueGuards: [usersGuard(state.routes, () => true)],
+  });
+  await vault.set("secret", "users", Buffer.from(HTPASSWD));
+  await vault.set("secret", "other", Buffer.from("ann:"));
+  await expect(vault.set("secret", "users", Buffer.from("ann:"))).rejects.toThrow("no bcrypt hash");
+  expect(state.view.records.secret.get("users").value.versions).toHaveLength(1);
 });
 
 it("names the protected paths that a unit's next file or its removal opens", async () => {

@@ -5,10 +5,10 @@ import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 
 const POLL_MS = 100;
-/** The time that the leader gets to check the new value. */
+/** The time that the leader gets to notice the removal. */
 const WAIT_MS = 3_000;
 
-/** Warns of each route that a change of its `basic-auth` secret has closed. It never fails. */
+/** Warns of each route that the removal of its `basic-auth` secret has closed. It never fails. */
 export async function warnOfClosedRoutes(
   { api, note, warn }: Context,
   secret: string,

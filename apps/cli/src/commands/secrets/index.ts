@@ -50,7 +50,6 @@ function addVerbs(parent: Command, kind: SecretKind, context: ContextOf): void {
           });
         }
         await output.show(await api.secrets.set(kind, name, value), (set) => setText(kind, set));
-        if (kind === "secret") await warnOfClosedRoutes(context(command), name);
       },
     );
   parent

@@ -12,6 +12,7 @@ import {
   findTmpfs,
   SECRET_CONSUMERS,
   SECRET_REMOVAL_GUARDS,
+  SECRET_VALUE_GUARDS,
   type Secrets,
   secretsFeature,
 } from "../secrets/index.js";
@@ -47,6 +48,7 @@ import { ingressResolver } from "./resolver.js";
 import { unitFence } from "./route-fence.js";
 import { ingressRoutes } from "./routes.js";
 import { areRoutesTakenOver } from "./served-routes.js";
+import { usersGuard } from "./users-guard.js";
 
 export { type FileChange, newBypasses, publishedPortWarnings } from "./bypasses.js";
 export { type Claim, claimsIn, type IngressLine, ingressLines, ownersOf } from "./claims.js";
@@ -131,10 +133,12 @@ async function openIngress(
       hint: "change them with flotilla ingress acme",
     });
   });
+  const isGranted = (project: string, secret: string): boolean =>
+    ownership.mayUse(project, "secret", secret);
   /** A confined unit acts for its project, which can lose a grant. */
   const mayUse = (unit: string, secret: string): boolean =>
     !isConfined(view.units.get(unit)?.value.content ?? "") ||
-    ownership.mayUse(projectOf(unit) ?? "", "secret", secret);
+    isGranted(projectOf(unit) ?? "", secret);
   const hasLost = (unit: string, host: string): boolean =>
     confinement
       .revokedIn(unit, view.units.get(unit)?.value.content ?? "")
@@ -178,7 +182,11 @@ async function openIngress(
 
   return {
     findPortObstacle: () => findClusterObstacle(context, proxy),
-    contributions: [proxySecrets, keepAcmeSecrets],
+    contributions: [
+      proxySecrets,
+      keepAcmeSecrets,
+      SECRET_VALUE_GUARDS.contribute(usersGuard(routes, mayUse)),
+    ],
     capabilities: ["ingress-options", "route-holds", ...(proxy ? (["ingress"] as const) : [])],
     metrics: metrics && (() => metrics.render()),
     hooks: proxy ? [proxy.hook] : [],
@@ -186,7 +194,7 @@ async function openIngress(
       const isShuttingDown = view.machines.get(machineId)?.value.schedulable === false;
       return proxy && unit === INGRESS_UNIT && isShuttingDown ? () => proxy.drain() : undefined;
     },
-    resolver: Object.assign(ingressResolver(view, routes, read), { fence }),
+    resolver: Object.assign(ingressResolver(view, routes, read, isGranted), { fence }),
     checks: {
       cluster: () => [...ingressFindings(view, routes, Date.now()), ...addressFindings(view)],
     },

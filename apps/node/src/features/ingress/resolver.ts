@@ -31,6 +31,7 @@ export function ingressResolver(
   view: ClusterView,
   routes: ClusterRoutes,
   read?: ReadValue,
+  mayUse: (project: string, secret: string) => boolean = () => true,
 ): UnitResolver {
   const resolve: UnitResolver = async (request) => {
     checkPublishedPorts(view, routes, request);
@@ -70,8 +71,10 @@ export function ingressResolver(
     }
     if (read !== undefined) {
       const inUse = new Set(routes.table().routes.map(({ rule }) => rule.basicAuth));
-      for (const upload of uploadsOf(rules).filter((one) => !inUse.has(one))) {
-        await checkUsers(view, read, subject, upload);
+      for (const users of new Set(rules.flatMap(({ basicAuth }) => basicAuth ?? []))) {
+        // A limited caller must learn nothing about a secret that its project may not use.
+        const isHidden = request.project !== undefined && !mayUse(request.project, users);
+        if (!inUse.has(users) && !isHidden) await checkUsers(view, read, subject, users);
       }
     }
     const found = conflict();
@@ -120,7 +123,7 @@ function uploadsOf(rules: readonly IngressRule[]): string[] {
   return rules.flatMap(({ basicAuth = "" }) => (basicAuth.startsWith("compose.") ? basicAuth : []));
 }
 
-/** An invalid upload would close its route, and a rollback would keep it as the present protection. */
+/** An invalid secret would close its route, and a rollback would keep it as the present protection. */
 async function checkUsers(
   view: ClusterView,
   read: ReadValue,
@@ -135,7 +138,9 @@ async function checkUsers(
   } catch (error) {
     const message = `${subject}: the users of basic-auth are invalid: ${messageOf(error)}`;
     throw new NodeError("bad-unit", message, {
-      hint: "put the lines that htpasswd -nB USER prints in the secret's file",
+      hint: secret.startsWith("compose.")
+        ? "put the lines that htpasswd -nB USER prints in the secret's file"
+        : `store the lines that htpasswd -nB USER prints: flotilla secret set ${secret} FILE`,
     });
   }
 }

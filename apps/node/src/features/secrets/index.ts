@@ -17,7 +17,7 @@ import { secretRoutes } from "./routes/secret-routes.js";
 import type { Sealer } from "./sealer.js";
 import { secretClaims } from "./usage.js";
 import { type VariableSet, variablesOf } from "./variables.js";
-import { type RemovalGuard, Vault } from "./vault.js";
+import { type RemovalGuard, type ValueGuard, Vault } from "./vault.js";
 
 export { type ClusterKey, clusterKeyPath, readClusterKeys } from "./cluster-key.js";
 export { KeyFiles } from "./key-files.js";
@@ -27,7 +27,7 @@ export { referencesOf } from "./references.js";
 export { type Sealer, unsealWith } from "./sealer.js";
 export { currentVersion, referenceOf, usesOf, valueId } from "./usage.js";
 export { variableSetsOf } from "./variables.js";
-export { noNewUses, removalOps, type Vault, valueKey } from "./vault.js";
+export { noNewUses, removalOps, type ValueGuard, type Vault, valueKey } from "./vault.js";
 
 /** How soon values that no unit on this machine needs are deleted from tmpfs. */
 const PRUNE_MS = 2_000;
@@ -36,6 +36,8 @@ const PRUNE_MS = 2_000;
 export const SECRET_CONSUMERS: ExtensionPoint<ValueConsumer> = new ExtensionPoint();
 /** The checks that every removal of a secret or config file must pass, even a forced one. */
 export const SECRET_REMOVAL_GUARDS: ExtensionPoint<RemovalGuard> = new ExtensionPoint();
+/** The checks that every new value of a secret or config file must pass. */
+export const SECRET_VALUE_GUARDS: ExtensionPoint<ValueGuard> = new ExtensionPoint();
 
 /** The services that secrets offer to other features. */
 export interface Secrets extends Feature {
@@ -76,8 +78,9 @@ async function openSecrets(
   const lease = (): bigint | undefined => running?.presence.lease;
   const ring = createRing(context);
   const removalGuards = contributed.to(SECRET_REMOVAL_GUARDS);
+  const valueGuards = contributed.to(SECRET_VALUE_GUARDS);
   const consumers = contributed.to(SECRET_CONSUMERS);
-  const vault = new Vault({ store, keys, view, sealer: ring, removalGuards });
+  const vault = new Vault({ store, keys, view, sealer: ring, removalGuards, valueGuards });
   const delivery = new Delivery({
     store,
     keys,

@@ -19,10 +19,14 @@ export interface VaultOptions {
   readonly view: ClusterView;
   readonly sealer: Sealer;
   readonly removalGuards?: readonly RemovalGuard[];
+  readonly valueGuards?: readonly ValueGuard[];
 }
 
 /** Throws NodeError if another feature still needs the secret or config file. */
 export type RemovalGuard = (kind: SecretKind, name: string) => void;
+
+/** Throws NodeError if a secret or config file must not get this value. */
+export type ValueGuard = (kind: SecretKind, name: string, value: Uint8Array) => void;
 
 /** How often a write is tried if other writes overtake it. */
 const ATTEMPTS = 10;
@@ -119,6 +123,7 @@ export class Vault {
       };
       const success: RequestOp[] = [];
       if (changed) {
+        for (const guard of this.#options.valueGuards ?? []) guard(kind, name, value);
         const sealed = await sealer.seal(valueKey(keys, id), value);
         success.push(putOp(key, encodeRecord(kind, record)), {
           type: "put",

@@ -112,3 +112,15 @@ it("warns of a route that refuses all requests", async () => {
     "warning: shop.localhost/ refuses all requests: secret users is invalid",
   );
 });
+
+it("fails if the secret of basic-auth has closed a route, unless that may be outdated", async () => {
+  const closed = "secret users is invalid: line 1 has no bcrypt hash";
+  const route = { host: "shop.localhost", path: "/", owners: [WEB.unit], closed };
+  const print = (checked) =>
+    summary([{ machine: "m1" }], true, [], [{ ...route, users: { secret: "users", checked } }]);
+  await expect(print(true)).rejects.toMatchObject({
+    code: "left-undone",
+    hint: expect.stringMatching(/secret set users FILE.*--accept route-closed:shop.localhost\//),
+  });
+  expect(await print(false)).toContain("is up to date");
+});

@@ -15,7 +15,9 @@ import { printable } from "../../../output/printable.js";
 import { ClusterPoller } from "../../../projects/cluster-poller.js";
 import { shownName } from "../../../projects/deployed.js";
 import { publishedPorts } from "../../../projects/endpoints.js";
+import { failIfUndone } from "../../../projects/undone.js";
 import { ingressUrls } from "../unit-details.js";
+import { closedByUsers } from "./closed-routes.js";
 
 /** The cluster's state, as far as it decides where a project can be reached. */
 export interface Endpoints {
@@ -55,7 +57,7 @@ export async function readEndpoints(
 
 /** Prints the result of a successful `up`, with the addresses that the project serves. */
 export async function printSummary(
-  { api, output, note, warn }: Context,
+  context: Context,
   plan: ProjectPlan,
   services: readonly ConvertedService[],
   known: {
@@ -67,6 +69,7 @@ export async function printSummary(
     readonly wait?: boolean | undefined;
   },
 ): Promise<void> {
+  const { api, output, note, warn } = context;
   const isChanged =
     plan.services.some(({ action }) => action !== "none") ||
     plan.orphans.some(({ remove }) => remove);
@@ -81,14 +84,17 @@ export async function printSummary(
     ingress = judgeIngress(endpoints, services, known.isLimited);
   }
   // These are no errors: a certificate may need DNS records that are not set yet.
-  const unserved = ownRoutes(endpoints.ingress, services).flatMap(({ host, path, closed }) =>
-    closed ? `${host}${path} refuses all requests: ${closed}` : [],
+  const unserved = ownRoutes(endpoints.ingress, services).flatMap((route) =>
+    route.closed && closedByUsers(route).length === 0
+      ? `${route.host}${route.path} refuses all requests: ${route.closed}`
+      : [],
   );
   const isTooEarly = !waits && isChanged && ingress.isPending;
   const problems = isTooEarly ? [] : ingress.problems;
   for (const problem of new Set([...problems, ...unserved])) {
     warn(harmless(`warning: ${printable(problem)}; see flotilla ingress ls`));
   }
+  failIfUndone(context, ownRoutes(endpoints.ingress, services).flatMap(closedByUsers));
   const untrusted = ownRoutes(endpoints.ingress, services).filter(
     ({ certificate }) => certificate?.needsAcme,
   );
