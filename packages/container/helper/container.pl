@@ -15,6 +15,7 @@ my %call = split /[=,]/, $calls;
 
 my ($AT_FDCWD, $AT_EMPTY_PATH, $AT_RECURSIVE) = (-100, 0x1000, 0x8000);
 my ($READ_ONLY, $NO_SUID, $NO_DEV, $NO_EXEC, $ID_MAP) = (1, 2, 4, 8, 0x100000);
+my %MOUNT_FLAG = (ro => $READ_ONLY, nosuid => $NO_SUID, nodev => $NO_DEV, noexec => $NO_EXEC);
 my $ENOSYS = 38;
 my $PORTS_PROGRAM = 'flotilla_ports';
 
@@ -60,7 +61,7 @@ my %step = (
   create      => [2, sub { create_container($_[0], splice @steps, 0, $_[1]) }],
   affinity    => [0, \&pass_affinity],
   proc        => [1, \&mount_proc],
-  'seal-root' => [0, \&seal_root],
+  'root-flags' => [1, \&set_root_flags],
   hold        => [0, sub { syswrite STDOUT, "ready\n"; sleep }],
   exec        => [0, sub { exec { $steps[0] } @steps or die "cannot execute $steps[0]: $!\n" }],
 );
@@ -199,7 +200,6 @@ sub set_attributes {
 sub remount {
   my ($path, $set, $clear) = @_;
   my ($bind_and_remount, $path_only) = (0x1000 | 0x20, 010000000);
-  my %bit = (ro => $READ_ONLY, nosuid => $NO_SUID, nodev => $NO_DEV, noexec => $NO_EXEC);
   sysopen(my $handle, $path, $path_only) && open(my $table, '<', '/proc/self/mountinfo') or return 0;
   my $top = readlink '/proc/self/fd/' . fileno $handle;
   # A later mount hides an earlier one at the same place.
@@ -209,7 +209,7 @@ sub remount {
     my $point = $escaped =~ s/\\([0-7]{3})/chr oct $1/ger;
     next unless index("$point/", "$top/") == 0;
     my $flags = $set;
-    $flags |= $bit{$_} // 0 for split /,/, $options{$escaped};
+    $flags |= $MOUNT_FLAG{$_} // 0 for split /,/, $options{$escaped};
     call('mount', 'none', $point, 0, $bind_and_remount | $flags & ~$clear, 0) == 0 or return 0;
     $found = 1;
   }
@@ -440,18 +440,20 @@ sub mount_proc {
   call('setns', fileno $own, 0) == 0 or die "cannot leave the container: $!\n";
 }
 
-# Makes the root of the created container read-only, after the container runtime's hooks have written to it.
-sub seal_root {
-  my $bind_and_remount = 0x1000 | 0x20;
+# Gives the root of the created container these flags, such as `nodev,ro`. The mounts below it keep theirs.
+sub set_root_flags {
+  my ($names) = @_;
+  my ($bind_and_remount, $flags) = (0x1000 | 0x20, 0);
+  $flags |= $MOUNT_FLAG{$_} for split /,/, $names;
   open(my $mounts, '<', "/proc/$created_pid/ns/mnt") or die "cannot enter the container: $!\n";
   my $pid = fork // die "fork: $!\n";
   if ($pid == 0) {
-    my $sealed = call('setns', fileno $mounts, 0) == 0
-      && call('mount', 'none', '/', 0, $bind_and_remount | $READ_ONLY | $NO_DEV, 0) == 0;
-    call('exit_group', $sealed ? 0 : $! + 0);
+    my $is_set = call('setns', fileno $mounts, 0) == 0
+      && call('mount', 'none', '/', 0, $bind_and_remount | $flags, 0) == 0;
+    call('exit_group', $is_set ? 0 : $! + 0);
   }
   waitpid $pid, 0;
-  if ($?) { $! = $? >> 8; die "cannot make the root read-only: $!\n" }
+  if ($?) { $! = $? >> 8; die "cannot mount the container's root with $names: $!\n" }
 }
 
 # Replaces this program's bind hooks on a cgroup; an empty program only removes them. See bpf(2).

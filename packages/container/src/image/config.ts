@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { READONLY_KERNEL_PATHS } from "@flotilla/internal";
-import { listenerVariables, MASKED_PATHS, MOUNTS, type OciMount, ROOT } from "../oci/config.js";
+import { listenerVariables, MASKED_PATHS, MOUNTS, type OciMount } from "../oci/config.js";
 import type { OciProgram } from "../oci/detect.js";
 import { SEARCH_PATH } from "../oci/starter.js";
 import { environmentEntries } from "../process/settings.js";
@@ -72,7 +72,6 @@ export function containerConfig(input: ConfigInput): object {
     mounts: [
       ...kernelMounts(container).filter((mount) => !isProvided(mount.destination)),
       ...mounts,
-      ...rootFlags(input),
     ],
     ...(container.hooks?.length && { hooks: hooksByStage(container.hooks) }),
     linux: {
@@ -88,18 +87,6 @@ export function containerConfig(input: ConfigInput): object {
     },
     annotations: filter?.annotations,
   };
-}
-
-/** crun mounts the root again without its flags, unless a user namespace has locked them. */
-function rootFlags({ program, container, state }: ConfigInput): readonly OciMount[] {
-  if (program !== "crun" || state.firstId > 0) return [];
-  const isSealed = container.readOnly && !sealsAfterHooks(container);
-  return [{ ...ROOT, options: [...ROOT.options, "nodev", ...(isSealed ? ["ro"] : [])] }];
-}
-
-/** Hooks write to the root, as when they update the linker's cache, so it turns read-only after them. */
-export function sealsAfterHooks({ readOnly = false, hooks = [] }: ContainerSpec): boolean {
-  return readOnly && hooks.length > 0;
 }
 
 function hooksByStage(hooks: readonly RuntimeHook[]): object {

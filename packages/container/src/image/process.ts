@@ -3,7 +3,14 @@ import { join } from "node:path";
 import { inheritedOf } from "../oci/launcher.js";
 import { logOptions, runtimeFailure } from "../oci/log.js";
 import { findProgram, STARTER_MOUNT, terminalStarter } from "../oci/starter.js";
-import { affinitySteps, runSteps, type Step, stepsCommand } from "../oci/steps.js";
+import {
+  affinitySteps,
+  type RootFlag,
+  rootFlagSteps,
+  runSteps,
+  type Step,
+  stepsCommand,
+} from "../oci/steps.js";
 import { type Identity, resolveIdentity } from "../oci/users.js";
 import { ownCapabilities } from "../process/protection.js";
 import type { Launch } from "../process/sandbox.js";
@@ -85,8 +92,8 @@ export interface RuntimeCall {
   readonly bundle: Bundle;
   /** Run in the staging directory, before the container runtime. */
   readonly steps: readonly Step[];
-  /** The root becomes read-only between the creation of the container and its start. */
-  readonly sealsRoot?: boolean;
+  /** The root gets these flags between the creation of the container and its start. */
+  readonly rootFlags?: readonly RootFlag[];
   /** The `process.json` of a process that enters the container. */
   readonly processFile?: string;
 }
@@ -111,7 +118,7 @@ export function runtimeLaunch(host: ImageHost, call: RuntimeCall): Launch {
     ? [["exec", ...runtime, ...entering, call.processFile, name]]
     : runSteps({ runtime, options, name, pidFile, createOnly: spec.createOnly }, [
         ...affinitySteps(spec),
-        ...(call.sealsRoot ? [["seal-root"]] : []),
+        ...rootFlagSteps(call.rootFlags ?? []),
       ]);
   const joined = (state.extraCgroups ?? []).map((path) => ["cgroup", path]);
   const steps = [

@@ -5,13 +5,13 @@ import type { SandboxCgroup } from "../cgroup/sandbox-cgroup.js";
 import { NOTIFY_MOUNT } from "../oci/config.js";
 import { defaultHostname } from "../oci/launcher.js";
 import { STARTER_MOUNT, terminalStarter } from "../oci/starter.js";
-import type { Step } from "../oci/steps.js";
+import type { RootFlag, Step } from "../oci/steps.js";
 import type { Launch } from "../process/sandbox.js";
 import type { ContainerSpec, ProcessSpec, SandboxSpec } from "../runtime.js";
 import type { Bundle, ContainerState } from "./bundle.js";
 import { capabilitiesOf } from "./capabilities.js";
 import { addCgroups, addHostCgroups, CGROUP_MOUNT, createExtraCgroups } from "./cgroup-mounts.js";
-import { containerConfig, processConfig, sealsAfterHooks } from "./config.js";
+import { containerConfig, processConfig } from "./config.js";
 import { consoleSteps, hasConsole } from "./console.js";
 import { hostNodes, nodesOf } from "./devices.js";
 import { etcFiles } from "./etc-files.js";
@@ -98,7 +98,6 @@ export async function prepareContainer(
     const isMapped = state.firstId > 0;
     if (isMapped && !state.ownsNetwork)
       warnOfIdleCapabilities(container, state.capabilities, start.sandbox);
-    const sealsLate = sealsAfterHooks(container);
     const steps = [
       ...plan.hostSteps,
       // Before the mounts, because sysfs shows the interfaces of the namespace in which it is mounted.
@@ -108,16 +107,30 @@ export async function prepareContainer(
       ...(state.ownsNetwork ? [["export-users", "users"]] : []),
       ...overlaySteps(containerOverlay(container.root, isMapped)),
       // Not left to the container runtime, which would clear `nodev` when it remounts the root.
-      ...(container.readOnly && !sealsLate ? [["read-only", "root"]] : []),
+      ...(container.readOnly && !sealsAfterHooks(container) ? [["read-only", "root"]] : []),
       ...plan.steps,
       ...lowPortSteps(start, state),
       ...consoleSteps(host, bundle, spec, container),
     ];
-    const call = { spec, state, container: bundle, bundle, steps, sealsRoot: sealsLate };
+    const rootFlags = lateRootFlags(start, isMapped);
+    const call = { spec, state, container: bundle, bundle, steps, rootFlags };
     return { launch: runtimeLaunch(host, call), state };
   } finally {
     await view.close();
   }
+}
+
+/** Hooks write to the root, as when they update the linker's cache, so it turns read-only after them. */
+function sealsAfterHooks({ readOnly = false, hooks = [] }: ContainerSpec): boolean {
+  return readOnly && hooks.length > 0;
+}
+
+/** Returns the root's flags if the container runtime may leave it with others, and else none. */
+function lateRootFlags({ host, container }: Start, isMapped: boolean): readonly RootFlag[] {
+  // crun can mount the root again without its flags, unless a user namespace has locked them.
+  const mayLoseFlags = host.runtime.program === "crun" && !isMapped;
+  if (!mayLoseFlags && !sealsAfterHooks(container)) return [];
+  return container.readOnly ? ["nodev", "ro"] : ["nodev"];
 }
 
 async function stateOf(start: Start, view: ImageView): Promise<ContainerState> {

@@ -47,14 +47,6 @@ export const MOUNTS: readonly OciMount[] = [
   { destination: "/sys", type: "sysfs", source: "sysfs", options: [...SAFE, "ro"] },
 ];
 
-/** Remounts the root with new options. crun does not accept a plain `/` as the destination. */
-export const ROOT: OciMount = {
-  destination: "/.",
-  type: "bind",
-  source: "/",
-  options: ["remount", "bind"],
-};
-
 export const MASKED_PATHS: readonly string[] = [
   ...MASKED_KERNEL_PATHS,
   // No cgroup file system: a release_agent (CVE-2022-0492) is out of reach.
@@ -72,8 +64,6 @@ export interface BundleSpec {
   readonly hostname: string;
   /** The directory of the notify socket on the host. */
   readonly notifyDirectory: string | undefined;
-  /** True for crun, which remounts the root and so drops its mount flags. */
-  readonly remountsRoot: boolean;
   /** /proc gets its options after the container is created. */
   readonly remountsProc: boolean;
   /** Only for runc, which insists on a cgroup of its own. */
@@ -134,9 +124,6 @@ export function bundleConfig(bundle: BundleSpec): object {
       ...protection.mounts,
       ...notify,
       ...(starter ? [starter] : []),
-      ...(bundle.remountsRoot && protection.root.length > 0
-        ? [{ ...ROOT, options: [...ROOT.options, ...protection.root] }]
-        : []),
     ],
     linux: {
       namespaces: namespaces.map((type) => ({ type })),

@@ -10,11 +10,11 @@ import { RuntimeCommands } from "./commands.js";
 import { bundleConfig, MOUNT_POINTS, NOTIFY_MOUNT } from "./config.js";
 import type { OciRuntime } from "./detect.js";
 import { logOptions, runtimeFailure } from "./log.js";
-import { outerProtection, procOptions } from "./protection.js";
+import { outerProtection, procOptions, rootFlags } from "./protection.js";
 import { makeFolders, resolveInRoot } from "./root.js";
 import { plainRules } from "./seccomp.js";
 import { prepareStarter } from "./starter.js";
-import { affinitySteps, runSteps, type Step, stepsCommand } from "./steps.js";
+import { affinitySteps, rootFlagSteps, runSteps, type Step, stepsCommand } from "./steps.js";
 import { resolveIdentity } from "./users.js";
 
 /** Linux's host names have 64 bytes at most. */
@@ -135,7 +135,6 @@ export class OciLauncher implements Launcher {
       started: await prepareStarter(spec, this.#root, bundle),
       hostname: defaultHostname(this.#id),
       notifyDirectory: this.#notify === undefined ? undefined : dirname(this.#notify),
-      remountsRoot: this.#host.runtime.program === "crun",
       remountsProc: this.#procSteps(spec).length > 0,
       // runc wants a cgroup that holds nothing else: one below the sandbox's.
       cgroupsPath:
@@ -177,7 +176,7 @@ export class OciLauncher implements Launcher {
     const options = ["--bundle", bundle, ...(spec.protection ? ["--no-new-keyring"] : [])];
     const steps = runSteps(
       { runtime: [runtime.path, ...commands.global, ...log], options, name: container, pidFile },
-      [...affinitySteps(spec), ...this.#procSteps(spec)],
+      [...affinitySteps(spec), ...this.#procSteps(spec), ...this.#rootSteps(spec)],
     );
     const settings = processSettings({
       ...stepsCommand(this.#host, join(bundle, "error"), steps),
@@ -198,6 +197,11 @@ export class OciLauncher implements Launcher {
     const options = procOptions(protection);
     const isLate = this.#host.runtime.program === "runc" && options.includes("subset=pid");
     return isLate ? [["proc", options.join(",")]] : [];
+  }
+
+  /** The helper has set the root's flags already, but crun can drop them. */
+  #rootSteps({ protection }: ProcessSpec): Step[] {
+    return this.#host.runtime.program === "crun" ? rootFlagSteps(rootFlags(protection)) : [];
   }
 
   async #finished(container: string, bundle: string): Promise<void> {

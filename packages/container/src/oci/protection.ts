@@ -5,6 +5,7 @@ import { combine } from "../seccomp/combine.js";
 import { compileFilter } from "../seccomp/compile.js";
 import { encode } from "../seccomp/program.js";
 import { USUAL_FILTER } from "./seccomp.js";
+import type { RootFlag } from "./steps.js";
 
 /** Paths that a container mounts itself. The container runtime applies the rules for them. */
 const KERNEL_PLACES = ["/proc", "/sys", "/dev"] as const;
@@ -39,8 +40,6 @@ export interface InnerProtection {
   /** Additional mount options for /proc and /dev. */
   readonly options: Readonly<Record<string, readonly string[]>>;
   readonly mounts: readonly object[];
-  /** Mount options that the helper has given to the root. */
-  readonly root: readonly string[];
   readonly masked: readonly string[];
   readonly readOnly: readonly string[];
   /** A filter that replaces the default one, in crun's format: a BPF program in base64. */
@@ -72,14 +71,18 @@ export function innerProtection({ protection = {}, elevated }: ProcessSpec): Inn
       .filter((rule): rule is OwnMount => rule.kind === "bind" || rule.kind === "temporary")
       .filter((rule) => rule.kind !== "bind" || !rule.optional || existsSync(rule.source))
       .map(mountOf),
-    root: [
-      ...(mounts.some((rule) => rule.kind === "read-only" && rule.path === "/") ? ["ro"] : []),
-      ...(isExecutable(mounts, "/") ? [] : ["noexec"]),
-    ],
     masked: pathsOf("inaccessible"),
     readOnly: pathsOf("read-only"),
     filter: filterOf(protection),
   };
+}
+
+/** The mount flags of the root that the rules ask for. */
+export function rootFlags({ mounts = [] }: Protection = {}): readonly RootFlag[] {
+  const flags: RootFlag[] = [];
+  if (mounts.some((rule) => rule.kind === "read-only" && rule.path === "/")) flags.push("ro");
+  if (!isExecutable(mounts, "/")) flags.push("noexec");
+  return flags;
 }
 
 /** The mount options of /proc that the rules ask for. */

@@ -59,14 +59,26 @@ export interface RunCommand {
 export function runSteps(command: RunCommand, corrections: readonly Step[]): Step[] {
   const { runtime, name, pidFile } = command;
   const options = [...command.options, "--pid-file", pidFile, name];
-  if (command.createOnly) return [["exec", ...runtime, "create", ...options]];
-  if (corrections.length === 0) return [["exec", ...runtime, "run", "--detach", ...options]];
   const create = [...runtime, "create", ...options];
-  return [
-    ["create", pidFile, String(create.length), ...create],
-    ...corrections,
-    ["exec", ...runtime, "start", name],
-  ];
+  if (corrections.length === 0) {
+    return [
+      ["exec", ...(command.createOnly ? create : [...runtime, "run", "--detach", ...options])],
+    ];
+  }
+  const corrected = [["create", pidFile, String(create.length), ...create], ...corrections];
+  return command.createOnly ? corrected : [...corrected, ["exec", ...runtime, "start", name]];
+}
+
+/** A mount flag of a container's root. */
+export type RootFlag = "ro" | "nodev" | "noexec";
+
+/**
+ * Returns the correction that gives the root exactly these flags, or none if there are no flags.
+ * A bundle cannot express them: since version 1.29, crun ignores `remount` in a bind entry, and
+ * mounts the entry's source over the root.
+ */
+export function rootFlagSteps(flags: readonly RootFlag[]): Step[] {
+  return flags.length > 0 ? [["root-flags", flags.join(",")]] : [];
 }
 
 /** Newer versions of crun and runc reset the CPU affinity that they inherit. */
