@@ -3,7 +3,13 @@ import { collect } from "../options/repeatable-options.js";
 
 /** Creates the option that selects the network of a build. */
 export function networkOption(help: string, ...more: string[]): Option {
-  return new Option("--network <mode>", help).choices(["host", "private", "none", ...more]);
+  return new Option("--network <mode>", help).choices([
+    "bridge",
+    "host",
+    "private",
+    "none",
+    ...more,
+  ]);
 }
 
 /** Adds the description and the options of a command that builds an image. */

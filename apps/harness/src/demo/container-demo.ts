@@ -35,7 +35,7 @@ export async function containerDemo(
 
   say();
   say(bold("Building examples/image on n1, without a network or a registry, and running it"));
-  await flotilla(builder, context, "image", "build", "-t", IMAGE, ".");
+  await flotilla(builder, context, "image", "build", "--network=none", "-t", IMAGE, ".");
   await flotilla(builder, context, "submit", TEMPLATE);
   await flotilla(builder, context, "scale", "hello@", "3");
   await showInstances(witness, instances);

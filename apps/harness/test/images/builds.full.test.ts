@@ -70,7 +70,7 @@ describe.skipIf(!canRunNetworkCluster)("builds on two managers", () => {
     expect((await runOn(n1.host, "ip", "-brief", "link")).stdout).not.toMatch(/flotillav\d/);
   }, 300_000);
 
-  it("the cluster's setting keeps RUN from machines and containers; the default does not", async () => {
+  it("the default keeps RUN from loopback and containers, and `private` from machines too", async () => {
     const content = containerFile(n1, "Network=shop", "PublishPort=8080:80");
     await n1.api.put("web.service", { content, desired: "launched" });
     const { address } = await attachmentOf(n1, "web");
@@ -84,12 +84,14 @@ describe.skipIf(!canRunNetworkCluster)("builds on two managers", () => {
       ...[`${n1.ip} 49153`, `${n2.ip} 2379`, `${n1.ip} 8080`, `${address} 80`],
     ];
     const targets = [...inside, `${OUTSIDE} 7000`];
-    expect(await n1.ok("image", "build-settings")).toBe("network: host\n");
+    expect(await n1.ok("image", "build-settings")).toBe("network: bridge\n");
     await waitFor("the web server", async () => {
       const { code } = await runOn(n1.host, "busybox", "nc", address, "80", "-e", "true");
       return code === 0;
     });
-    expect(await reachable(targets)).toEqual(targets);
+    expect(await reachable(targets, "--network=host")).toEqual(targets);
+    const closed = ["127.0.0.1 7000", `${n1.ip} 49153`, `${n2.ip} 2379`, `${address} 80`];
+    expect(await reachable(targets)).toEqual(targets.filter((to) => !closed.includes(to)));
     await n2.ok("image", "build-settings", "--network=private");
     expect(await reachable(targets)).toEqual([`${OUTSIDE} 7000`]);
     expect(await reachable(["127.0.0.1 7000"], "--network=host")).toHaveLength(1);
@@ -98,6 +100,8 @@ describe.skipIf(!canRunNetworkCluster)("builds on two managers", () => {
     const Dockerfile = `FROM ${BUSYBOX}\nRUN --network=host true`;
     const refused = await n1.flotilla("image", "build", writeFiles(cluster.root, { Dockerfile }));
     expect(refused.stderr).toContain("Dockerfile:2: RUN --network=host is not allowed");
+    await n2.ok("image", "build-settings", "--network=bridge");
+    expect(await n1.ok("image", "build-settings")).toBe("network: bridge\n");
   }, 300_000);
 
   it("an unchanged `up --build` restarts nothing, through either manager", async () => {

@@ -108,6 +108,7 @@ describe.skipIf(!canRunImages)("images on three machines", () => {
       ].join("\n"),
     });
     const args = ["image", "build", "-f", join(context, "build/Other"), "--build-arg", "WHO=ada"];
+    args.push("--network=none");
     args.push("--secret", `id=key,src=${context}/key`, "-t", "localhost/flags:1", context);
     const built = await succeeds([...args, "--target", "wanted"]);
     expect(built.stderr).toContain("ada has 7 bytes");

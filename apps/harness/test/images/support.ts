@@ -29,8 +29,9 @@ export function busyboxContext(parent: string): string {
     Dockerfile: [
       "FROM scratch",
       "COPY busybox /bin/busybox",
-      'RUN ["/bin/busybox", "--install", "-s", "/bin"]',
-      "RUN mkdir -p /etc/old && echo kept > /etc/motd",
+      // Some clusters run in this machine's own network namespace, which a build must not change.
+      'RUN --network=none ["/bin/busybox", "--install", "-s", "/bin"]',
+      "RUN --network=none mkdir -p /etc/old && echo kept > /etc/motd",
     ].join("\n"),
   });
   copyFileSync(BUSYBOX, join(directory, "busybox"));

@@ -135,6 +135,36 @@ describe.skipIf(!canRunNetworkCluster)("the addresses of a cluster's only machin
     expect(await ci.ok("flotilla compose exec -T web hostname -i")).toBe(`${net}.2\n`);
   });
 
+  it("are a build's way to published ports, but loopback and containers are closed to it", async () => {
+    const httpd = { ...server, command: "httpd -f -h /etc" };
+    const books = shellProject(cluster, "books", {
+      services: {
+        admin: { ...httpd, ports: ["127.0.0.1:8082:80"] },
+        ledger: { ...httpd, networks: ["back"] },
+      },
+      networks: { back: { internal: true } },
+    });
+    await books.ok("flotilla compose up -d");
+    const ledger = (await books.ok("flotilla compose exec -T ledger hostname -i")).trim();
+    const closed = ["127.0.0.1:8082", `${ledger}:80`, "172.20.0.2:80"];
+    const targets = [...closed, `${n1.ip}:8080`];
+    const fetches = (name: string) =>
+      `for to in ${targets.join(" ")}; do wget -Y off -qO- $to/motd && echo "${name} read $to"; done; true`;
+    for (const to of targets) {
+      const curl = () => n1.exec("curl", "--noproxy", "*", "-f", `${to}/motd`);
+      await waitFor(to, async () => (await curl()).code === 0, SLOW);
+    }
+    const Dockerfile = `FROM ${BUSYBOX}\nRUN ${fetches("own")}\nRUN --network=host ${fetches("host")}`;
+    const model = { services: { site: { build: "." } } };
+    const site = shellProject(cluster, "site", model, { Dockerfile });
+    const output = await site.ok("flotilla compose build 2>&1");
+    expect(output.match(/\b(own|host) read \d.*/g)).toEqual([
+      `own read ${n1.ip}:8080`,
+      ...targets.map((to) => `host read ${to}`),
+    ]);
+    await books.ok("flotilla compose down");
+  });
+
   it("may change, at a boot or afterwards, and the containers run anyway", {
     timeout: 400_000,
   }, async () => {

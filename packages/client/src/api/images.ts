@@ -100,8 +100,11 @@ export interface PostPush {
 
 /** The cluster's defaults for builds. */
 export interface BuildSettings {
-  /** The network of RUN instructions. `private` reaches only DNS and hosts outside the cluster. */
-  readonly network: "host" | "private" | "none";
+  /**
+   * The network of RUN instructions. `bridge`, the default, reaches neither containers nor the machine's
+   * loopback. `private` reaches only DNS and hosts outside the cluster.
+   */
+  readonly network: "bridge" | "host" | "private" | "none";
 }
 
 /** Options of a build. */

@@ -58,6 +58,8 @@ async function namedContexts(
   return { contexts: Object.fromEntries(contexts), prerequisites };
 }
 
+const BUILD_NETWORKS = ["bridge", "host", "private", "none"] as const;
+
 async function buildPlan(
   scope: ServiceContext,
   build: Build,
@@ -85,8 +87,7 @@ async function buildPlan(
     args: build.args ?? {},
     labels: build.labels ?? {},
     target: build.target,
-    network:
-      network === "host" || network === "private" || network === "none" ? network : undefined,
+    network: BUILD_NETWORKS.find((name) => name === network),
     ...(await namedContexts(scope, build, chain)),
     noCache: build.no_cache === true || (build.no_cache_filter ?? []).length > 0,
     pull: build.pull ?? false,

@@ -79,7 +79,10 @@ const BUILD: Rules<Build> = {
   ...all({ ignored: "builds create no attestations" }, "provenance", "sbom"),
   ...all({ ignored: "build steps have the builder's limits" }, "shm_size", "ulimits"),
   isolation: WINDOWS,
-  network: { refused: "use host, private or none", except: /^(default|host|private|none)$/ },
+  network: {
+    refused: "use bridge, host, private or none",
+    except: /^(default|bridge|host|private|none)$/,
+  },
   additional_contexts: "converted",
   ...all(
     { refused: "build the image elsewhere, and name it in image" },

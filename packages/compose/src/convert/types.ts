@@ -211,7 +211,7 @@ export interface BuildPlan {
   readonly args: Mapping;
   readonly labels: Mapping;
   readonly target?: string | undefined;
-  readonly network?: "host" | "private" | "none" | undefined;
+  readonly network?: "bridge" | "host" | "private" | "none" | undefined;
   /** `additional_contexts`: absolute directories or `docker-image://REFERENCE`, by name. */
   readonly contexts?: Mapping;
   /** The builds of the services that `contexts` name. They come first. */

@@ -32,9 +32,14 @@ export async function checkConfinement(
     add(pathOf(refusal, conversion, deployments), refusal.reason, refusal.hint);
   }
   for (const { service, image } of deployments.flatMap((one) => one.members ?? one)) {
-    if (image.build?.network !== "host") continue;
-    const path = ["services", service, "build", "network"];
-    add(path, "the machine's network cannot be used", "use private or none");
+    const network = image.build?.network;
+    if (network !== "host" && network !== "bridge") continue;
+    const refused = network === "host" ? "the machine's network" : "the network bridge";
+    add(
+      ["services", service, "build", "network"],
+      `${refused} cannot be used`,
+      "use private or none",
+    );
   }
   if (problems.size === 0) return true;
   const details = [...problems].flatMap(([text, hint]) => [text, `  hint: ${hint}`]);

@@ -87,7 +87,8 @@ function copyOfBase({ from }: Stage): Instruction {
 /** Parses the ONBUILD triggers of a base. Their errors point to the FROM instruction. */
 function triggersOf({ config }: StageState, { from }: Stage): Instruction[] {
   const file = `${from.file}:${from.line}: ONBUILD`;
-  return readStatements((config.OnBuild ?? []).join("\n"), file).map(parseInstruction);
+  const statements = readStatements((config.OnBuild ?? []).join("\n"), file);
+  return statements.map((statement) => ({ ...parseInstruction(statement), isTrigger: true }));
 }
 
 /** Builds the stages of a plan, one step at a time, and reports progress. */

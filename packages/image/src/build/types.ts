@@ -80,8 +80,10 @@ export interface BuildOptions {
   readonly secrets?: Readonly<Record<string, Uint8Array>> | undefined;
   /** Runs every step even if the layer cache has its result. */
   readonly noCache?: boolean | undefined;
-  /** The network of RUN steps. Default: `host`. A RUN step can select `none`, but never more. */
+  /** The network of RUN steps. Default: `host`. A RUN step can select `none`, but by default not more. */
   readonly network?: BuildNetwork | undefined;
+  /** Lets `RUN --network=host` leave a private network. An ONBUILD trigger never may. */
+  readonly allowsHostNetwork?: boolean | undefined;
   /** `OS/ARCHITECTURE[/VARIANT]`. Any platform but the store's is refused. */
   readonly platform?: string | undefined;
   /** Downloads for `ADD URL`. Default: direct connections. See `createTransport` for proxies. */

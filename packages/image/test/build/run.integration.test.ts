@@ -109,6 +109,17 @@ RUN --mount=type=cache,target=/cache,sharing=locked \\
     expect(names.map((name) => name === host)).toEqual([true, false]);
   });
 
+  test("--network=host leaves a private network only if allowed, and never in a trigger", async () => {
+    const network = { namespacePath: "/absent", address: "192.0.2.1", dnsServers: [] };
+    const allowed = { network, allowsHostNetwork: true };
+    const step = "RUN --network=host readlink /proc/self/ns/net";
+    await expect(build(`FROM base\n${step}`, { network })).rejects.toThrow("is not allowed");
+    const { output } = await build(`FROM base\n${step}`, { ...allowed, noCache: true });
+    expect(output.trim()).toBe(readlinkSync("/proc/self/ns/net"));
+    const triggered = `FROM base AS parent\nONBUILD ${step}\nFROM parent`;
+    await expect(build(triggered, allowed)).rejects.toThrow("is not allowed");
+  });
+
   test.each([
     ["RUN exit 3", '"RUN exit 3" exited with code 3'],
     ['RUN ["absent"]', "cannot start absent"],

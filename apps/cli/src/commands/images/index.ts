@@ -52,7 +52,9 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
   withFormat(image.command("build-settings"))
     .description("show or change the cluster's defaults for builds")
     .addOption(
-      networkOption("network of RUN instructions; private reaches only DNS and the outside"),
+      networkOption(
+        "network of RUN instructions; bridge is like Docker's, and private reaches only DNS and the outside",
+      ),
     )
     .action(act(buildSettings));
   withFormat(image.command("auto-update [schedule...]"))

@@ -14,6 +14,7 @@ import { upMachinesWith } from "../../state/capabilities/queries.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { aciImport } from "./aci-import.js";
 import { chooseBuilder } from "./builds/choose-builder.js";
+import { jobNetwork } from "./builds/job-network.js";
 import type { Catalog } from "./catalog.js";
 import type { CatalogWriter, Removed } from "./catalog-writer.js";
 import type { ImageService } from "./image-service.js";
@@ -154,20 +155,10 @@ export class ClusterImages {
     const { view, machineId, catalog, writer, runOn, buildSettings } = this.#options;
     const tags = (request.tags ?? []).map(canonicalTag);
     const { own } = options;
-    let network = request.network ?? (await buildSettings()).network;
-    if (own !== undefined && request.network === "host") {
-      throw new NodeError(
-        "not-allowed",
-        `a build of project ${own.project} cannot use the machine's network`,
-        {
-          hint: "use the network private or none",
-        },
-      );
-    }
-    if (own !== undefined && network === "host") network = "private";
+    const network = jobNetwork(request.network, await buildSettings(), own?.project);
     await writer.catchUp();
     await own?.reserve(tags);
-    const body = { ...request, tags, network, ...(own && { confined: own.buildConfinement() }) };
+    const body = { ...request, tags, ...network, ...(own && { confined: own.buildConfinement() }) };
     const machines = [...view.machines.values()].map(({ value }) => value);
     const machine = chooseBuilder(machines, machineId, body);
     await options.onProgress?.({ type: "status", text: `Building on ${catalog.nameOf(machine)}` });

@@ -16,6 +16,7 @@ import { PROJECT_LEFTOVERS, type Projects, projectsFeature } from "../projects/i
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { imagesWithoutRegistry } from "./archives.js";
 import { AttachedRuns } from "./attached-runs.js";
+import { PrivateNetworks } from "./builds/private-network.js";
 import { buildSettingsRoutes, readBuildSettings } from "./builds/settings.js";
 import { Catalog } from "./catalog.js";
 import { CatalogWriter } from "./catalog-writer.js";
@@ -305,6 +306,7 @@ async function openImages(
         attached.during(request.unit, () => attachments.attach(request, job));
 
       // Run jobs on this machine, and on others.
+      const privateNetworks = new PrivateNetworks(network, names);
       const handlers = machineHandlers({
         view,
         catalog,
@@ -314,8 +316,7 @@ async function openImages(
         logins,
         attach,
         sweep,
-        network,
-        names,
+        privateNetworks,
       });
       const peer = { view, peers, machineId, local, handlers };
       runOn = machineRunner(peer);
@@ -338,6 +339,7 @@ async function openImages(
       // Serve the API.
       buildSettingsRoutes(router, context);
       imagePeerRoutes(router, peer);
+      privateNetworks.addRoute(router);
       imageReadRoutes(router, { catalog, writer, local, service, logins, cluster, imagesOf });
       imageWriteRoutes(router, {
         view,

@@ -10,9 +10,9 @@ import type {
   RunProgress,
   TrustedKey,
 } from "@flotilla/client";
-import type { PrivateNetwork } from "@flotilla/image/build";
 import type { FoundSignatures, Signature } from "@flotilla/image/signature";
 import type { PreparedImage } from "@flotilla/supervisor";
+import type { JobNetwork } from "./builds/job-network.js";
 import type { BuildTrust } from "./trust/base-images.js";
 
 /** The settings of the image service, which it receives as its only argument. */
@@ -195,15 +195,16 @@ export interface Jobs {
   };
   /** Reads the context from the upload. `known` has the cluster's images by tag and by digest. */
   build: {
-    takes: Omit<PostBuild, "credentials"> &
+    takes: Omit<PostBuild, "credentials" | "network"> &
+      JobNetwork &
       WithCredentials & {
         known: Readonly<Record<string, ImageLocation>>;
         /** The digests of earlier builds, by build key. */
         built: Readonly<Record<string, string>>;
         trust: BuildTrust;
         confined?: BuildConfinement | undefined;
-        /** Required if `network` is `private`. */
-        privateNetwork?: PrivateNetwork | undefined;
+        /** The name by which to ask the daemon for the network. Required if that is `private`. */
+        networkName?: string | undefined;
       };
     gives: BuildResult;
   };

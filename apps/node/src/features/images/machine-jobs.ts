@@ -6,9 +6,8 @@ import type {
   RunResult,
 } from "@flotilla/client";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import type { Names } from "../names/index.js";
-import type { Network } from "../network/index.js";
-import { withPrivateNetwork } from "./builds/private-network.js";
+import type { JobNetwork } from "./builds/job-network.js";
+import type { PrivateNetworks } from "./builds/private-network.js";
 import type { Catalog } from "./catalog.js";
 import type { Containers } from "./containers.js";
 import type { ImageService } from "./image-service.js";
@@ -24,7 +23,10 @@ export interface MachineJobs {
   hold: { takes: { digest: string; credentials?: CredentialsByRegistry }; gives: null };
   /** Starts the image service, because a `hold` is about to follow. */
   wake: { takes: null; gives: null };
-  build: { takes: PostBuild & { confined?: BuildConfinement | undefined }; gives: BuildResult };
+  build: {
+    takes: Omit<PostBuild, "network"> & JobNetwork & { confined?: BuildConfinement | undefined };
+    gives: BuildResult;
+  };
   commit: { takes: PostCommit & { unit: string }; gives: ImageSummary };
   /** Streams the output of a loaded unit's next run, and returns how it ended. */
   attach: { takes: Pick<PostRun, "interactive" | "terminal"> & { unit: string }; gives: RunResult };
@@ -56,8 +58,7 @@ export interface MachineParts {
   readonly local: LocalImages;
   readonly containers: Containers;
   readonly logins: Logins;
-  readonly network: Network;
-  readonly names: Names;
+  readonly privateNetworks: PrivateNetworks;
   readonly attach: MachineHandlers["attach"];
   /** Deletes the writable layers of units that have left this machine. */
   readonly sweep: () => Promise<void>;
@@ -88,8 +89,9 @@ export function machineHandlers(parts: MachineParts): MachineHandlers {
         trust: buildTrust(view),
       };
       if (body.network !== "private") return service.run("build", job, options);
-      return withPrivateNetwork(parts, options.signal, (privateNetwork) =>
-        service.run("build", { ...job, privateNetwork }, options),
+      const { bridged = false } = body;
+      return parts.privateNetworks.during({ bridged, signal: options.signal }, (networkName) =>
+        service.run("build", { ...job, networkName }, options),
       );
     },
     commit: ({ unit, ...body }, options) => containers.commit(unit, body, options),

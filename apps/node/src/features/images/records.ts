@@ -22,9 +22,10 @@ const image = fields({
 });
 
 /** The networks that RUN instructions can have. */
-export const BUILD_NETWORKS = ["host", "private", "none"] as const;
+export const BUILD_NETWORKS = ["bridge", "host", "private", "none"] as const;
 
-const buildSettings = fields({ network: v.picklist(BUILD_NETWORKS) });
+/** The default, `bridge`, has no record, because earlier releases could not read it. */
+const buildSettings = fields({ network: v.picklist(["host", "private", "none"]) });
 
 const imageTag = fields({
   digest: v.string(),

@@ -114,7 +114,9 @@ export class Responder {
     const client = this.#names.client(source);
     const request = { query, transport, recursionAvailable: client !== undefined };
     if (client === undefined) return this.#encode(request, replyOf(REFUSED));
-    const cluster = (): ResponderState => (client.outsideOnly ? this.#hidden : this.#cluster);
+    // Only a build has no networks.
+    const isOutsider = client.outsideOnly || client.networks.length === 0;
+    const cluster = (): ResponderState => (isOutsider ? this.#hidden : this.#cluster);
     let fromCluster = answer(query, cluster());
     if (fromCluster.rcode === failure().rcode && cluster().zone === undefined) {
       await this.#untilRecords();

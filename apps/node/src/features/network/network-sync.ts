@@ -189,9 +189,9 @@ export class NetworkSync {
   }
 
   /** Waits until the host is set up for this machine's subnet, and returns that. */
-  async subnetFor({ outsideOnly, signal, progress }: AttachRequest): Promise<string> {
+  async subnetFor({ outsideOnly, localOnly, signal, progress }: AttachRequest): Promise<string> {
     const { kernel } = await this.started;
-    if (outsideOnly && this.applied === undefined) {
+    if ((outsideOnly || localOnly) && this.applied === undefined) {
       this.#needsSubnet = true;
       this.wake();
     }
@@ -317,9 +317,7 @@ export class NetworkSync {
   #ownRecords(): OwnRecords {
     const peer = { ...this.peer, ...(this.#needsSubnet && { needsSubnet: true }) };
     const ofUnits = new Map(
-      [...this.#options.attachments.all].filter(
-        ([, each]) => !each.localOnly && (!each.outsideOnly || each.networks.length > 0),
-      ),
+      [...this.#options.attachments.all].filter(([, each]) => !each.localOnly),
     );
     return { peer, attachments: ofUnits };
   }

@@ -21,7 +21,12 @@ type Arguments =
   | { keyword: "HEALTHCHECK"; check: Healthcheck };
 
 /** A parsed instruction. Variables in its arguments are expanded when it runs. */
-export type Instruction = Statement & Readonly<Arguments> & { readonly flags: Flags };
+export type Instruction = Statement &
+  Readonly<Arguments> & {
+    readonly flags: Flags;
+    /** It comes from an ONBUILD instruction of the base image. */
+    readonly isTrigger?: boolean;
+  };
 
 /** The instructions with one of the given keywords. */
 export type InstructionOf<Keyword extends Instruction["keyword"]> = Instruction & {

@@ -52,13 +52,14 @@ function commandOf({ command, heredocs }: Run): { command: Run["command"]; scrip
   return { command: path, script: scriptMount(path, first.content) };
 }
 
-function networkOf({ options }: StepContext, { flags }: Run): BuildNetwork {
+function networkOf({ options }: StepContext, { flags, isTrigger }: Run): BuildNetwork {
   const value = flags.get("network")?.[0] ?? "default";
   if (!["default", "host", "none"].includes(value)) {
     throw syntaxError(`invalid network ${quote(value)}`, "use default, host or none");
   }
   const { network = "host" } = options;
   if (value === "host" && typeof network === "object") {
+    if (options.allowsHostNetwork && !isTrigger) return "host";
     throw new ImageError("build-failed", "RUN --network=host is not allowed on a private network", {
       hint: "remove the flag, or give the whole build the host's network with --network host",
     });

@@ -18,6 +18,12 @@ it("gives a private build only to a machine with a container network", () => {
   );
 });
 
+it("prefers a machine with a container network for the default network, but needs none", () => {
+  const bridge = { network: "private", bridged: true };
+  expect(chooseBuilder([offline, current], "b", bridge)).toBe("c");
+  expect(chooseBuilder([offline], "b", bridge)).toBe("b");
+});
+
 it("refuses a build that would go to a machine before 0.5.0", () => {
   expect(chooseBuilder([old, offline], "b", {})).toBe("b");
   expect(() => chooseBuilder([old, offline], "b", { network: "private" })).toThrow(

@@ -4,14 +4,20 @@ import { NodeError } from "../../../errors.js";
 import { requireUpdatedMachines } from "../../../state/capabilities/require-updated.js";
 import type { Records } from "../../../state/records.js";
 import { canRun } from "../replicas.js";
+import type { JobNetwork } from "./job-network.js";
 
 /** Returns the ID of the machine to build on. `self` builds if it can and has space, so that its cache stays useful. */
 export function chooseBuilder(
   machines: readonly Records["machine"][],
   self: string,
-  { platform, network, confined }: PostBuild & { readonly confined?: object },
+  {
+    platform,
+    network,
+    bridged,
+    confined,
+  }: Pick<PostBuild, "platform"> & Partial<JobNetwork> & { readonly confined?: object },
 ): string {
-  const isPrivate = network === "private";
+  const isPrivate = network === "private" && !bridged;
   const needed: Capability[] = isPrivate ? ["network"] : [];
   if (confined) needed.push("confinement");
 
@@ -21,8 +27,8 @@ export function chooseBuilder(
   const capable = fitting.filter((machine) =>
     canRun(machine, platform === undefined ? [] : [platform]),
   );
-  const withSpace = capable.filter(({ disk }) => disk !== "full");
-  const able = (withSpace.length > 0 ? withSpace : capable).map(({ id }) => id);
+  const connected = preferring(capable, (machine) => !bridged || hasCapability(machine, "network"));
+  const able = preferring(connected, ({ disk }) => disk !== "full").map(({ id }) => id);
   const chosen = able.includes(self) ? self : able.sort()[0];
   const remoteBuilder = machines.find(({ id }) => id === chosen && id !== self);
   if (remoteBuilder) requireUpdatedMachines([remoteBuilder], "build the image");
@@ -36,4 +42,10 @@ export function chooseBuilder(
   throw new NodeError("failed", "cannot build on a private network: no machine offers one", {
     hint: "flotilla doctor shows why a machine has no container network; or pass --network host or none",
   });
+}
+
+/** Returns the preferred items, or all if there is none. */
+function preferring<T>(items: readonly T[], isPreferred: (item: T) => boolean): readonly T[] {
+  const preferred = items.filter(isPreferred);
+  return preferred.length > 0 ? preferred : items;
 }

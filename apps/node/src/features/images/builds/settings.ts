@@ -14,9 +14,11 @@ const Settings = v.strictObject({ network: v.picklist(BUILD_NETWORKS) });
 
 /** Returns the cluster's defaults for builds, including a change that another manager just made. */
 export async function readBuildSettings({ store, keys, view }: Parts): Promise<BuildSettings> {
-  const { kvs } = await store.range(keys.of("buildSettings", NAME));
-  await view.reaches(kvs[0]?.modRevision ?? 0);
-  return { network: view.records.buildSettings.get(NAME)?.value.network ?? "host" };
+  const [stored] = (await store.range(keys.of("buildSettings", NAME))).kvs;
+  if (stored === undefined) return { network: "bridge" };
+  await view.reaches(stored.modRevision);
+  // A record that cannot be read may have asked for less than the default.
+  return { network: view.records.buildSettings.get(NAME)?.value.network ?? "private" };
 }
 
 /** Adds the routes that read and change those defaults. */
@@ -27,8 +29,10 @@ export function buildSettingsRoutes(router: Router, parts: Parts): void {
       sendJson(response, 200, await readBuildSettings(parts));
     })
     .on("PUT /flotilla/v1/build-settings", async ({ request, response }) => {
-      const settings = checked(Settings, await readJson(request));
-      await store.put(keys.of("buildSettings", NAME), encodeRecord("buildSettings", settings));
+      const { network } = checked(Settings, await readJson(request));
+      const key = keys.of("buildSettings", NAME);
+      if (network === "bridge") await store.delete(key);
+      else await store.put(key, encodeRecord("buildSettings", { network }));
       response.writeHead(204).end();
     });
 }

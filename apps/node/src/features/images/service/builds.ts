@@ -12,6 +12,7 @@ import type { JobContext } from "./handler.js";
 import { keepImage, summarize } from "./kept.js";
 import { signatureHandlers } from "./signatures.js";
 import { outOfMemory, stepLimits } from "./step-limits.js";
+import { stepNetwork } from "./step-network.js";
 import type { Transfers } from "./transfers.js";
 
 const BUILDS_MAX = 16;
@@ -47,19 +48,27 @@ export class Builds {
 
   async #build(body: Jobs["build"]["takes"], context: JobContext): Promise<BuildResult> {
     const { dockerfile, target, buildArgs, labels, noCache, contexts, platform, confined } = body;
-    const network = body.network === "private" ? (body.privateNetwork ?? "none") : body.network;
     const { upload, lease, signal, report } = context;
     const secrets = Object.entries(body.secrets ?? {});
     const { buildImage, createRuntimeExecutor } = await import("@flotilla/image/build");
     const bases: NamedImage[] = [];
     let limits: ReturnType<typeof stepLimits> | undefined;
+    const executor = createRuntimeExecutor(
+      {
+        create: async (spec) => {
+          const memory = { available: freemem(), total: totalmem() };
+          limits = stepLimits(this.#settings.buildMemory, memory, confined);
+          return (await this.#open()).create({ ...spec, ...limits });
+        },
+      },
+      confined && { requiresUserNamespace: true },
+    );
     const { image, key } = await buildImage({
       dockerfile,
       target,
       buildArgs,
       labels,
       noCache,
-      network,
       platform,
       lease,
       signal,
@@ -74,16 +83,7 @@ export class Builds {
         cacheScope: `${confined.project}:${confined.createdAt}`,
         downloads: false,
       }),
-      executor: createRuntimeExecutor(
-        {
-          create: async (spec) => {
-            const memory = { available: freemem(), total: totalmem() };
-            limits = stepLimits(this.#settings.buildMemory, memory, confined);
-            return (await this.#open()).create({ ...spec, ...limits });
-          },
-        },
-        confined && { requiresUserNamespace: true },
-      ),
+      ...stepNetwork(body, executor, this.#transfers.daemon, context),
       resolveImage: (reference) => this.#fetchBase(reference, body, context, bases),
       onProgress(event) {
         const progress = progressOf(event);

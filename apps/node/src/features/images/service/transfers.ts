@@ -40,11 +40,12 @@ const PLATFORMS_MAX = 64;
 /** Moves images between this machine's store, other machines and registries. */
 export class Transfers {
   readonly transport: HttpTransport;
+  /** The API of this machine's daemon. */
+  readonly daemon: Connection;
   /** Images are unpacked on arrival if this machine can run them. */
   readonly unpacks: boolean;
   readonly #store: ImageStore;
   readonly #settings: ServiceSettings;
-  readonly #daemon: Connection;
   /** Requests for an image's documents that are in progress, by machine and digest. */
   readonly #caching = new Map<string, Promise<unknown>>();
 
@@ -53,7 +54,7 @@ export class Transfers {
     this.#settings = settings;
     this.unpacks = settings.missing.length === 0;
     const endpoints = [`unix://${settings.daemonSocket}`];
-    this.#daemon = new Connection({ endpoints, timeoutMs: 30_000 });
+    this.daemon = new Connection({ endpoints, timeoutMs: 30_000 });
     this.transport = createTransport(connectionOptions(settings.insecureRegistries));
   }
 
@@ -184,7 +185,7 @@ export class Transfers {
     const failures: string[] = [];
     for (const machine of holders) {
       try {
-        return await read(peerSource(this.#daemon, machine), machine);
+        return await read(peerSource(this.daemon, machine), machine);
       } catch (error) {
         signal.throwIfAborted();
         if (LOCAL_ERRORS.includes(toJobError(error).code)) throw error;
@@ -194,7 +195,7 @@ export class Transfers {
     if (origin !== undefined) {
       const registry = this.registry(credentials).repository(origin);
       if (resolvedBy === undefined) return read(registry);
-      return read(withManifestsFrom(peerSource(this.#daemon, resolvedBy), registry));
+      return read(withManifestsFrom(peerSource(this.daemon, resolvedBy), registry));
     }
     const reason = failures.length === 0 ? "no live machine has it" : failures.join("; ");
     throw new ImageError("unavailable", `cannot fetch image ${displayName(digest)}: ${reason}`, {
