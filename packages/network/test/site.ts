@@ -107,6 +107,11 @@ export class Site implements AsyncDisposable {
     return site;
   }
 
+  /** Adds a host that runs no containers. */
+  addNeighbour(name: string): Promise<Machine> {
+    return this.#boot(name, this.#holders.length);
+  }
+
   stateOf(machine: Machine): HostState {
     const others = this.machines.filter((other) => other !== machine);
     return {
@@ -181,6 +186,8 @@ export class Site implements AsyncDisposable {
     const spaces = `/proc/${holder.pid}/ns`;
     const enter = [...host.enter, `--mount=${spaces}/mnt`, `--pid=${spaces}/pid_for_children`];
     const run = commandRunner(enter);
+    // A namespace inherits this from the computer that runs the test.
+    await run(["sh", "-c", "echo 0 >/proc/sys/net/ipv4/ip_forward"]);
     const key = generateWireguardKey();
     const network = new HostNetwork({ id: "test", run, wireguardPrivateKey: key });
     return { host, enter, run, key, network, subnet: `10.210.${index}.0/24` };

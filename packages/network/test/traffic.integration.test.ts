@@ -337,7 +337,7 @@ print $heard`;
     "ip link delete flotilla-vx",
     "ip route flush proto 210",
     "ip address flush dev flotilla0",
-    "echo 0 > /proc/sys/net/ipv4/ip_forward",
+    "echo 0 > /proc/sys/net/ipv4/conf/flotilla-vx/forwarding",
   ])("have a watch that notices %s", async (damage) => {
     using watch = new HostWatch(n1.enter);
     // The first call starts the watch, which reports one change when it listens.

@@ -35,7 +35,7 @@ for my $container (@containers) {
 close $ip or exit 1;
 close $release;
 waitpid $_, 0 for map { $_->{holder} // () } @containers;
-route_localnet($_) for map { $_->{publishing} || () } @containers;
+turn_on("conf/$_/route_localnet") for map { $_->{publishing} || () } @containers;
 
 for my $container (@containers) {
   my $namespace;
@@ -43,7 +43,9 @@ for my $container (@containers) {
     or die "cannot enter $container->{path}: $!\n";
   my ($range, $bits) = split m{/}, $container->{range} || "$container->{address}/32";
   configure($bits, map { pack 'C4', split /\./ } @$container{qw(address gateway)}, $range);
-  route_localnet('eth0');
+  turn_on('conf/eth0/route_localnet');
+  # Under Docker, a container inherits this from its host, and VPN images rely on that.
+  turn_on('ip_forward');
   next if fork // die "fork: $!\n";
   exec 'nft', $container->{resolver} or die "nft: not found\n";
 }
@@ -51,10 +53,9 @@ my $status = 0;
 $status ||= $? while wait > 0;
 exit !!$status;
 
-sub route_localnet {
+sub turn_on {
   my $file;
-  open($file, '>', "/proc/sys/net/ipv4/conf/$_[0]/route_localnet") && syswrite $file, 1
-    or die "cannot set route_localnet of $_[0]: $!\n";
+  open($file, '>', "/proc/sys/net/ipv4/$_[0]") && syswrite $file, 1 or die "cannot set $_[0]: $!\n";
 }
 
 # Sets lo and eth0 up, and adds the address and the routes. See rtnetlink(7).

@@ -7,6 +7,7 @@ export interface ChainInfo {
   readonly family: string;
   readonly table: string;
   readonly name: string;
+  readonly type?: string;
   readonly hook?: string;
   readonly policy?: string;
 }
@@ -39,6 +40,8 @@ export const IPTABLES_NFT = "iptables-nft -w 5";
 
 /** The chain that Docker leaves to the administrator. A jump to it lets no container through. */
 export const DOCKER_USER = "DOCKER-USER";
+
+const IPTABLES_COMMENT = /-m comment --comment (?:"(?:[^"\\]|\\.)*"|\S+) /;
 
 /** The longest path of jumps that is followed to a reject rule. */
 const JUMPS_MAX = 4;
@@ -76,10 +79,49 @@ export function iptablesRulesOf(listing: string, chain: string): string[] {
 
 /** Selects other programs' input and forward chains for IPv4, if their names are safe in a command. */
 export function foreignChains(chains: readonly ChainInfo[]): ChainInfo[] {
-  return chains
-    .filter(({ hook }) => hook === "input" || hook === "forward")
-    .filter(({ family, table }) => family === "ip" || (family === "inet" && table !== PREFIX))
-    .filter(({ table, name }) => /^[\w.-]+ [\w.-]+$/.test(`${table} ${name}`));
+  return chains.filter(({ hook }) => hook === "input" || hook === "forward").filter(isForeign);
+}
+
+function isForeign({ family, table, name }: ChainInfo): boolean {
+  const seesIpv4 = family === "ip" || (family === "inet" && table !== PREFIX);
+  return seesIpv4 && /^[\w.-]+ [\w.-]+$/.test(`${table} ${name}`);
+}
+
+/**
+ * Returns the rules for IPv4 that other programs have in their forward chains, or in their NAT chains.
+ * The links and addresses in those of iptables-legacy are translated to nft's syntax.
+ */
+export async function foreignRules(
+  run: Run,
+  chains: readonly ChainInfo[],
+  kind: "forward" | "nat",
+): Promise<string[]> {
+  const [table, chain] = kind === "nat" ? ["nat", ""] : ["filter", "FORWARD"];
+  const legacy = await runScript(run, [
+    `grep -qsx ${table} /proc/net/ip_tables_names && command -v iptables-legacy >/dev/null || exit 0`,
+    `${LEGACY} -t ${table} -S ${chain}`,
+  ]);
+  const rules = [...legacy.matchAll(/^-A \S+ (.*)$/gm)].map(([, rule = ""]) => inNftSyntax(rule));
+
+  for (const info of chains.filter(isForeign)) {
+    if (info.hook !== kind && info.type !== kind) continue;
+    // Its program may delete the chain meanwhile.
+    const lines = await nftRules(run, info).catch(() => []);
+    rules.push(...lines.map(({ text }) => text));
+  }
+  return rules.filter((rule) => !rule.includes(`"${PREFIX}`));
+}
+
+function inNftSyntax(rule: string): string {
+  const operator = (negation: string | undefined): string => (negation ? "!= " : "");
+  return rule
+    .replace(IPTABLES_COMMENT, "")
+    .replace(
+      /(?<=^| )(! )?-([io]) (\S+)/g,
+      (_, not, side, link: string) => `${side}ifname ${operator(not)}"${link.replace(/\+$/, "*")}"`,
+    )
+    .replace(/(?<=^| )(! )?-([sd]) /g, (_, not, side) => `ip ${side}addr ${operator(not)}`)
+    .replace(/-j ACCEPT$/, "accept");
 }
 
 /** Whether iptables-nft may have created a chain. */
@@ -142,7 +184,7 @@ export function iptablesRule({ direction, prefix, port }: AcceptRule): string {
 }
 
 function iptablesEffect(rule: string): Effect {
-  const plain = rule.replace(/-m comment --comment (?:"(?:[^"\\]|\\.)*"|\S+) /, "");
+  const plain = rule.replace(IPTABLES_COMMENT, "");
   if (/^-j (?:DROP|REJECT)(?: --reject-with \S+)?$/.test(plain)) return "refuses";
   if (/(?:^| )-j (?:NF)?LOG\b/.test(plain)) return "logs";
   const [, jump] = /^-[jg] (\S+)$/.exec(plain) ?? [];

@@ -7,8 +7,10 @@ import { planStaleFlows } from "../plan/flows.js";
 import { needsInterfaces } from "../plan/interfaces.js";
 import { findClash, overlayMtu, planLinks, planWireguard, reachablePeers } from "../plan/links.js";
 import { planResets } from "../plan/resets.js";
+import type { AllowedTransit } from "../plan/transit.js";
 import {
   type Container,
+  checkState,
   type HostState,
   localContainers,
   type PublishedPorts,
@@ -19,6 +21,8 @@ import { Connector } from "./connector.js";
 import { addEndpoints, removeUplinks } from "./endpoints.js";
 import { Firewall } from "./firewall.js";
 import { deleteFlows } from "./flows.js";
+import { disableForwarding, enableForwarding, observeTransit } from "./forwarding.js";
+import { closeInheritedRouter } from "./inherited-router.js";
 import { observeHost } from "./observe.js";
 import { allowForwarding } from "./other-firewalls.js";
 import { relayPorts } from "./relays.js";
@@ -47,6 +51,8 @@ export class HostNetwork {
   readonly #connector: Connector;
   /** The last state whose links were set up, and the MTU that it got. */
   #linked: { readonly state: HostState; readonly mtu: number } | undefined;
+  /** What the host forwarded for others at the last repair. Undefined for a router. */
+  #transit: AllowedTransit | undefined;
   /** Local addresses that a state has listed since the last removal of stale links. */
   #listed = new Set<string>();
   /** Connected addresses that no state has listed yet. An `apply` in progress must not remove them. */
@@ -82,7 +88,7 @@ export class HostNetwork {
   }
 
   async #apply(state: HostState, repair: boolean): Promise<void> {
-    const table = planTable(state);
+    checkState(state);
     const local = new Set(localContainers(state).map(({ address }) => address));
     for (const address of local) {
       this.#unlisted.delete(address);
@@ -90,15 +96,31 @@ export class HostNetwork {
     }
     const before = this.#linked?.state;
     if (before?.range !== state.range) await this.#refuseClash(state);
-    // The firewall comes first, so that no link is ever up without it.
-    await (repair ? this.#firewall.repair(table) : this.#firewall.update(table));
+    if (before === undefined) await closeInheritedRouter(this.#run, state.range);
     const isFull = repair || before === undefined;
+    if (isFull) this.#transit = await observeTransit(this.#run);
+
+    // The firewall comes first, so that no link is ever up, or forwards, without it.
+    const table = planTable(state, this.#transit);
+    await (isFull ? this.#firewall.repair(table) : this.#firewall.update(table));
+    if (isFull && this.#transit !== undefined) await enableForwarding(this.#run);
+
     const gone = [...this.#listed].filter((address) => !local.has(address));
     if (isFull || topologyOf(before) !== topologyOf(state)) await this.#applyLinks(state);
     // A link is missing if its container was never connected, or has deleted it.
     else if (gone.length > 0) await this.#disconnect(gone).catch(() => this.#applyLinks(state));
     this.#listed = local;
     if (isFull) await allowForwarding(this.#run);
+  }
+
+  /**
+   * Turns off the forwarding that containers need, until the next {@link apply}. Call it before the process
+   * exits without containers: nothing would notice a program that makes the host a router later.
+   */
+  async stopForwarding(): Promise<void> {
+    if (this.#linked === undefined) return;
+    this.#linked = undefined;
+    await disableForwarding(this.#run);
   }
 
   /** The MTU of the tunnel and of new containers. Undefined until a state was applied. */
@@ -192,7 +214,6 @@ export class HostNetwork {
     );
     const hasLink = observed.links.some(({ name }) => name === TUNNEL_LINKS.wireguard);
     await runScript(this.#run, [
-      "echo 1 > /proc/sys/net/ipv4/ip_forward",
       ...this.#wireguardLines(state, hasLink),
       ...withInput("ip -batch -", [
         ...planLinks(wanted, observed),

@@ -1,5 +1,6 @@
 # Reports netlink events, at most ten times a second: `t` for each transaction of nftables, and `c` for other
-# changes, for lost events and once it listens. It exits when its input ends.
+# changes, for lost events and once it listens. It adds `f` if another program has turned forwarding on or off.
+# It exits when its input ends.
 # It is Perl because Node has no netlink sockets, and `nft monitor` would decode every rule.
 
 use strict;
@@ -13,6 +14,13 @@ sub subscribe {
     or die "netlink: $!\n";
   return $socket;
 }
+# Describes the forwarding that Flotilla has not set; see forwarding.ts.
+sub foreign_forwarding {
+  my $value_of = sub { open(my $file, '<', "/proc/sys/net/ipv4/conf/$_[0]/forwarding") or return 2; 0 + <$file> };
+  return 'router' if $value_of->('all');
+  opendir(my $links, '/proc/sys/net/ipv4/conf') or die "cannot list the links: $!\n";
+  return join ' ', map { "$_=" . $value_of->($_) } grep { !/^flotilla/ && $value_of->($_) != 2 } readdir $links;
+}
 # A change of an address also changes a local route.
 my @sockets = (subscribe($ROUTE, $LINKS | $IPV4_ROUTES | $IPV4_SETTINGS), subscribe($NETFILTER, $NFTABLES));
 my $all = '';
@@ -20,6 +28,7 @@ vec($all, fileno $_, 1) = 1 for \*STDIN, @sockets;
 $0 = 'flotilla-netwatch';
 my ($routes, $tables) = @sockets;
 my $report = 'c';
+my $forwarding = foreign_forwarding();
 while (defined syswrite STDOUT, $report) {
   select undef, undef, undef, 0.1;
   select(my $ready = $all, undef, undef, undef);
@@ -27,6 +36,11 @@ while (defined syswrite STDOUT, $report) {
 
   $report = vec($ready, fileno $routes, 1) ? 'c' : '';
   1 while defined recv($routes, my $event, 1, $DONT_WAIT);
+  if ($report) {
+    my $before = $forwarding;
+    $forwarding = foreign_forwarding();
+    $report .= 'f' if $forwarding ne $before;
+  }
 
   # Each transaction ends with a datagram that announces its generation.
   while (defined recv($tables, my $header, 6, $DONT_WAIT)) {

@@ -5,9 +5,14 @@ import WATCH_SCRIPT from "./host-watch.pl?raw";
 /** Changes that raise no event, such as of WireGuard's peers, are assumed this often. */
 const ASSUMED_MS = 300_000;
 
+/** A program that turns forwarding on, as Docker does, has changed its firewall after this time. */
+const SETTLING_MS = 2_000;
+
 /** Tells, without running a program, whether a host's network needs to be looked at again. */
 export class HostWatch implements Disposable {
   readonly #prefix: readonly string[];
+  #onForwarding: (() => void) | undefined;
+  #settling: NodeJS.Timeout | undefined;
   #watcher: ChildProcess | undefined;
   #hasEvent = false;
   /** The transactions of nftables since the last call, and the caller's count of its own at that call. */
@@ -39,7 +44,18 @@ export class HostWatch implements Disposable {
     return hasChanged;
   }
 
+  /**
+   * Starts the watch, and calls back as soon as another program has turned IP forwarding on or off, and
+   * again 2 s later. Until a repair, the host drops either that program's packets or the containers'.
+   */
+  onForwardingChange(listener: () => void): void {
+    this.#onForwarding = listener;
+    this.#watcher ??= this.#start();
+  }
+
   [Symbol.dispose](): void {
+    this.#onForwarding = undefined;
+    clearTimeout(this.#settling);
     this.#watcher?.kill();
   }
 
@@ -55,8 +71,16 @@ export class HostWatch implements Disposable {
         if (event === "t") this.#transactions++;
         else this.#hasEvent = true;
       }
+      if (events.includes("f")) this.#reportForwarding();
     });
     return watcher;
+  }
+
+  #reportForwarding(): void {
+    if (this.#onForwarding === undefined) return;
+    this.#onForwarding();
+    clearTimeout(this.#settling);
+    this.#settling = setTimeout(this.#onForwarding, SETTLING_MS);
   }
 }
 

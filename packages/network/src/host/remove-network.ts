@@ -1,11 +1,12 @@
 import { BRIDGE, PREFIX, ROUTE_PROTOCOL, TUNNEL_LINKS, VETH_PREFIX } from "../names.js";
 import { commandRunner, type Run, succeeds } from "./commands.js";
+import { disableForwarding } from "./forwarding.js";
 import { observeHost } from "./observe.js";
 import { removeForwarding } from "./other-firewalls.js";
 
 /**
  * Removes the links, routes, firewall rules and namespaces that a `HostNetwork` with this `id` has
- * created. IP forwarding stays on, because other programs may rely on it by now.
+ * created. It turns IP forwarding off, except where another program has turned it on.
  */
 export async function removeNetwork(id: string, run: Run = commandRunner()): Promise<void> {
   const { links, namespaces } = await observeHost(run);
@@ -20,6 +21,7 @@ export async function removeNetwork(id: string, run: Run = commandRunner()): Pro
   for (const name of namespaces) {
     if (name.startsWith(`${id}-${VETH_PREFIX}`)) await run(["ip", "netns", "delete", name]);
   }
+  await disableForwarding(run);
   await run(["nft", "-f", "-"], `add table inet ${PREFIX}\ndelete table inet ${PREFIX}\n`);
   await removeForwarding(run);
 }

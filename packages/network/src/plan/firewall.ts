@@ -22,6 +22,7 @@ import { addressMap, baseChain, chain, type Entry, hashOf, set, verdictMap } fro
 import { pauseObjects, TO_PAUSES } from "./pauses.js";
 import { sourceObjects } from "./sources.js";
 import { planUpdate, type Table, withTable } from "./table.js";
+import { type AllowedTransit, TRANSIT_CHAIN, transitObjects } from "./transit.js";
 
 const ANY_LINK = `"${PREFIX}*"`;
 const VETH = `"${VETH_PREFIX}*"`;
@@ -47,9 +48,10 @@ export function planFirewall(state: HostState): string {
 
 /**
  * Returns the table for a state. The shared chains look up containers, services and machines in sets
- * and maps, so neither a packet's path nor an update grows with their number.
+ * and maps, so neither a packet's path nor an update grows with their number. Without `transit`, the
+ * host is a router.
  */
-export function planTable(state: HostState): Table {
+export function planTable(state: HostState, transit?: AllowedTransit): Table {
   checkState(state);
   const gateway = gatewayAddress(state.subnet);
   const facts: Facts = { ...state, gateway, local: localContainers(state) };
@@ -63,6 +65,7 @@ export function planTable(state: HostState): Table {
     ...sourceObjects(state, facts.local),
     ...publishObjects(facts),
     ...subnetObjects(facts),
+    ...transitObjects(transit),
     chain("from_container", fromContainerRules(facts)),
     chain("from_tunnel", FROM_TUNNEL_RULES),
     chain("to_host", toHostRules(facts)),
@@ -225,7 +228,7 @@ function filterChains({ range, subnet, gateway, backend, peers }: Facts): Entry[
     ]),
     baseChain("forward", "filter hook forward priority filter - 10", [
       "ct state established,related accept",
-      `iifname != ${ANY_LINK} oifname != ${ANY_LINK} accept`,
+      `iifname != ${ANY_LINK} oifname != ${ANY_LINK} goto ${TRANSIT_CHAIN}`,
       // NAT skips an invalid packet, so it would leave with a container's address.
       "ct state invalid drop",
       `iifname ${VETH} goto from_container`,

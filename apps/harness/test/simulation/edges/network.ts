@@ -9,6 +9,7 @@ export function networkEdge(daemon: Process) {
     readonly mtu = 1_420;
 
     apply = () => daemon.sleep(2);
+    stopForwarding = async () => {};
     flushStaleFlows = async () => {};
     namespacePath = (container: string) => `/run/netns/${container}`;
 
@@ -21,6 +22,7 @@ export function networkEdge(daemon: Process) {
 
   class HostWatch {
     takeChange = () => false;
+    onForwardingChange() {}
     [Symbol.dispose]() {}
   }
 

@@ -56,7 +56,7 @@ export async function uninstall(
   const line = await removePrograms(installation, command.systemRoot, environment);
   if (line !== undefined) say(line);
   if (command.systemRoot === "/") await rm(SET_UP_LOCK, { force: true }).catch(() => undefined);
-  say("Kept the system packages. IP forwarding stays on until the next boot.");
+  say("Kept the system packages.");
   for (const kept of await describeOpenedPorts(command.systemRoot)) say(kept);
 }
 

@@ -77,6 +77,7 @@ export class MachineNetwork {
       .then(() => {
         const task = backgroundTask(log, "repair the container network");
         this.#repair = setInterval(() => void task.watch(this.#check()), REPAIR_MS);
+        this.#watch.onForwardingChange(() => void task.watch(this.#observe({ repair: true })));
       })
       .catch(() => undefined);
   }

@@ -223,6 +223,7 @@ export class NetworkSync {
     await this.started.catch(() => undefined);
     clearTimeout(this.#retry);
     await Promise.all([this.#kernel?.idle(), this.#publisher.close()]);
+    await this.#stopForwarding();
     this.#launcher[Symbol.dispose]();
     this.#save();
   }
@@ -320,6 +321,13 @@ export class NetworkSync {
       [...this.#options.attachments.all].filter(([, each]) => !each.localOnly),
     );
     return { peer, attachments: ofUnits };
+  }
+
+  /** Without a daemon, the firewall would keep dropping the packets of a gateway that starts later. */
+  async #stopForwarding(): Promise<void> {
+    const { attachments, log } = this.#options;
+    if (this.#host === undefined || attachments.all.size > 0) return;
+    await backgroundTask(log, "turn IP forwarding off").watch(this.#host.stopForwarding());
   }
 
   /** Each pass begins with this, so the file is never behind the kernel's rules. */

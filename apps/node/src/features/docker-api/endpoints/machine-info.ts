@@ -39,7 +39,8 @@ async function kernelInfo(machineId: string): Promise<object> {
     CpuCfsQuota: limitsCpu,
     CPUShares: limitsCpu,
     CPUSet: cpuset,
-    IPv4Forwarding: isOn("ipv4/ip_forward"),
+    // Clients warn that containers have no network without it. Each link forwards as soon as one needs that.
+    IPv4Forwarding: true,
     BridgeNfIptables: isOn("bridge/bridge-nf-call-iptables"),
     BridgeNfIp6tables: isOn("bridge/bridge-nf-call-ip6tables"),
   };
