@@ -120,6 +120,12 @@ describe.skipIf(!canRun)("a container unit", () => {
     expect((await journal()).filter(({ message }) => /longer than/.test(message))).toHaveLength(1);
   });
 
+  it("keeps none of its output with LogDriver=none, but its own lines", async () => {
+    const { run, journal } = await open({ Cmd: ["sh", "-c", "echo a; printf b >/dev/stderr"] });
+    expect(await run("LogDriver=none")).toEqual([]);
+    expect(new Set((await journal()).map(({ source }) => source))).toEqual(new Set(["supervisor"]));
+  });
+
   it("keeps as much of its log as its labels say", async () => {
     const { run, directory } = await open({ Cmd: ["sh", "-c", "yes | head -n 5000; echo last"] });
     const lines = await run("Label=flotilla.log-max-size=10000 flotilla.log-max-file=3");

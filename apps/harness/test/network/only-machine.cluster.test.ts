@@ -165,6 +165,19 @@ describe.skipIf(!canRunNetworkCluster)("the addresses of a cluster's only machin
     await books.ok("flotilla compose down");
   });
 
+  it("store no output with the logging driver none, but an attached run prints it", async () => {
+    const command = "sh -c 'echo diagnosis; touch /printed; exec sleep 600'";
+    const services = { quiet: { ...server, command, logging: { driver: "none" } } };
+    const ci = shellProject(cluster, "clinic", { services }, {}, { isLimited: true });
+    await ci.ok("flotilla compose up -d");
+    await ci.ok("flotilla compose exec -T quiet sh -c 'until [ -e /printed ]; do sleep 0.1; done'");
+    expect(await ci.ok("flotilla compose run -T --rm quiet echo diagnosis")).toBe("diagnosis\n");
+    await ci.ok("flotilla compose down");
+    expect((await n1.exec("grep", "-r", "diagnosis", n1.data, "--include=*.journal")).stdout).toBe(
+      "",
+    );
+  });
+
   it("may change, at a boot or afterwards, and the containers run anyway", {
     timeout: 400_000,
   }, async () => {

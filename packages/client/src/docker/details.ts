@@ -41,6 +41,7 @@ export interface ContainerDefinition {
   readonly hosts?: readonly { readonly names: readonly string[]; readonly ip: string }[];
   readonly dns?: Readonly<Record<"servers" | "search" | "options", readonly string[]>>;
   readonly shmBytes?: number;
+  readonly discardsOutput?: boolean;
   readonly devices?: ContainerDefinition["binds"];
   readonly cdiDevices?: readonly string[];
   readonly binds: readonly {

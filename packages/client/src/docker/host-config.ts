@@ -57,8 +57,8 @@ export function hostConfigObject(details: DockerDetails): DockerFields {
     DnsOptions: orNull(dns?.options),
     DnsSearch: orNull(dns?.search),
     ExtraHosts: hosts.flatMap(({ names, ip }) => names.map((name) => `${name}:${ip}`)),
-    // As with this driver, only the API can read the logs.
-    LogConfig: { Type: "local", Config: {} },
+    // As with the driver `local`, only the API can read the logs.
+    LogConfig: { Type: section.discardsOutput ? "none" : "local", Config: {} },
   };
 }
 

@@ -24,7 +24,9 @@ export type Addition =
   /** Ports that stay closed over IPv6, on a network with `enable_ipv6`. */
   | "closed-ipv6"
   /** The address of `host_binding_ipv4` in published ports. */
-  | "host-binding";
+  | "host-binding"
+  /** LogDriver=none, for the logging driver `none`. */
+  | "no-log";
 
 /** The way in which a converter writes units. */
 export interface Dialect {
@@ -35,9 +37,11 @@ export interface Dialect {
 }
 
 /** The dialect of new and changed services. */
-export const CURRENT_DIALECT: Dialect = { format: 4, lacks: [] };
+export const CURRENT_DIALECT: Dialect = { format: 5, lacks: [] };
 
+const SINCE_0_7: readonly Addition[] = ["no-log"];
 const SINCE_0_6: readonly Addition[] = [
+  ...SINCE_0_7,
   "network-labels",
   "gateway-priority",
   "network-isolation",
@@ -54,6 +58,7 @@ const SINCE_0_5: readonly Addition[] = [...ADDRESSES, "log-limits", "policy-per-
  */
 export const DIALECTS: readonly Dialect[] = [
   CURRENT_DIALECT,
+  { format: 4, lacks: SINCE_0_7 },
   { format: 3, lacks: SINCE_0_6 },
   // 0.5.0 left subnets out while a machine was older.
   { format: 3, lacks: ADDRESSES },

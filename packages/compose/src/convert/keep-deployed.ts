@@ -32,6 +32,11 @@ const NOTICES: Partial<Record<Addition, KeyNotice>> = {
     message: `commands find the container by this name ${ONCE}`,
   },
   "log-limits": { level: "ignore", key: "logging", message: `these limits apply ${ONCE}` },
+  "no-log": {
+    level: "warn",
+    key: "logging",
+    message: `its output is stored despite the driver none, ${UNTIL}`,
+  },
   "policy-per-mount": {
     level: "warn",
     key: "volumes",

@@ -16,12 +16,9 @@ export function writeLogging(context: ServiceContext): void {
     unit.refuse(["logging", "driver"], `${driver} is not supported`, `remove it; ${JOURNAL}`);
     return;
   }
-  if (driver === "none") {
-    unit.warn(
-      ["logging", "driver"],
-      "ignored: the output is stored in the unit's journal",
-      "harmless",
-    );
+  if (driver === "none" && useAddition(context, "no-log")) {
+    unit.raw("Container.LogDriver", "none", ["logging", "driver"]);
+    return;
   }
   const { "max-size": givenSize, "max-file": givenFiles, ...others } = logging.options ?? {};
   if ((givenSize ?? givenFiles ?? undefined) === undefined) {

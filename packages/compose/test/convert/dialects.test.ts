@@ -65,6 +65,25 @@ it("restarts no deployed service for the log limits that its release ignored", a
   expect(await over(limited, web(""))).toBe(plain);
 });
 
+it("discards the output for the driver none, but restarts no deployed service for that", async () => {
+  const text = web("logging: { driver: none }");
+  const fresh = await convert(text, {}, { deployed: new Map() });
+  expect([fresh.model("web").container.discardsOutput, fresh.notices]).toEqual([true, []]);
+  const plain = await over("", web(""));
+  expect(await over(plain, text)).toBe(fresh.of("web").content);
+
+  const earlier = plain.replace(/^Format=.*/m, "Format=4");
+  const kept = await convert(text, {}, { deployed: new Map([["shop-web@.service", earlier]]) });
+  expect(kept.of("web").content).toBe(earlier);
+  expect(JSON.stringify(kept.notices)).toContain("its output is stored");
+  expect(await over(earlier, text, { recreates: () => true })).toBe(fresh.of("web").content);
+  expect(await over(earlier, web(""))).toBe(earlier);
+
+  const limits = "options: { max-size: 1m }";
+  const limited = (await over("", web(`logging: { ${limits} }`))).replace("Format=5", "Format=4");
+  expect(await over(limited, web(`logging: { driver: none, ${limits} }`))).toBe(limited);
+});
+
 it("keeps or changes the services of a pod together", async () => {
   const text = (keys: string, side: string) =>
     web(keys, `  side: { image: localhost/side, network_mode: "service:web", ${side} }`);

@@ -27,7 +27,7 @@ it("restarts no deployed service for that, and says so", async () => {
   const { content } = (await convert(text, {}, { deployed: new Map() })).of("web");
   const earlier = content
     .replace("VolumePolicy=shop.bind.data\n", "")
-    .replace("Format=4", "Format=3");
+    .replace("Format=5", "Format=3");
   const again = await convert(text, {}, { deployed: deployed(earlier) });
   expect([earlier === content, again.of("web").content]).toEqual([false, earlier]);
   expect(JSON.stringify(again.notices)).toContain("applies to all of its volume");
@@ -56,7 +56,7 @@ it.each([2, 3])("limits a new setting to its mount in a kept unit of format %i",
   const { content } = (await convertWith("", new Map())).of("web");
   const earlier = content
     .replace(/^Label=flotilla.log.*\n/gm, "")
-    .replace("Format=4", `Format=${format}`);
+    .replace("Format=5", `Format=${format}`);
 
   const changed = await convertWith("backup: false", deployed(earlier));
   const file = changed.of("web").content;

@@ -117,7 +117,7 @@ it("keeps the unit of format 2 until its service changes or is recreated", async
     ).of("web").content;
   expect(await over(FORMAT_2, CORRECTED)).toBe(FORMAT_2);
   const current = await over(FORMAT_2, CORRECTED, { recreates: () => true });
-  expect(current).toMatch(/start-interval-ms=1000.*\/etc\/timezone\n.*Format=4/s);
+  expect(current).toMatch(/start-interval-ms=1000.*\/etc\/timezone\n.*Format=5/s);
   expect(await over(current, CORRECTED.replace("1s", "2s"))).toContain("start-interval-ms=2000");
 });
 

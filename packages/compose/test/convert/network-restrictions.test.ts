@@ -146,7 +146,3 @@ it.each(RESTRICTED)(
     expect(recreated.warnings).not.toContain("--force-recreate");
   },
 );
-
-it("warns that output is stored although the logging driver is none", async () => {
-  expect((await converted("logging: { driver: none }", "")).warnings).toContain("is stored");
-});

@@ -18,7 +18,7 @@ it("is no replica of its service", async () => {
   expect(readComposeSection(file)).toMatchObject({
     project: undefined,
     service: undefined,
-    format: 4,
+    format: 5,
   });
   expect(file.values("Unit", "Description")).toEqual([
     "One-off of Compose service web of project shop",

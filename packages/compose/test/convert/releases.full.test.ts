@@ -20,6 +20,7 @@ const KEYS = [
   { container_name: "front", hostname: "www" },
   { labels: { tier: "front" }, tty: true, stdin_open: true },
   { logging: { options: { "max-size": "1m" } } },
+  { logging: { driver: "none" } },
   { ports: ["8080:80", "0.0.0.0:8443:443", "0.0.0.0::53/udp", "127.0.0.1:81:81"] },
   { networks: { home: { aliases: ["site"] } } },
   { privileged: true },
@@ -105,7 +106,7 @@ describe.runIf(hasRelease).each(RELEASES.slice(1))("a service that %s deployed",
     for (const [services, deployed] of deployments) {
       const web = { ...services.web, user: "7" };
       const changed = textOf(await deploy(TODAY, { ...services, web }, deployed));
-      expect(changed).toMatch(/^User=7$.*^Format=4$/ms);
+      expect(changed).toMatch(/^User=7$.*^Format=5$/ms);
     }
   });
 });

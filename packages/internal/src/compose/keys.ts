@@ -37,7 +37,7 @@ const UNIT_KEYS: Readonly<Record<string, readonly string[]>> = {
   init: ["RunInit"],
   labels: ["Label"],
   links: ["NetworkLink"],
-  logging: ["LogOpt"],
+  logging: ["LogDriver", "LogOpt"],
   mem_limit: ["MemoryMax"],
   mem_reservation: ["MemoryLow"],
   memswap_limit: ["MemorySwapMax"],

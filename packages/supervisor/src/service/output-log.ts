@@ -1,5 +1,5 @@
 import { basename } from "node:path";
-import type { ExecCommand, ServiceSection } from "@flotilla/units";
+import type { ContainerSection, ExecCommand, ServiceSection } from "@flotilla/units";
 import type { Clock } from "../clock.js";
 import { LineSplitter } from "../journal/line-splitter.js";
 import type { OutputChunk } from "../runtime.js";
@@ -27,7 +27,7 @@ interface OutputLogOptions {
   readonly service: ServiceSection;
   readonly settings: UnitSettings;
   /** Present for a container unit. Docker keeps its lines as they are, so `<3>` is only text. */
-  readonly container?: object | undefined;
+  readonly container?: Pick<ContainerSection, "discardsOutput"> | undefined;
   readonly log: UnitContext["log"];
   readonly logLines: UnitContext["logLines"];
   readonly clock: Clock;
@@ -72,6 +72,7 @@ export class OutputLog {
   }
 
   push({ stream, pid, data }: OutputChunk): void {
+    if (this.#options.container?.discardsOutput) return;
     this.#lines.push(`${pid} ${stream}`, data);
   }
 

@@ -7,7 +7,7 @@ const NO_LABELS = "Remove it: containers get no SELinux label.";
 const IGNORED: readonly (readonly [line: RegExp, hint: string])[] = [
   [/^AutoUpdate="?local"?$/, "Run `flotilla deploy` to roll out a tag that has moved."],
   [
-    /^Log(?:Opt=|Driver=(?!"?(?:journald|passthrough)"?$))/,
+    /^Log(?:Opt=|Driver=(?!"?(?:journald|none|passthrough)"?$))/,
     "Remove it: output goes to the unit's journal, unless StandardOutput= names another place.",
   ],
   [/^Annotation=/, "Remove it, or use Label=."],

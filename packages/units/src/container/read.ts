@@ -60,6 +60,7 @@ export function readContainer(
     init: own.RunInit ?? false,
     sysctls: withValues(own.Sysctl),
     labels: withValues(own.Label),
+    ...(own.LogDriver === "none" && { discardsOutput: true }),
     ...defined("stopSignal", own.StopSignal ?? killSignal),
     ...defined("reloadCommand", own.ReloadCmd),
     ...defined("reloadSignal", own.ReloadSignal),

@@ -188,6 +188,8 @@ export interface ContainerSection {
   readonly init: boolean;
   readonly sysctls: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
+  /** LogDriver=none: the journal keeps none of its output. */
+  readonly discardsOutput?: boolean;
   readonly stopSignal?: string;
   /** ReloadCmd=, which runs in the container. */
   readonly reloadCommand?: readonly string[];

@@ -250,6 +250,10 @@ describe("the unit of run", () => {
       plan: { volumes, copies: [] },
     });
 
+  it("has the logging driver none", async () => {
+    expect(await unitOf({ logDriver: "none" })).toContain("LogDriver=none\n");
+  });
+
   it("has the log's limits", async () => {
     expect(await unitOf({ logOpt: ["max-size=2m", "max-file=3"] })).toContain(
       "Label=flotilla.log-max-size=2000000\nLabel=flotilla.log-max-file=3\n",

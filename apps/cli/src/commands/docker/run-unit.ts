@@ -116,7 +116,7 @@ function serviceOf({ image, command, options, isAttached, variables, networks }:
     service["ulimits"] = { ...(service["ulimits"] as object), [name]: { soft, hard } };
   }
   const logOptions = options.logOpt?.map((one) => one.split("=", 2)) ?? [];
-  if (logOptions.length > 0) {
+  if (logOptions.length > 0 || options.logDriver === "none") {
     service["logging"] = { driver: options.logDriver, options: Object.fromEntries(logOptions) };
   }
   const settingsOn = (index: number): object => ({

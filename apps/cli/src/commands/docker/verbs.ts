@@ -56,8 +56,7 @@ const RUN = {
   "--ip <address>": "fixed address in the subnet of its first network",
   "--link <container[:alias]>": "reach a container by another name; repeatable",
   "--entrypoint <program>": "replace the image's entrypoint",
-  // The journal keeps the log of every container.
-  "--log-driver <json-file|local|journald>": "",
+  "--log-driver <json-file|local|journald|none>": "none discards the output; the others keep it",
   "--log-opt <name=value>": "max-size or max-file of the log; repeatable",
   "--ulimit <name=soft[:hard]>": "resource limit; repeatable",
   "--docker-api <read|control|host>": "access that a mount of Docker's socket gives",

@@ -37,6 +37,10 @@ it("gives each service the defaults that it does not state itself", async () => 
   expect(loaded.side.dns).toBeUndefined();
 });
 
+it("keeps the log driver none", () => {
+  expect(daemonDefaults({}, { LoggingDriver: "none" })).toEqual({ logging: { driver: "none" } });
+});
+
 it("names a remote log driver and another runtime", () => {
   const rows = daemonRows({}, { LoggingDriver: "syslog", DefaultRuntime: "runsc" }, [], {});
   expect(rows).toMatchObject([{ text: expect.stringMatching(/syslog, default-runtime runsc/) }]);

@@ -39,6 +39,7 @@ export function daemonDefaults(settings: DaemonSettings, info: DockerInfo): Daem
     dns_search: settings["dns-search"],
     dns_opt: settings["dns-opts"],
     init: settings.init,
+    logging: info.LoggingDriver === "none" && { driver: "none" },
     shm_size: shmSize && `${shmSize}`,
     ulimits: Object.fromEntries(ulimits),
     security_opt: info.SecurityOptions?.includes(`name=${NO_NEW_PRIVILEGES}`) && [
@@ -105,7 +106,7 @@ export function daemonRows(
 
   const { LoggingDriver: driver = "", DefaultRuntime: runtime = "" } = info;
   const lost = NOT_KEPT.filter((key) => Object.keys(stated({ [key]: settings?.[key] })).length > 0);
-  if (!/^(?:json-file|local|journald|)$/.test(driver)) lost.push(`log-driver ${driver}`);
+  if (!/^(?:json-file|local|journald|none|)$/.test(driver)) lost.push(`log-driver ${driver}`);
   if (!/^(?:runc|crun|nvidia|)$/.test(runtime)) lost.push(`default-runtime ${runtime}`);
   if (limits.isolates) lost.push("icc: false");
   if (lost.length > 0) rows.push(note(subject, `Flotilla does not apply its ${lost.join(", ")}`));

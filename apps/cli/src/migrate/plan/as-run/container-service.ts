@@ -98,7 +98,7 @@ function processKeys(observed: Observed): Partial<Service> {
     stdin_open: Config.OpenStdin,
     stop_signal: Config.StopSignal !== image.StopSignal && Config.StopSignal,
     stop_grace_period: (Config.StopTimeout ?? -1) >= 0 && `${Config.StopTimeout}s`,
-    logging: hasLogLimit && { driver, options },
+    logging: driver === "none" ? { driver } : hasLogLimit && { driver, options },
   });
 }
 

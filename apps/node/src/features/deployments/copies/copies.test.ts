@@ -63,6 +63,18 @@ describe("a copy", () => {
     expect((await world.deployer.plan("try", world.up(undefined, 2), ADMIN)).settled).toBe(true);
   });
 
+  it("restarts no service only because a later converter has another format", async () => {
+    const world = await startWithShop();
+    const inFormat = (format, request) => {
+      for (const one of request.services) one.content += `\n[X-Compose]\nFormat=${format}\n`;
+      return request;
+    };
+    await world.deploy(inFormat(4, world.up({})));
+    expect((await world.deployer.plan("try", inFormat(5, world.up()), ADMIN)).settled).toBe(true);
+    await world.deploy(inFormat(5, world.up(undefined, 2)));
+    expect(world.file()).toContain("Format=5");
+  });
+
   it("is one from its reservation on, so a plain up after a failed build is harmless", async () => {
     const world = await startWithShop();
     async function failBuild(copy) {

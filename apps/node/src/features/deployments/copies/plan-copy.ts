@@ -14,6 +14,7 @@ import type { Program } from "../plan/program.js";
 import { type CopyOptions, isEmpty, recordFor } from "./copy-record.js";
 import { withoutEgress } from "./egress.js";
 import { isolate } from "./isolate.js";
+import { keepFormat } from "./keep-format.js";
 import type { CopyRules } from "./line-edits.js";
 import { type CopySource, rulesOf } from "./rules.js";
 import { fillOf, refuseUsed, unfilledVolumes } from "./volumes.js";
@@ -58,9 +59,10 @@ export async function planCopy(
   const changes = new Map<string, readonly string[]>();
   const files: Record<string, string> = {};
   const isolated = <T extends { unit: string; content: string }>(file: T): T => {
-    const content = isolate(file.unit, file.content, rules, (...note) =>
+    const harmless = isolate(file.unit, file.content, rules, (...note) =>
       changes.set(note[1], note),
     );
+    const content = keepFormat(harmless, options.view.units.get(file.unit)?.value.content);
     files[file.unit] = content;
     return { ...file, content };
   };

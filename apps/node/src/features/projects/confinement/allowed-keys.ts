@@ -226,7 +226,7 @@ export const ALLOWED_KEYS: Readonly<Record<string, Readonly<Record<string, Rule>
     ...all(
       any,
       `ContainerName DropCapability Entrypoint Environment Exec Group GroupAdd HealthCmd
-       HealthInterval HealthOnFailure HealthRetries HealthStartPeriod HealthTimeout
+       HealthInterval HealthOnFailure HealthRetries HealthStartPeriod HealthTimeout LogDriver
        NoNewPrivileges PidsLimit Pull ReadOnly ReadOnlyTmpfs RunInit StartWithPod StopSignal
        StopTimeout Timezone Tmpfs User WorkingDir AutoUpdate ReloadCmd`,
     ),
