@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import {
@@ -34,6 +34,14 @@ function install(
   const calls = readFileSync(join(bin, "calls"), "utf8").replaceAll(/ (-\S+|DPkg\S+)/g, "");
   return { status, stderr, calls: calls.split("\n").filter(Boolean) };
 }
+
+it("installs wireguard-go only if the kernel has no WireGuard", () => {
+  const withModule = (status) =>
+    install("apt-get", ["wireguard-go"], "none", { modprobe: `exit ${status}` }).calls;
+  expect(withModule(0)).not.toContain("apt-get install wireguard-go");
+  const isLoaded = existsSync("/sys/module/wireguard");
+  expect(withModule(1).includes("apt-get install wireguard-go")).toBe(!isLoaded);
+});
 
 it("runs no package manager if nothing is missing", () => {
   expect(install("apt-get", [])).toEqual({ status: 0, stderr: "", calls: [] });
@@ -132,7 +140,9 @@ it.each(["apt", "dnf"] as const)("has the same %s packages as the manual", (mana
   const groups = [
     HOST_PACKAGES.filter(({ isOptional }) => !isOptional),
     HOST_PACKAGES.filter(({ isOptional, download }) => isOptional && !download),
-    ...HOST_PACKAGES.filter(({ download }) => download).map((each) => [each]),
+    ...HOST_PACKAGES.filter((each) => each.download && each[manager].length > 0).map((each) => [
+      each,
+    ]),
   ];
   expect(lines).toEqual(
     expect.arrayContaining(groups.map((group) => installCommand(manager, group))),

@@ -44,7 +44,9 @@ export class IsolatedMachine {
     await this.#disk.mount(this.#boot);
     const [command = "", ...enter] = this.#boot.enter;
     // The machine has no route to the host's resolver, and Caddy is not needed.
-    const first = [...setUp, "--foreground", "--dns-forward=127.0.0.1:5300", "--ingress=false"];
+    const services = ["--dns-forward=127.0.0.1:5300", "--ingress=false"];
+    // The tunnel never leaves this computer, which so needs no WireGuard.
+    const first = [...setUp, "--foreground", ...services, "--network-backend=vxlan"];
     const args = [...(setUp.length > 0 ? first : []), `--data-dir=${this.#data}`];
     mkdirSync(`${this.#data}-config`, { recursive: true });
     this.#daemon = new RealProcess({

@@ -3,11 +3,12 @@ import { join } from "node:path";
 import { canCreateNetworks, TestNetwork, waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { installPackage } from "../../../../scripts/package/install.mjs";
+import { hasWireguard } from "../network/cluster.js";
 import { doctorNames } from "../operations/support.js";
 import { untilFinished } from "../support.js";
 import { Site } from "./machines.js";
 
-it.skipIf(!canCreateNetworks())(
+it.skipIf(!canCreateNetworks() || !hasWireguard)(
   "four hosts form a cluster with four commands, and survive the loss of the first",
   async () => {
     const network = untilFinished(await TestNetwork.create());

@@ -24,6 +24,10 @@ if (!canRunNetworkCluster) {
   console.warn("skipped: needs root, crun, busybox-static, curl, iproute2, nftables and conntrack");
 }
 
+export const hasWireguard = ["wg", "wireguard-go"].every(
+  (program) => spawnSync(program, ["--version"]).status === 0,
+);
+
 /** Runs a command in a host's network namespace. A non-zero exit is a result, not an error. */
 export function runOn(host: TestHost, ...command: string[]): Promise<RunResult> {
   return run(host.enter[0], [...host.enter.slice(1), ...command]);
@@ -215,8 +219,11 @@ export class NetworkCluster implements AsyncDisposable {
     // Otherwise container DNS would forward to the resolver in this host's /etc/resolv.conf.
     const hasResolver = flags.some((flag) => flag.startsWith("--dns-forward"));
     const resolver = hasResolver ? [] : ["--dns-forward=127.0.0.1:5300"];
+    // Otherwise a kernel without WireGuard would run the slow wireguard-go.
+    const hasBackend = flags.some((flag) => flag.startsWith("--network-backend"));
+    const backend = hasBackend ? [] : ["--network-backend=vxlan"];
     const host = await this.network.addHost(name);
-    const all = [...ttl, ...resolver, ...flags];
+    const all = [...ttl, ...resolver, ...backend, ...flags];
     const machine = new NetworkMachine(this.root, host, all, bin, this.#diskBytes);
     this.machines.push(machine);
     await machine.boot();

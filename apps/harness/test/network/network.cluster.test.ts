@@ -1,17 +1,15 @@
-import { spawnSync } from "node:child_process";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { untilLogged } from "../observe.js";
 import {
   canRunNetworkCluster,
+  hasWireguard,
   type NetworkCluster,
   type NetworkMachine,
   runOn,
   startNetworkCluster,
 } from "./cluster.js";
 import { attachmentOf, containerFile, fetchFrom, startLoad } from "./containers.js";
-
-const hasWireguard = ["wg", "wireguard-go"].every((p) => spawnSync(p, ["--version"]).status === 0);
 
 // The cases share one cluster and build on each other. No lease expires in them.
 describe.skipIf(!canRunNetworkCluster)("the container network of a manager and two workers", () => {
@@ -48,11 +46,7 @@ describe.skipIf(!canRunNetworkCluster)("the container network of a manager and t
   }
 
   beforeAll(async () => {
-    const flags = (name: string) => [
-      "--machine-ttl=600",
-      // A kernel with WireGuard would otherwise choose it from the start.
-      ...(name === "n1" ? ["--network-backend=vxlan"] : []),
-    ];
+    const flags = ["--machine-ttl=600"];
     const prepare = ({ host }: NetworkMachine) =>
       runOn(host, "ip", "route", "add", "172.25.7.0/24", "dev", "eth0");
     cluster = await startNetworkCluster({ workers: 2, flags, prepare });

@@ -154,6 +154,7 @@ export class Cluster {
       "public-ip": machine.address,
       "listen-api": `${machine.address}:${API_PORT}`,
       network: "true",
+      "network-backend": "vxlan",
       "history-interval": "0",
     };
     const config = loadConfig({ flags, environment: {} });

@@ -33,7 +33,7 @@ export const NETWORK_OPTIONS = {
   "network-backend": {
     schema: v.picklist(["auto", "wireguard", "vxlan"], "must be auto, wireguard or vxlan"),
     default: "auto",
-    help: "tunnel between machines: wireguard, vxlan (unencrypted), or auto for WireGuard if all kernels have it",
+    help: "tunnel between machines: wireguard, vxlan (unencrypted; set it on a manager), or auto for WireGuard unless a manager has vxlan",
   },
   "network-mtu": {
     schema: v.pipe(

@@ -57,6 +57,16 @@ export interface JoinRequest {
   readonly addresses: MachineAddresses;
   /** The machine can run on an external etcd. Older versions cannot. */
   readonly canUseEtcd?: boolean;
+  /** Absent if the machine has container networks off, or an older version. */
+  readonly tunnel?: JoinTunnel;
+}
+
+/** A new machine's support for the tunnel between machines. */
+export interface JoinTunnel {
+  /** Its `network-backend` option, unless that is `auto`. */
+  readonly option?: "wireguard" | "vxlan" | undefined;
+  /** Absent if it cannot use WireGuard. */
+  readonly wireguard?: "kernel" | "wireguard-go" | undefined;
 }
 
 /** The response of {@link JOIN_ROUTE}. It never has the CA key: the caller has not proved its key yet. */
@@ -119,6 +129,12 @@ export const JoinRequestSchema: v.GenericSchema<unknown, JoinRequest> = v.object
   mayRename: v.boolean(),
   publicKey: v.pipe(v.string(), v.maxLength(1_024)),
   canUseEtcd: v.exactOptional(v.boolean()),
+  tunnel: v.exactOptional(
+    v.object({
+      option: v.optional(v.picklist(["wireguard", "vxlan"])),
+      wireguard: v.optional(v.picklist(["kernel", "wireguard-go"])),
+    }),
+  ),
   addresses: AddressesSchema,
 });
 

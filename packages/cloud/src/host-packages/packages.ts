@@ -103,6 +103,16 @@ export const HOST_PACKAGES: readonly HostPackage[] = [
     download: "https://restic.net",
   },
   {
+    program: "wireguard-go",
+    apt: ["wireguard-go"],
+    // The kernels of Fedora and RHEL have WireGuard.
+    dnf: [],
+    purpose: "encrypted traffic between machines, if the kernel has no WireGuard",
+    test: "command -v wireguard-go || [ -d /sys/module/wireguard ] || modprobe -n -q wireguard",
+    isOptional: true,
+    download: "https://www.wireguard.com/install/",
+  },
+  {
     program: "btrfs",
     ...same("btrfs-progs"),
     purpose: "volume snapshots and standbys",

@@ -28,5 +28,8 @@ export async function detectWireguard(
   if (!(await succeeds(run, ["wg", "--version"]))) return undefined;
   const trial = ["unshare", "--net", "ip", "link", "add", "name", "trial", "type", "wireguard"];
   if (await succeeds(run, trial)) return "kernel";
-  return (await succeeds(run, ["wireguard-go", "--version"])) ? "wireguard-go" : undefined;
+  if (!(await succeeds(run, ["wireguard-go", "--version"]))) return undefined;
+  // It needs /dev/net/tun, which a system container may lack.
+  const tun = ["unshare", "--net", "ip", "tuntap", "add", "mode", "tun", "name", "trial"];
+  return (await succeeds(run, tun)) ? "wireguard-go" : undefined;
 }

@@ -61,7 +61,8 @@ export function flotilla({ name, root, node, profiles }: FlotillaOptions): Side 
       for (const machine of machines) {
         machine.environment["FLOTILLA_ENDPOINT"] = `unix://${dataOf(machine)}/api.sock`;
         const setUp = token === undefined ? ["init"] : ["join", token];
-        const daemon = startDaemon(machine, ...setUp, "--foreground");
+        // Swarm does not encrypt either.
+        const daemon = startDaemon(machine, ...setUp, "--foreground", "--network-backend=vxlan");
         token ??= await waitFor("a join token", () => /flj1_[\w-]+/.exec(daemon.output())?.[0]);
         await waitFor("flotillad", async () =>
           (await machine.run([...cli, "list-machines"])).includes(machine.host.ip),

@@ -93,7 +93,8 @@ async function startFlotilla(base: Base): Promise<Site> {
     cleanups.push(() => server[Symbol.asyncDispose]());
     servers.push(server);
     const setUp = token ? ["join", token] : ["init"];
-    const printed = await server.install(base.certificate, [...setUp, ...daemonFlags]);
+    const flags = [...setUp, "--network-backend=vxlan", ...daemonFlags];
+    const printed = await server.install(base.certificate, flags);
     token ??= /flj1_[\w-]+/.exec(printed)![0];
   }
 

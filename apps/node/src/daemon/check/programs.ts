@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import {
   HOST_PACKAGES,
   type HostPackage,
+  hostPackageNames,
   installCommand,
   PERL_MODULES,
 } from "@flotilla/cloud/host-packages";
@@ -22,7 +23,8 @@ export function installHint(program: string, path: string): string {
   const packages = HOST_PACKAGES.filter((each) => each.program === program);
   const manager = findProgram("apt-get", path) ? "apt" : findProgram("dnf", path) && "dnf";
   const download = packages[0]?.download;
-  const install = manager ? `run ${installCommand(manager, packages)}` : `install ${program}`;
+  const isPackaged = manager && hostPackageNames(manager, packages).length > 0;
+  const install = isPackaged ? `run ${installCommand(manager, packages)}` : `install ${program}`;
   return download ? `${install}, or get it from ${download}` : install;
 }
 

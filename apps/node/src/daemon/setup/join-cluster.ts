@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "@flotilla/internal";
+import { detectWireguard } from "@flotilla/network";
 import { isLoopback } from "../../address.js";
 import type { DataDirectory } from "../../config/data-directory.js";
 import type { Config } from "../../config/options.js";
@@ -12,7 +13,7 @@ import {
   requestCheckIn,
   requestJoin,
 } from "../../pki/manager-client.js";
-import { hostOf, type JoinResponse } from "../../pki/protocol.js";
+import { hostOf, type JoinRequest, type JoinResponse } from "../../pki/protocol.js";
 import { addressesOf, refuseStoreOptions } from "../enrolled/enrolled-config.js";
 import { discardStore } from "../enrolled/store-directory.js";
 import { sourceAddress } from "./network.js";
@@ -140,7 +141,8 @@ async function enroll(
   // The key is on disk before the cluster hears of it, so a repeated request finds the same record.
   const publicKey = enrollment.publicKey().export({ type: "spki", format: "pem" }).toString();
   const machine = { machineId, name: config.name, mayRename, publicKey, addresses };
-  const body = { tokenId: token.id, secret: token.secret, ...machine, canUseEtcd: true };
+  const abilities = { canUseEtcd: true, ...(await describeTunnel(config)) };
+  const body = { tokenId: token.id, secret: token.secret, ...machine, ...abilities };
   const answer = await retrying(() => requestJoin(manager, body, NEVER));
   enrollment.saveAuthority(manager.ca);
   enrollment.saveCertificate(answer.certificate);
@@ -148,6 +150,13 @@ async function enroll(
   if (storeAccess !== undefined) enrollment.storeAccess.save(storeAccess);
   enrollment.saveState({ role, addresses, managers, ...(storeAccess && { externalStore: true }) });
   return answer;
+}
+
+async function describeTunnel(config: Config): Promise<Pick<JoinRequest, "tunnel">> {
+  if (!config.network || config["docker-engine"] !== "off") return {};
+  const backend = config["network-backend"];
+  const option = backend === "auto" ? undefined : backend;
+  return { tunnel: { option, wireguard: await detectWireguard() } };
 }
 
 async function retrying<T>(attempt: () => Promise<T>): Promise<T> {

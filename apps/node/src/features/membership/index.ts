@@ -6,6 +6,7 @@ import { Enrollment } from "../../pki/enrollment.js";
 import { clearPendingRecords, readPendingRecords } from "../../pki/pending-records.js";
 import { MemberTable } from "../../state/membership/member-table.js";
 import { knownMembers, managerAddresses } from "../../state/membership/member-view.js";
+import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { caFindings } from "./ca-rotation/findings.js";
@@ -16,12 +17,17 @@ import { backUpAuthority } from "./controller/authority-backup.js";
 import { VoterController } from "./controller/voter-controller.js";
 import { credentialFindings } from "./findings.js";
 import { certificateRoutes } from "./routes/certificate-routes.js";
+import type { JoinGuard } from "./routes/context.js";
 import { enrollmentRoutes } from "./routes/enrollment-routes.js";
 import { joinTokenRoutes } from "./routes/join-token-routes.js";
 import { memberRoutes } from "./routes/member-routes.js";
 
 export { machineRemoved } from "./controller/admission.js";
 export { readAuthorityBackup } from "./controller/authority-backup.js";
+export type { JoiningMachine } from "./routes/context.js";
+
+/** The checks that a new machine must pass before it becomes a member. */
+export const JOIN_GUARDS: ExtensionPoint<JoinGuard> = new ExtensionPoint();
 
 const RETRY_MS = 1_000;
 
@@ -42,7 +48,11 @@ export const membershipFeature: FeatureDefinition<Feature, Needs> = {
   open: openMembership,
 };
 
-async function openMembership(context: FeatureContext, { secrets }: Needs): Promise<Feature> {
+async function openMembership(
+  context: FeatureContext,
+  { secrets }: Needs,
+  contributed: Contributed,
+): Promise<Feature> {
   const { config, directory, store, keys, view, models, peers, machineId } = context;
   const log = context.log.child({ part: "membership" });
   const enrollment = new Enrollment(directory.path);
@@ -121,6 +131,7 @@ async function openMembership(context: FeatureContext, { secrets }: Needs): Prom
         storeMembers,
         table,
         enrollment,
+        joinGuards: contributed.to(JOIN_GUARDS),
         log,
         authority,
       };

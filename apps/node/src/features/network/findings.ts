@@ -18,6 +18,14 @@ import type { FullTables } from "./full-tables.js";
 import type { MachineNetwork } from "./machine-network.js";
 import { policyTablesOf } from "./own-peer.js";
 import { networkSettings } from "./settings.js";
+import {
+  CHOOSE_VXLAN,
+  INSTALL_WIREGUARD,
+  preventsSwitch,
+  type Tunnel,
+  type TunnelMachine,
+  tunnelMachines,
+} from "./tunnel-choice.js";
 
 /** Returns an error as a finding about a machine. */
 export function errorFinding(
@@ -126,14 +134,10 @@ function pathFindings({ peers }: HostState, view: NetworkView, where: string): K
 export function clusterFindings({ records, machines }: NetworkView): KnownFinding[] {
   const settings = networkSettings({ records });
   if (settings === undefined) return [];
-  const { range, serviceRange, backend } = settings;
-  const findings: KnownFinding[] = [];
-  const someHaveWireguard = [...records.networkPeer.values()].some(
-    ({ value }) => value.wireguardKey !== undefined && !value.wireguardUserspace,
-  );
+  const { range, serviceRange } = settings;
+  const findings = encryptionFindings(settings, tunnelMachines({ records, machines }));
   const leased = new Set([...records.subnet.values()].map(({ value }) => value.subnet));
   const isFull = allocateSubnet(range, leased, serviceRange) === undefined;
-  const isChosen = [...records.networkPeer.values()].some(({ value }) => value.requiredBackend);
   for (const [id, { value: peer }] of records.networkPeer) {
     const where = (machines.get(id) ?? records.member.get(id))?.value.name ?? id;
     const add = (
@@ -159,13 +163,23 @@ export function clusterFindings({ records, machines }: NetworkView): KnownFindin
         "give all machines the same range; while containers are connected, it can only widen, and only if all machines are upgraded";
       add("warning", "network-range-differs", what, hint);
     }
-    const lacksWireguard = peer.wireguardKey === undefined || peer.wireguardUserspace === true;
-    if (backend === "vxlan" && someHaveWireguard && !isChosen && lacksWireguard) {
-      const what =
-        "container traffic in the whole cluster is unencrypted, because this machine lacks WireGuard";
-      const hint = "install wireguard-tools and a kernel with WireGuard, or set --network-backend";
-      add("warning", "network-unencrypted", what, hint);
-    }
   }
   return findings;
+}
+
+/** Names the machines that keep a cluster on a VXLAN which no admin has chosen. */
+function encryptionFindings(tunnel: Tunnel, machines: readonly TunnelMachine[]): KnownFinding[] {
+  if (tunnel.backend !== "vxlan" || tunnel.vxlanChosenBy !== undefined) return [];
+  if (machines.length < 2) return [];
+  return machines.filter(preventsSwitch).map(({ name, option }) => {
+    const cause =
+      option === "vxlan" ? "asks for VXLAN" : "has no WireGuard in its kernel, or no wg";
+    return {
+      severity: "error",
+      code: "network-unencrypted",
+      where: name,
+      what: `container traffic in the whole cluster is unencrypted, because this machine ${cause}`,
+      hint: `on each machine, ${INSTALL_WIREGUARD}, and restart flotillad; then repeat a manager's set-up with --network-backend=wireguard, and restart its flotillad; or, ${CHOOSE_VXLAN}`,
+    };
+  });
 }

@@ -7,6 +7,7 @@ import { unitStatus } from "../../agent/host/unit-status.js";
 import { isConfined } from "../../state/capabilities/confined.js";
 import { isInCopy } from "../../state/units/copy-pin.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
+import { JOIN_GUARDS, membershipFeature } from "../membership/index.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
 import { containerAddresses } from "./attachments.js";
 import { acquireHost } from "./availability.js";
@@ -14,17 +15,20 @@ import { NetworkController } from "./controller/network-controller.js";
 import { clusterFindings, errorFinding, machineFindings } from "./findings.js";
 import { NETWORK_FOLLOWERS } from "./followers.js";
 import { FullTables } from "./full-tables.js";
+import { checkJoinEncrypts } from "./join-guard.js";
 import { MachineNetwork } from "./machine-network.js";
 import { arePortsTakenOver } from "./pauses.js";
 import { NETWORK_KINDS } from "./records.js";
 import { loopbackResolver } from "./resolvers.js";
 import { networkRoutes } from "./routes.js";
+import { networkSettings } from "./settings.js";
 import { leasedNetworks } from "./subnets/endpoints.js";
 import { refreshRoute, routeRefresher } from "./subnets/fresh-routes.js";
 import { identityRoutes } from "./subnets/identity-routes.js";
 import { PARENT_CAPABILITY } from "./subnets/parents.js";
 import { addressResolver } from "./subnets/resolver.js";
 import { subnetRoutes } from "./subnets/routes.js";
+import { tunnelMachines } from "./tunnel-choice.js";
 
 export {
   type Attachment,
@@ -49,6 +53,7 @@ export interface Network extends Feature {
 }
 
 interface Needs {
+  readonly membership: Feature;
   readonly projects: Projects;
 }
 
@@ -61,7 +66,7 @@ export const networkFeature: FeatureDefinition<Network, Needs> = {
     "network-addresses": (view) =>
       [...view.records.networkPool.keys()].map((name) => `network ${name}`),
   },
-  needs: { projects: projectsFeature },
+  needs: { membership: membershipFeature, projects: projectsFeature },
   open: openNetwork,
 };
 
@@ -82,9 +87,17 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
     lock && new MachineNetwork({ config, store, keys, view, machineId, stateDirectory, log });
   const refreshRoutes = routeRefresher(context, network);
   const tables = network && new FullTables(commandRunner());
+  const decider = { machineId, config };
+  const joinGuard = JOIN_GUARDS.contribute(async (joiner) => {
+    // A machine that has just started may not have published its support for WireGuard yet.
+    await network?.published();
+    await view.refresh();
+    checkJoinEncrypts(networkSettings(view), tunnelMachines(view, decider), joiner);
+  });
 
   return {
     machine: network,
+    contributions: [joinGuard],
     capabilities: [
       "kept-identities",
       "network-addresses",
@@ -106,7 +119,15 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
       identityRoutes(parts.router, context);
       refreshRoute(parts.router, network);
       if (parts.engine) {
-        const controller = new NetworkController({ store, keys, view, models, planner, log });
+        const controller = new NetworkController({
+          store,
+          keys,
+          view,
+          models,
+          planner,
+          decider,
+          log,
+        });
         parts.engine.addController("network", controller);
       }
       network?.onChange(() => advertise(context, parts, network));

@@ -225,6 +225,11 @@ export class MachineNetwork {
     await this.#sync.flush();
   }
 
+  /** Resolves once the store has this machine's records, or after a short wait. */
+  async published(): Promise<void> {
+    await briefly(this.#sync.started.then(() => this.#sync.flush()));
+  }
+
   /** Leaves the kernel's state in place for running containers and for the next daemon. */
   async close(): Promise<void> {
     const closed = this.#sync.close();

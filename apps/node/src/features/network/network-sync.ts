@@ -31,6 +31,7 @@ import {
   storedAttachments,
 } from "./record-publisher.js";
 import { KnownSubnets } from "./subnets/known-subnets.js";
+import { CHOOSE_VXLAN, INSTALL_WIREGUARD } from "./tunnel-choice.js";
 import { TunnelHealth } from "./tunnel-health.js";
 
 /** The collaborators of {@link NetworkSync}. */
@@ -137,9 +138,9 @@ export class NetworkSync {
 
   /** The error that keeps this machine from connecting containers. */
   get failure(): unknown {
-    if (this.applied?.backend === "wireguard" && this.#wireguard === undefined) {
+    if (this.#cannotEncrypt()) {
       return new NodeError("failed", "the cluster requires WireGuard, which this machine lacks", {
-        hint: "install wireguard-tools, and wireguard-go if the kernel has no WireGuard; then restart flotillad",
+        hint: `${INSTALL_WIREGUARD}, and restart flotillad; or, ${CHOOSE_VXLAN}`,
       });
     }
     return this.#startFailure ?? this.#kernel?.failure;
@@ -226,6 +227,12 @@ export class NetworkSync {
     await this.#stopForwarding();
     this.#launcher[Symbol.dispose]();
     this.#save();
+  }
+
+  /** A machine without peers has no tunnel, and so needs no WireGuard. */
+  #cannotEncrypt(): boolean {
+    if (this.applied?.backend !== "wireguard" || this.#wireguard !== undefined) return false;
+    return this.#options.view.records.subnet.size > 1;
   }
 
   async #start(): Promise<Started> {

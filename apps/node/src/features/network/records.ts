@@ -16,11 +16,13 @@ const backend = v.picklist(["vxlan", "wireguard"]);
 /** The most addresses that a `networkPeer` record lists. */
 export const PEER_ADDRESSES_MAX = 64;
 
+const tunnel = { backend, vxlanChosenBy: v.exactOptional(v.string()) };
+
 const networkSettings = v.union([
-  fields({ range: cidr, backend }),
+  fields({ range: cidr, ...tunnel }),
   // Release 0a7e35ad would look for the service addresses at the end of the wider range, and move
   // them if it led. It cannot read this form, so it changes nothing.
-  fields({ widened: fields({ range: cidr, serviceRange: cidr }), backend }),
+  fields({ widened: fields({ range: cidr, serviceRange: cidr }), ...tunnel }),
 ]);
 
 const networkPeer = fields({
@@ -28,7 +30,7 @@ const networkPeer = fields({
   endpoint: ipv4,
   /** Base64. Absent if the machine cannot use WireGuard. */
   wireguardKey: v.exactOptional(v.pipe(v.string(), v.regex(/^[A-Za-z0-9+/]{43}=$/))),
-  /** The machine has only wireguard-go, which is too slow to be chosen automatically. */
+  /** The machine has only wireguard-go, which is much slower than the kernel's. */
   wireguardUserspace: v.exactOptional(v.boolean()),
   /** The machine's `network-backend` option, unless it is `auto`. */
   requiredBackend: v.exactOptional(backend),

@@ -3,11 +3,11 @@ import { sendJson } from "../../api/http-errors.js";
 import type { Router } from "../../api/router.js";
 import type { Ownership } from "../projects/index.js";
 import { liveAttachments, type NetworkView } from "./attachments.js";
-import { chooseBackend } from "./controller/plan-leases.js";
 import { servicesOf } from "./host-state.js";
 import { networkSettings } from "./settings.js";
 import type { PoolSource } from "./subnets/known-pools.js";
 import { namedNetworks } from "./subnets/routes.js";
+import { tunnelOf, wireguardOf } from "./tunnel-choice.js";
 
 /** Adds the route that describes the container network. */
 export function networkRoutes(
@@ -27,11 +27,11 @@ export function networkRoutes(
 function networkInfo(view: NetworkView, unreachable: ReadonlySet<string>): NetworkInfo {
   const { records } = view;
   const settings = networkSettings(view);
-  const peers = [...records.networkPeer.values()].map(({ value }) => value);
-  const backend = settings?.backend ?? chooseBackend(peers);
+  const { backend } = tunnelOf(view);
   const machines = [...records.networkPeer].map(([machine, { value }]): NetworkMachine => {
     const name = (view.machines.get(machine) ?? records.member.get(machine))?.value.name;
     const subnet = records.subnet.get(machine)?.value.subnet;
+    const wireguard = wireguardOf(value);
     const reach = unreachable.has(machine) ? "unreachable" : "up";
     return {
       machine,
@@ -39,9 +39,7 @@ function networkInfo(view: NetworkView, unreachable: ReadonlySet<string>): Netwo
       ...(subnet !== undefined && { subnet }),
       endpoint: value.endpoint,
       state: view.machines.has(machine) ? reach : "down",
-      ...(value.wireguardKey && {
-        wireguard: value.wireguardUserspace ? "wireguard-go" : "kernel",
-      }),
+      ...(wireguard && { wireguard }),
     };
   });
   const attachments = liveAttachments(view).sort(by(({ unit, machine }) => `${unit} ${machine}`));

@@ -9,6 +9,8 @@ export interface NetworkSettings {
   /** Set once the range has grown: the service addresses stay where they were. */
   readonly serviceRange?: string | undefined;
   readonly backend: Backend;
+  /** The ID of the manager on which an admin has chosen VXLAN. */
+  readonly vxlanChosenBy?: string;
 }
 
 /** Returns the settings, or undefined until a unit has needed a network. */

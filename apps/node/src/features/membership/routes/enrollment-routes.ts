@@ -119,6 +119,8 @@ async function join(context: MembershipContext, { request, signal }: Call): Prom
       ...(poolMachine !== undefined && { poolMachine }),
     };
     if (record.role === "manager") checkPromotion(members, record);
+    const joiner = { id, name: record.name, role: record.role, tunnel: body.tunnel };
+    for (const guard of context.joinGuards) await guard(joiner);
     return record;
   };
   const { members, record } = await context.table.update(id, admit, signal);

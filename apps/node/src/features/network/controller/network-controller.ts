@@ -24,6 +24,7 @@ import { addressDemand, type PooledUnit } from "../subnets/demand.js";
 import { poolsOf } from "../subnets/known-pools.js";
 import { pooledNetworks } from "../subnets/pins.js";
 import { planAddresses } from "../subnets/plan-addresses.js";
+import { chooseTunnel, type Decider, tunnelMachines } from "../tunnel-choice.js";
 import { declaredNames, unitAddressKey, wantedUnitAddresses } from "../unit-addresses.js";
 import { type Leases, planLeases } from "./plan-leases.js";
 
@@ -34,6 +35,8 @@ export interface NetworkControllerOptions {
   readonly view: ClusterView;
   readonly models: UnitModels;
   readonly planner: Pick<ClusterPlanner, "slowMachines">;
+  /** This machine. */
+  readonly decider: Decider;
   readonly log: Logger;
 }
 
@@ -121,7 +124,7 @@ export class NetworkController implements Controller {
   }
 
   #leaseWrites(): RequestOp[] {
-    const { keys, view, log } = this.#options;
+    const { keys, view, decider, log } = this.#options;
     const { records } = view;
     const current: Leases = {
       settings: networkSettings(view),
@@ -151,6 +154,7 @@ export class NetworkController implements Controller {
       ]),
       subnets: this.#subnets(),
       isInUse: attachments.length > 0,
+      tunnel: chooseTunnel(current.settings, tunnelMachines(view, decider)),
     });
     const writes = [
       ...this.#differences("subnet", current.subnets, next.subnets, (subnet) => ({ subnet })),

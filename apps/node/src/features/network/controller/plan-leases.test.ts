@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { NETWORK_KINDS } from "../records.js";
 import { networkSettings, settingsRecord } from "../settings.js";
-import { chooseBackend, type Leases, planLeases } from "./plan-leases.js";
+import { type Leases, planLeases } from "./plan-leases.js";
 
 const peer = (changes = {}) => ({
   endpoint: "192.0.2.1",
@@ -16,6 +16,7 @@ const demand = (peers: object, services: string[] = [], isInUse = true) => ({
   peers: new Map(Object.entries(peers)),
   services: new Set(services),
   isInUse,
+  tunnel: { backend: "vxlan" },
 });
 const NONE: Leases = { settings: undefined, subnets: new Map(), services: new Map() };
 const first = planLeases(NONE, demand({ a: peer(), b: peer() }, ["n/db", "n/web"]));
@@ -76,15 +77,11 @@ it("leaves new machines without a subnet once the range is full", () => {
   expect([...planLeases(NONE, demand(peers)).subnets.keys()]).toEqual(names.slice(0, 15));
 });
 
-const kernel = { wireguardKey: "key" };
-it.each([
-  [[kernel, kernel], "wireguard"],
-  [[kernel, {}], "vxlan"],
-  [[kernel, { ...kernel, wireguardUserspace: true }], "vxlan"],
-  [[kernel, { ...kernel, requiredBackend: "vxlan" }], "vxlan"],
-  [[{ requiredBackend: "vxlan" }, { ...kernel, requiredBackend: "wireguard" }], "wireguard"],
-])("machines with %j agree on %s", (peers, backend) => {
-  expect(chooseBackend(peers.map(peer))).toBe(backend);
+it("replaces the recorded choice of the tunnel", () => {
+  const under = (leases, tunnel) => planLeases(leases, { ...demand({ a: peer() }), tunnel });
+  const chosen = under(first, { backend: "vxlan", vxlanChosenBy: "a" });
+  expect(settingsRecord(chosen.settings)).toEqual({ ...first.settings, vxlanChosenBy: "a" });
+  expect(under(chosen, { backend: "vxlan" }).settings).toEqual(first.settings);
 });
 
 describe("a range in use", () => {

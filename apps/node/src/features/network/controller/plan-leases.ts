@@ -1,7 +1,6 @@
 import {
   allocateServiceAddress,
   allocateSubnet,
-  type Backend,
   chooseRange,
   contains,
   overlaps,
@@ -11,6 +10,7 @@ import {
 import { isRange } from "../../../config/network-options.js";
 import type { Records } from "../../../state/records.js";
 import type { NetworkSettings } from "../settings.js";
+import type { Tunnel } from "../tunnel-choice.js";
 
 type Peer = Records["networkPeer"];
 
@@ -33,6 +33,7 @@ export interface Demand {
   readonly subnets?: readonly string[];
   /** A container has an address, so the range can only widen. */
   readonly isInUse: boolean;
+  readonly tunnel: Tunnel;
 }
 
 /** Returns the next assignments. Each stays while it is needed and fits the range. */
@@ -42,13 +43,18 @@ export function planLeases(current: Leases, demand: Demand): Leases {
   if (plan === undefined) return current;
   const { range } = plan;
   const pool = plan.serviceRange ?? serviceRange(range);
-  const { serviceRange: _, ...kept } = current.settings ?? {};
+  const { serviceRange: _pool, vxlanChosenBy: _chooser, ...kept } = current.settings ?? {};
   const subnets = [...current.subnets].filter(
     ([, net]) => overlaps(range, net) && !overlaps(pool, net),
   );
   const services = [...current.services].filter(([, address]) => contains(pool, address));
   return {
-    settings: { ...kept, ...plan, backend: chooseBackend(peers) },
+    settings: {
+      ...kept,
+      range,
+      ...(plan.serviceRange && { serviceRange: pool }),
+      ...demand.tunnel,
+    },
     subnets: assign(demand.peers.keys(), new Map(subnets), (_, taken) =>
       allocateSubnet(range, taken, pool),
     ),
@@ -56,14 +62,6 @@ export function planLeases(current: Leases, demand: Demand): Leases {
       allocateServiceAddress(range, name, taken, pool),
     ),
   };
-}
-
-/** A machine that requires WireGuard overrules all others, so that no machine can turn encryption off. */
-export function chooseBackend(peers: readonly Peer[]): Backend {
-  const required = new Set(peers.map(({ requiredBackend }) => requiredBackend));
-  if (required.has("wireguard")) return "wireguard";
-  const allHaveIt = peers.every((peer) => peer.wireguardKey && !peer.wireguardUserspace);
-  return allHaveIt && peers.length > 0 && !required.has("vxlan") ? "wireguard" : "vxlan";
 }
 
 type AddressPlan = Pick<NetworkSettings, "range" | "serviceRange">;

@@ -101,5 +101,5 @@ async function tunnelPort(config: Config): Promise<number | undefined> {
   if (!config.network || config["docker-engine"] !== "off") return undefined;
   const backend = config["network-backend"];
   if (backend !== "auto") return TUNNEL_PORTS[backend];
-  return TUNNEL_PORTS[(await detectWireguard()) === "kernel" ? "wireguard" : "vxlan"];
+  return TUNNEL_PORTS[(await detectWireguard()) ? "wireguard" : "vxlan"];
 }
