@@ -6,6 +6,7 @@ const CLASSES = {
   "abandoned-data": "loses-data",
   crashing: "leaves-undone",
   "data-in-docker": "loses-data",
+  "hidden-setting": "opens-access",
   "ignored-restriction": "opens-access",
   "may-still-run": "leaves-undone",
   "not-removed": "leaves-undone",
@@ -23,6 +24,7 @@ const CLASSES = {
   "unprotected-data": "loses-data",
   "unprotected-route": "opens-access",
   unreachable: "leaves-undone",
+  "unserved-route": "leaves-undone",
   "unsigned-images": "opens-access",
   "writes-not-returned": "loses-data",
 } as const;

@@ -59,6 +59,7 @@ export { fetchSourceInfo, keepsSources, loadsWithoutOptions } from "./source/rec
 export type { TransferObserver } from "./transfer.js";
 export { checkPlan, plannedDeployments } from "./up/check-plan.js";
 export { checkConfinement } from "./up/confinement.js";
+export { findHiddenVariables, type HiddenVariables } from "./up/hidden-variables.js";
 export { requireExternalNetworks } from "./up/networks.js";
 export { type PlannedUp, planUp } from "./up/plan.js";
 export { checkCluster } from "./up/preflight.js";

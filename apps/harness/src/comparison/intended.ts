@@ -74,10 +74,7 @@ export const INTENDED: readonly Intended[] = [
   },
   {
     subject: "Variables on the socket",
-    explains: ({ aspect, flotilla }, { printed }) =>
-      aspect === "variable of env_file" &&
-      flotilla === "(unset)" &&
-      /warning.*NETWORK_ACCESS/.test(printed),
+    explains: ({ aspect, flotilla }) => aspect === "variable of env_file" && flotilla === "(unset)",
   },
   {
     subject: "Edited variables after a move",

@@ -38,6 +38,7 @@ describe.runIf(canRunNetworkCluster)("an admin's grants on Docker's socket", () 
       viewer: reader("n2"),
     });
     firstUp = await site.run("up");
+    await site.ok("up", "--accept", "hidden-setting:admin");
     [proxy, viewer] = [await socketOf("site-proxy"), await socketOf("site-viewer")];
     await waitFor("the site", async () => (await proxy.names()).includes("site-admin-1"));
   });
@@ -63,7 +64,8 @@ describe.runIf(canRunNetworkCluster)("an admin's grants on Docker's socket", () 
   });
 
   it("names the proxy's hidden settings, and shows them once they are granted", async () => {
-    expect(firstUp.stderr).toMatch(/warning: .*ACME_HOST, NETWORK_ACCESS/);
+    expect(firstUp.code).toBe(1);
+    expect(firstUp.stderr).toMatch(/cannot read ACME_HOST, NETWORK_ACCESS/);
     await follow(firstUp.stderr);
     await expect
       .poll(() => variablesAt(proxy, "site-admin-1"))

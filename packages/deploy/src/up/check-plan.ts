@@ -4,6 +4,7 @@ import type { Notice } from "@flotilla/compose/convert";
 import type { DeployContext, UpContext } from "../context.js";
 import { digestOf } from "../images/plan-images.js";
 import { type Deployment, deploymentsOf, withPodMembers } from "../project/pods.js";
+import { findHiddenVariables, hiddenSettings } from "./hidden-variables.js";
 import type { PlannedUp } from "./plan.js";
 import { checkCluster } from "./preflight.js";
 import type { ProjectPlan } from "./project-plan.js";
@@ -37,6 +38,10 @@ export async function checkPlan(
   if (settings.start !== false) await data.refuseDockerWriters(changing, read.binds);
   const changed = services.filter(({ service }) => changing.includes(service));
   consequences.push(...(await data.dataInDocker(changed, context.environment ?? {})));
+  // The socket hides a copy from all proxies.
+  if (plan.copy === undefined && changing.length > 0) {
+    consequences.push(...hiddenSettings(await findHiddenVariables(context.api, read), changing));
+  }
 
   await data.warnOfFailovers(services, changing, (image) => digestOf(image, images) !== undefined);
   await data.warnOfSplitPaths(services);

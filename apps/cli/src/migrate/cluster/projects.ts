@@ -80,8 +80,9 @@ export async function planCreation(context: Context, project: Deployable): Promi
   const steps = deployContext(silent(context));
   const planned = await planUp(steps, await convert(context, project), CREATE_ONLY);
   const consequences = await checkPlan(steps, planned, CREATE_ONLY);
-  // The move copies Docker's volumes before it starts a container.
-  await context.consent.require(consequences.filter(({ code }) => code !== "data-in-docker"));
+  // The move copies Docker's volumes, and grants a proxy its variables, before it starts a container.
+  const handled = ["data-in-docker", "hidden-setting"];
+  await context.consent.require(consequences.filter(({ code }) => !handled.includes(code)));
   return planned;
 }
 

@@ -2,7 +2,7 @@
 export interface Service {
   /** A variable in the Compose file. */
   readonly version?: number;
-  /** nginx-proxy's access rule, in an `env_file`. It makes the service a site of that proxy. */
+  /** The value of a variable in an `env_file`. It also makes the service a site of nginx-proxy. */
   readonly access?: string;
   readonly label?: string;
   /** The image's tag. */

@@ -10,7 +10,7 @@ function writeFile(path: string, text: string): string {
 
 function writeProject(name: string, project: Project, shared: string): string {
   const envFiles = Object.entries(project.services).flatMap(([service, { access }]) =>
-    access ? `echo NETWORK_ACCESS=${access} >${name}/${service}.env` : [],
+    access ? `echo ACCESS=${access} >${name}/${service}.env` : [],
   );
   return [writeFile(`${name}/compose.yaml`, composeFile(name, project, shared)), ...envFiles].join(
     "\n",

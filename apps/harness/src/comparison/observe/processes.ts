@@ -63,7 +63,7 @@ export function processFacts(running: readonly Running[], known: ReadonlySet<str
       process: name in facts ? "duplicated" : state,
       container: known.has(identity) ? "kept" : "new",
       starts: read(path, "root/starts"),
-      variables: ["VERSION", "RELEASE", "NETWORK_ACCESS"]
+      variables: ["VERSION", "RELEASE", "ACCESS"]
         .map((one) => variableIn(variables, one))
         .join(" "),
       "mounted config": read(path, "root/conf/app.conf"),

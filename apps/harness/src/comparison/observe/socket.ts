@@ -125,7 +125,7 @@ export async function mountedSocketFacts(running: readonly Running[]): Promise<F
     facts[name] = { "exec through its socket": String(exec.statusCode) };
     for (const { Name, Config, State } of await inspectAll(socket)) {
       if (State.Status !== "running") continue;
-      const value = variableIn(Config.Env ?? [], "NETWORK_ACCESS");
+      const value = variableIn(Config.Env ?? [], "ACCESS");
       facts[`${name} inspects ${Name.slice(1)}`] = { "variable of env_file": value };
     }
   }

@@ -1,4 +1,4 @@
-import { type PlannedUp, plannedDeployments } from "@flotilla/deploy/internal";
+import { findHiddenVariables, type PlannedUp, plannedDeployments } from "@flotilla/deploy/internal";
 import type { Context } from "../../../command-context.js";
 import { pauseWarning } from "../../../projects/checkpoints.js";
 import { printConsequences } from "../../../projects/deployment/plan.js";
@@ -13,13 +13,13 @@ export async function printPlan(
   { read, plan }: PlannedUp,
   isDryRun: boolean,
 ): Promise<void> {
-  const { project, services, data, machines, images } = read;
+  const { services, data, machines, images } = read;
   const { output } = context;
   const deployments = plannedDeployments(read, plan);
   const pathRows = data.hostPathRows(services);
   const platforms = platformRows(services, images, machines);
   const sockets = await socketRows(context, services, plan.copy !== undefined);
-  const hidden = await hiddenVariableRows(context, project, services);
+  const hidden = hiddenVariableRows(await findHiddenVariables(context.api, read));
   await output.say(planText(plan, deployments, [...pathRows, ...platforms, ...sockets, ...hidden]));
 
   const pause = pauseWarning(plan);
