@@ -26,9 +26,9 @@ describe.runIf(canRunSystemdServer)("a web server on the host", LONG, () => {
       );
       return output;
     };
-    const untilDoctorNamesIt = () =>
-      waitFor("the finding", async () => {
-        const { output } = await server.attempt("flotilla doctor");
+    const expectRefusal = () =>
+      waitFor("the refusal", async () => {
+        const { output } = await server.attempt("flotilla start /srv/wiki.service");
         return output.includes("systemctl disable --now site.service");
       });
 
@@ -38,17 +38,17 @@ describe.runIf(canRunSystemdServer)("a web server on the host", LONG, () => {
       touch /run/may-start
       systemctl enable --now site`);
     await waitFor("the site", async () => (await page()).includes("my site"));
-    await server.sh("flotilla start /srv/wiki.service");
-    await untilDoctorNamesIt();
+    await expectRefusal();
 
-    // The server does not come up at this boot, so Caddy finds the port free.
+    // The server does not come up at this boot, so the port is free.
     await server.reboot();
-    await untilDoctorNamesIt();
+    await expectRefusal();
     expect(await page()).toContain("ECONNREFUSED");
     await server.sh("touch /run/may-start; systemctl start site");
     await waitFor("the site", async () => (await page()).includes("my site"));
 
     await server.sh("systemctl disable --now site.service");
+    await server.sh("flotilla start /srv/wiki.service");
     await waitFor("ingress", async () => (await page()).includes("No route matches"));
   });
 });

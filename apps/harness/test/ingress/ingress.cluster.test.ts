@@ -76,6 +76,7 @@ ${rules.map((rule) => `Ingress=${rule.replace("PORT", port)}`).join("\n")}
     for (const port of ports.slice(0, 2)) await start(`web@${port}.service`, web("v1"));
     expect((await finding("ingress-port-taken", "worker")).what).toContain(proxies[1].ip);
     other.close();
+    await manager.api.restart(INGRESS_UNIT);
 
     // Without an ACME directory, the certificate is from the ingress CA.
     await finding("ingress-no-acme", "shop.example.com");

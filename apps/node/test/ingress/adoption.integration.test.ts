@@ -9,6 +9,7 @@ import { canWriteToRun } from "@flotilla/test-support/abilities";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
 import { ClusterRoutes } from "../../src/features/ingress/cluster-routes.js";
+import { HostServers } from "../../src/features/ingress/ports/host-servers.js";
 import { proxyPaths } from "../../src/features/ingress/proxy/caddy-unit.js";
 import { MachineProxy } from "../../src/features/ingress/proxy/machine-proxy.js";
 import { startImageState } from "../support/image-state.js";
@@ -48,6 +49,7 @@ it.runIf(canWriteToRun)(
       proxy = new MachineProxy({
         ...state,
         machineId,
+        hostServers: new HostServers({ file: `${paths.home}/owners.json` }),
         program: "/bin/true",
         http,
         https,

@@ -14,6 +14,7 @@ import { ClusterRoutes } from "../../src/features/ingress/cluster-routes.js";
 import { loginController } from "../../src/features/ingress/controller/login-controller.js";
 import { revocationController } from "../../src/features/ingress/controller/revocation-controller.js";
 import { ingressFindings } from "../../src/features/ingress/findings.js";
+import { HostServers } from "../../src/features/ingress/ports/host-servers.js";
 import { PortOwners } from "../../src/features/ingress/ports/port-owners.js";
 import { routeFolder, routeId } from "../../src/features/ingress/proxy/backend-files.js";
 import { proxyPaths } from "../../src/features/ingress/proxy/caddy-unit.js";
@@ -77,6 +78,7 @@ it.runIf(canWriteToRun)(
     ];
     const [http] = await freePorts(1);
     const proxy = new MachineProxy({
+      hostServers: new HostServers({ file: join(paths.home, "owners.json") }),
       ...state,
       machineId,
       program: "/bin/true",
@@ -194,6 +196,7 @@ async function startProxy(state, { beforeLoad, adopted = "null", ...more } = {})
   const proxy = new MachineProxy({
     ...state,
     machineId,
+    hostServers: new HostServers({ file: join(paths.home, "owners.json") }),
     program: "/bin/true",
     http: `127.0.0.1:${port}`,
     https: ":443",
@@ -206,7 +209,10 @@ async function startProxy(state, { beforeLoad, adopted = "null", ...more } = {})
     for (const path of [paths.home, paths.shared]) rmSync(path, { recursive: true });
   });
   const status = { name: INGRESS_UNIT, active: "active", mainPid: 1 };
-  proxy.start({ onChange: () => () => undefined, list: () => [status] }, () => 0n);
+  let report;
+  const onChange = (listener) => void (report = listener);
+  proxy.start({ onChange, list: () => [status] }, () => 0n);
+  const restart = () => report({ ...status, mainPid: 2 });
   const record = () => state.view.records.ingressProxy.get(machineId)?.value;
   const hasBackends = (rule) => {
     const folder = join(paths.backends, routeFolder(rule));
@@ -214,7 +220,17 @@ async function startProxy(state, { beforeLoad, adopted = "null", ...more } = {})
   };
   const hasGate = (rule) => existsSync(join(paths.gates, routeFolder(rule)));
   const waitAtGate = (rule) => connect(join(paths.gates, routeFolder(rule))).resume();
-  return { machineId, port, record, hasBackends, hasGate, waitAtGate, config: () => config };
+  return {
+    machineId,
+    port,
+    proxy,
+    restart,
+    record,
+    hasBackends,
+    hasGate,
+    waitAtGate,
+    config: () => config,
+  };
 }
 
 describe.runIf(canWriteToRun)("a route whose users move to another secret", () => {
@@ -428,16 +444,47 @@ it.runIf(canWriteToRun)("refuses waiting requests that a new route may protect",
   expect(rules.every(proxy.hasGate)).toBe(true);
 });
 
-it.runIf(canWriteToRun)("says that it will take another server's port, and does", async () => {
-  const state = await cluster();
-  const [port] = await freePorts(1);
-  const neighbour = createServer().listen(port, "127.0.0.1");
-  onTestFinished(() => void neighbour.close());
-  await state.put("unit", "a.service", { content: file("a.test 1"), hash: "a" });
-  const { record, config } = await startProxy(state, { http: `127.0.0.1:${port}` });
-  const { message } = await waitFor("the problem", () => record()?.problem);
-  expect(message).toContain("in use; ingress will take it as soon as it is free");
+it.runIf(canWriteToRun)(
+  "leaves a port to a program that has had it, until Caddy is restarted",
+  async () => {
+    const state = await cluster();
+    const [port] = await freePorts(1);
+    const neighbour = createServer().listen(port, "127.0.0.1");
+    onTestFinished(() => void neighbour.close());
+    await state.put("unit", "a.service", { content: file("a.test 1"), hash: "a" });
+    const { record, config, restart } = await startProxy(state, { http: `127.0.0.1:${port}` });
+    const { hint } = await waitFor("the problem", () => record()?.problem);
 
-  neighbour.close();
-  await waitFor("the routes", () => config().includes("a.test"));
-});
+    await once(neighbour.close(), "close");
+    const find = vi.spyOn(HostServers.prototype, "findProblem");
+    onTestFinished(() => find.mockRestore());
+    await waitFor("two more passes", () => find.mock.calls.length > 1 || config() !== "null");
+    expect(config()).toBe("null");
+
+    expect(hint).toContain(`flotilla restart ${INGRESS_UNIT}`);
+    restart();
+    await waitFor("the routes", () => config().includes("a.test"));
+  },
+);
+
+it.runIf(canWriteToRun)(
+  "refuses a new route while another program has a port that it needs",
+  async () => {
+    const state = await cluster();
+    const { view, routes, put } = state;
+    const [port] = await freePorts(1);
+    const neighbour = createServer().listen(port, "127.0.0.1");
+    onTestFinished(() => void neighbour.close());
+    await put("unit", "a.service", { content: file("a.test 1"), hash: "a" });
+    const { proxy, record } = await startProxy(state, { https: `127.0.0.1:${port}` });
+    await waitFor("the routes", () => record()?.routes);
+    const resolver = ingressResolver(view, routes, undefined, (needs) => proxy.findObstacle(needs));
+    const submit = (content) => resolveUnit([resolver], "b.service", content);
+
+    const secure = file("b.test 1").replace(" tls=off", "");
+    await expect(submit(secure)).rejects.toThrow(/^b.service: cannot serve b.test.*port is in use/);
+    await submit(file("b.test 1"));
+    await once(neighbour.close(), "close");
+    await submit(secure);
+  },
+);

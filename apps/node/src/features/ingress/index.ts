@@ -37,7 +37,12 @@ import { ingressFindings } from "./findings.js";
 import { INGRESS_FOLLOWERS, PROXY_TOPIC } from "./followers.js";
 import { RequestMetrics } from "./logs/metrics.js";
 import { logRoutes } from "./logs/routes.js";
-import { findClusterObstacle, obstacleRoute, type PortObstacle } from "./ports/cluster-check.js";
+import {
+  type FindObstacle,
+  findClusterObstacle,
+  obstacleRoute,
+  type PortObstacle,
+} from "./ports/cluster-check.js";
 import { HostServers } from "./ports/host-servers.js";
 import { findHostServices } from "./ports/host-services.js";
 import { loginIdOf } from "./proxy/logins.js";
@@ -175,9 +180,10 @@ async function openIngress(
     routes,
     reserved: () => reservations.flatMap((list) => list()),
   });
+  const findObstacle: FindObstacle = (ports) => findClusterObstacle(context, proxy, ports);
 
   return {
-    findPortObstacle: () => findClusterObstacle(context, proxy),
+    findPortObstacle: () => findObstacle({ needsTls: true }),
     contributions: [proxySecrets, keepAcmeSecrets],
     capabilities: ["ingress-options", "route-holds", ...(proxy ? (["ingress"] as const) : [])],
     metrics: metrics && (() => metrics.render()),
@@ -186,7 +192,7 @@ async function openIngress(
       const isShuttingDown = view.machines.get(machineId)?.value.schedulable === false;
       return proxy && unit === INGRESS_UNIT && isShuttingDown ? () => proxy.drain() : undefined;
     },
-    resolver: Object.assign(ingressResolver(view, routes, read), { fence }),
+    resolver: Object.assign(ingressResolver(view, routes, read, findObstacle), { fence }),
     checks: {
       cluster: () => [...ingressFindings(view, routes, Date.now()), ...addressFindings(view)],
     },
@@ -250,9 +256,8 @@ async function openIngress(
   };
 }
 
-/** Returns undefined on a host without systemd. */
-function followHostServers(dataDirectory: string): HostServers | undefined {
+function followHostServers(dataDirectory: string): HostServers {
   const services = findHostServices();
   const file = join(dataDirectory, "ingress-port-owners.json");
-  return services && new HostServers({ services, file, now: () => performance.now() });
+  return new HostServers({ services, file, now: () => performance.now() });
 }

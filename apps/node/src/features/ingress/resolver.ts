@@ -15,6 +15,8 @@ import type { ClusterRoutes } from "./cluster-routes.js";
 import { readHtpasswd } from "./htpasswd.js";
 import { olderMachines, requireCurrentManagers, UPGRADE_HINT } from "./older-machines.js";
 import { changedProtection, openedPaths } from "./opened-paths.js";
+import type { FindObstacle } from "./ports/cluster-check.js";
+import { checkNewRoutes } from "./ports/new-route-check.js";
 import { checkPublishedPorts } from "./ports/resolver.js";
 import { isProtected, isReadableByOlder } from "./protection.js";
 import { conflictError, rivalsOf } from "./route-fence.js";
@@ -31,6 +33,7 @@ export function ingressResolver(
   view: ClusterView,
   routes: ClusterRoutes,
   read?: ReadValue,
+  findObstacle?: FindObstacle,
 ): UnitResolver {
   const resolve: UnitResolver = async (request) => {
     checkPublishedPorts(view, routes, request);
@@ -75,8 +78,9 @@ export function ingressResolver(
       }
     }
     const found = conflict();
-    if (found === undefined) return optionPins(view, routes, { ...request, name: subject }, rules);
-    throw conflictError(found, request.project);
+    if (found !== undefined) throw conflictError(found, request.project);
+    if (findObstacle !== undefined) await checkNewRoutes(view, routes, findObstacle, request);
+    return optionPins(view, routes, { ...request, name: subject }, rules);
   };
   return Object.assign(resolve, {
     changedProtection: (files: readonly NamedFile[]) => changedProtection(routes, files),

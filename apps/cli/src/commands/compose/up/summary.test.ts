@@ -10,9 +10,9 @@ const WEB = {
 };
 
 /** The summary for a caller that sees these proxies, and no state of their unit. */
-async function summary(proxies, isLimited, services = [], routes = []) {
+async function summary(proxies, isLimited, services = [], routes = [], capabilities = ["ingress"]) {
   const { context, printed } = contextOf({
-    machines: async () => [{ id: "m1", name: "first", capabilities: ["ingress"] }],
+    machines: async () => [{ id: "m1", name: "first", capabilities }],
     states: async () => [],
     network: async () => ({ attachments: [] }),
     ingress: { info: async () => ({ routes, proxies }) },
@@ -27,22 +27,24 @@ it("does not expect a limited caller to see the states of Caddy's unit", async (
   expect(await summary([], true)).toContain("no machine runs Caddy");
 });
 
-it("names the machine whose port is taken, without polling", async () => {
+it("fails without polling if the port of ingress is taken", async () => {
   const error = "ingress cannot listen on :80: the port is in use";
-  const proxies = [{ machine: "m1", error, errorCode: "ingress-port-taken" }];
+  const taken = { machine: "m1", error, errorCode: "ingress-port-taken" };
   // The API has no `units`, which a poll would read.
-  const printed = await summary(proxies, false, [{ service: "web", action: "create" }]);
-  expect(printed).toContain(`warning: first: ${error}`);
-  expect(printed).not.toContain("no machine runs Caddy");
-});
-
-it("marks the addresses while ingress lacks its port", async () => {
-  const taken = { machine: "m1", error: "taken", errorCode: "ingress-port-taken" };
-  const printed = await summary([taken], true);
-  expect(printed).toContain("web: https://shop.localhost/ (ingress is waiting for its port)");
+  await expect(
+    summary([taken], false, [{ service: "web", action: "create" }]),
+  ).rejects.toMatchObject({
+    message: `nothing serves the routes of shop: first: ${error}`,
+    hint: expect.stringContaining("--accept unserved-route:shop"),
+  });
+  await expect(summary([taken], true)).rejects.toThrow("nothing serves");
 
   const otherFault = { ...taken, errorCode: "ingress-key-missing" };
-  expect(await summary([otherFault], true)).not.toContain("port");
+  expect(await summary([otherFault], true)).toContain(`warning: first: ${error}`);
+});
+
+it("fails if no machine can run Caddy", async () => {
+  await expect(summary([], false, [], [], [])).rejects.toThrow("no machine runs Caddy");
 });
 
 it("waits until the proxies have loaded the routes", async () => {

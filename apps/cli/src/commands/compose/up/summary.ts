@@ -6,6 +6,7 @@ import {
   type MachineInfo,
   type UnitStateInfo,
 } from "@flotilla/client";
+import { consequence } from "@flotilla/client/internal";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { ProjectPlan } from "@flotilla/deploy/internal";
 import { hasCapability } from "@flotilla/internal";
@@ -14,6 +15,7 @@ import { printable } from "../../../output/printable.js";
 import { ClusterPoller } from "../../../projects/cluster-poller.js";
 import { shownName } from "../../../projects/deployed.js";
 import { publishedPorts } from "../../../projects/endpoints.js";
+import { failIfUndone } from "../../../projects/undone.js";
 import { ingressUrls } from "../unit-details.js";
 
 /** The cluster's state, as far as it decides where a project can be reached. */
@@ -32,7 +34,7 @@ const OUTDATED = "its proxy does not serve the current routes";
 /** How far the proxies are with a project's routes. */
 interface IngressVerdict {
   readonly isPending: boolean;
-  /** Something else has a port of ingress on every machine that can run it. */
+  /** No machine can run ingress, or something else has one of its ports on each that can. */
   readonly isBlocked: boolean;
   readonly problems: string[];
 }
@@ -52,9 +54,9 @@ export async function readEndpoints(
   return { portsOf, states, machines, ingress };
 }
 
-/** Prints the result of a successful `up`, with the addresses that the project serves. */
+/** Prints the result of an `up`, with the project's addresses. Throws if nothing can serve its routes. */
 export async function printSummary(
-  { api, output, warn }: Context,
+  context: Context,
   plan: ProjectPlan,
   services: readonly ConvertedService[],
   known: {
@@ -66,6 +68,7 @@ export async function printSummary(
     readonly wait?: boolean | undefined;
   },
 ): Promise<void> {
+  const { api, output, warn } = context;
   const isChanged =
     plan.services.some(({ action }) => action !== "none") ||
     plan.orphans.some(({ remove }) => remove);
@@ -84,7 +87,7 @@ export async function printSummary(
     closed ? `${host}${path} refuses all requests: ${closed}` : [],
   );
   const isTooEarly = !waits && isChanged && ingress.isPending;
-  const problems = isTooEarly ? [] : ingress.problems;
+  const problems = isTooEarly || ingress.isBlocked ? [] : ingress.problems;
   for (const problem of new Set([...problems, ...unserved])) {
     warn(`warning: ${printable(problem)}; see flotilla ingress ls`);
   }
@@ -106,7 +109,7 @@ export async function printSummary(
     const own = states.filter(({ name }) => attached.includes(name));
     const ports = own.flatMap(({ name, machine }) => portsOf(name, machine));
     const urls = ingressUrls(unit, content).map((url) =>
-      ingress.isBlocked ? `${url} (ingress is waiting for its port)` : url,
+      ingress.isBlocked ? `${url} (not served)` : url,
     );
     const all = [...urls, ...ports];
     return all.length === 0 ? [] : `  ${service}: ${all.join(", ")}\n`;
@@ -124,6 +127,11 @@ export async function printSummary(
       ? `Project ${plan.project} was started, but ${[...new Set(failed)].join(", ")} failed.\n`
       : `Project ${plan.project} is ${isChanged ? reached : "up to date"}.\n`;
   await output.show(plan, () => result + lines.join(""));
+  if (!ingress.isBlocked) return;
+
+  const message = `nothing serves the routes of ${plan.project}: ${printable(ingress.problems.join("; "))}`;
+  const hint = "flotilla doctor names the fix";
+  failIfUndone(context, [consequence("unserved-route", plan.project, message, hint)]);
 }
 
 function ownRoutes(
@@ -159,7 +167,7 @@ function judgeIngress(
     ),
   ];
   if (running.length + broken.length === 0) {
-    problems.push("no machine runs Caddy, so nothing serves the ingress");
+    problems.push("no machine runs Caddy");
   }
   // Waiting does not free a port that another program has.
   const blocked = broken.filter(({ errorCode }) => errorCode === "ingress-port-taken").length;
@@ -168,5 +176,5 @@ function judgeIngress(
   const lacksUsers = own.some(({ users, closed }) => users?.checked === false && !closed);
   const serving = running.length - loading.length;
   const isPending = hopeful > 0 && (lacksCertificate || lacksUsers || serving < hopeful);
-  return { isPending, isBlocked: blocked > 0 && hopeful <= 0, problems };
+  return { isPending, isBlocked: hopeful <= 0 && serving === 0, problems };
 }

@@ -25,7 +25,7 @@ async function hostWithNginx() {
     return () => servers.findProblem([`127.0.0.1:${port}`]);
   };
   const stopListening = () => once(server.close(), "close");
-  return { state, clock, services, file, startDaemon, stopListening };
+  return { address: `127.0.0.1:${port}`, state, clock, services, file, startDaemon, stopListening };
 }
 
 it("leaves the port to an enabled server that is stopped, also after a reboot", async () => {
@@ -55,7 +55,7 @@ it.each([
   expect(await host.startDaemon()()).toBeUndefined();
 });
 
-it("promises nothing to a server that is not enabled", async () => {
+it("does not take a server that is not enabled for a service", async () => {
   const host = await hostWithNginx();
   host.state.isEnabled = false;
   expect(await host.startDaemon()()).toBeUndefined();
@@ -88,3 +88,19 @@ it("finds the server again if its file is damaged", async () => {
   writeFileSync(host.file, '{"127.0');
   expect((await host.startDaemon()()).hint).toContain("nginx.service");
 });
+
+it.each([true, false])(
+  "remembers any other program across a reboot (systemd: %s)",
+  async (hasSystemd) => {
+    const host = await hostWithNginx();
+    host.state.isEnabled = false;
+    const services = hasSystemd ? host.services : undefined;
+    const boot = () => new HostServers({ services, file: host.file, now: () => 0 });
+    await boot().rememberPrograms([host.address]);
+    await host.stopListening();
+    expect((await boot().findProblem([host.address])).message).toContain("another program");
+
+    await boot().forgetPrograms();
+    expect(await boot().findProblem([host.address])).toBeUndefined();
+  },
+);

@@ -1,4 +1,6 @@
 import { readFile } from "node:fs/promises";
+import { INGRESS_UNIT } from "@flotilla/client";
+import { sleep } from "@flotilla/internal";
 import { replaceFile } from "@flotilla/internal/node";
 import * as v from "valibot";
 import type { HostServices } from "./host-services.js";
@@ -8,13 +10,18 @@ import { bindProblem, OTHER_PORTS, type ProxyProblem, splitAddress } from "./lis
 const START_MS = 30_000;
 /** A port that stays in use is looked up again after this time, because its server may have changed. */
 const LOOKUP_MS = 60_000;
+/** A server that is shutting down, such as a removed container's relay, frees its port within this time. */
+const CLOSE_MS = 500;
+/** Stands for a program that is no enabled service. Release 0.7.0 takes it for a disabled one. */
+const UNKNOWN = "flotilla-unknown-program.service";
 
 /** The services by address. */
 const FileSchema = v.pipe(v.string(), v.parseJson(), v.record(v.string(), v.string()));
 
 /** Options of {@link HostServers}. */
 export interface HostServersOptions {
-  readonly services: HostServices;
+  /** Absent on a host without systemd. */
+  readonly services: HostServices | undefined;
   /** Keeps the owners across a reboot, after which Caddy may start before them. */
   readonly file: string;
   /** Returns a monotonic time in milliseconds. */
@@ -22,8 +29,9 @@ export interface HostServersOptions {
 }
 
 /**
- * Remembers the web servers of the host, such as nginx, that were seen on a port of ingress. Such a server
- * owns the port while it is enabled, so that ingress does not take it during a restart or an upgrade.
+ * Remembers the programs of the host that were seen on a port of ingress, so that ingress does not take it
+ * during their restart or upgrade. A service of systemd, such as nginx, owns the port while it is enabled.
+ * Any other program, such as a container of Docker, owns it until {@link forgetPrograms}. Calls must not overlap.
  */
 export class HostServers {
   readonly #options: HostServersOptions;
@@ -34,7 +42,7 @@ export class HostServers {
     this.#options = options;
   }
 
-  /** Returns the problem of the first address, `[IP]:PORT`, that has an owner. Calls must not overlap. */
+  /** Returns the problem of the first address, `[IP]:PORT`, that has an owner. */
   async findProblem(addresses: readonly string[]): Promise<ProxyProblem | undefined> {
     for (const address of addresses) {
       const service = await this.#ownerOf(address);
@@ -43,23 +51,42 @@ export class HostServers {
     return undefined;
   }
 
-  async #ownerOf(address: string): Promise<string | undefined> {
-    this.#owners ??= await this.#read();
-    const known = this.#owners.get(address);
-    const isInUse = (await bindProblem([address]))?.code === "ingress-port-taken";
-    const owner = isInUse
-      ? await this.#ownerOfBusy(address, known)
-      : await this.#ownerOfFree(address, known);
-    if (owner === known) return owner;
-
-    if (owner === undefined) this.#owners.delete(address);
-    else this.#owners.set(address, owner);
-    await replaceFile(this.#options.file, JSON.stringify(Object.fromEntries(this.#owners)));
-    return owner;
+  /** Makes the programs that listen on these addresses their owners. */
+  async rememberPrograms(addresses: readonly string[]): Promise<void> {
+    for (const address of addresses) {
+      if ((await this.#load()).has(address) || !(await isInUse(address))) continue;
+      await sleep(CLOSE_MS);
+      if (await isInUse(address)) await this.#setOwner(address, UNKNOWN);
+    }
   }
 
-  async #ownerOfBusy(address: string, known: string | undefined): Promise<string | undefined> {
-    const { services, now } = this.#options;
+  /** Forgets the owners that are no services of systemd. */
+  async forgetPrograms(): Promise<void> {
+    for (const [address, owner] of await this.#load()) {
+      if (owner === UNKNOWN) await this.#setOwner(address, undefined);
+    }
+  }
+
+  async #ownerOf(address: string): Promise<string | undefined> {
+    const known = (await this.#load()).get(address);
+    const { services } = this.#options;
+    if (services === undefined) return known === UNKNOWN ? known : undefined;
+
+    const knownService = known === UNKNOWN ? undefined : known;
+    const service = (await isInUse(address))
+      ? await this.#serviceOfBusy(services, address, knownService)
+      : await this.#serviceOfFree(services, address, knownService);
+    if (service === knownService) return known;
+    await this.#setOwner(address, service);
+    return service;
+  }
+
+  async #serviceOfBusy(
+    services: HostServices,
+    address: string,
+    known: string | undefined,
+  ): Promise<string | undefined> {
+    const { now } = this.#options;
     if (now() < (this.#nextLookupMs.get(address) ?? Number.NEGATIVE_INFINITY)) return known;
     this.#nextLookupMs.set(address, now() + LOOKUP_MS);
 
@@ -68,11 +95,27 @@ export class HostServers {
     return (await services.stateOf(service)).isEnabled ? service : undefined;
   }
 
-  async #ownerOfFree(address: string, known: string | undefined): Promise<string | undefined> {
+  async #serviceOfFree(
+    services: HostServices,
+    address: string,
+    known: string | undefined,
+  ): Promise<string | undefined> {
     this.#nextLookupMs.delete(address);
     if (known === undefined) return undefined;
-    const { isEnabled, activeMs } = await this.#options.services.stateOf(known);
+    const { isEnabled, activeMs } = await services.stateOf(known);
     return isEnabled && activeMs < START_MS ? known : undefined;
+  }
+
+  async #setOwner(address: string, owner: string | undefined): Promise<void> {
+    const owners = await this.#load();
+    if (owner === undefined) owners.delete(address);
+    else owners.set(address, owner);
+    await replaceFile(this.#options.file, JSON.stringify(Object.fromEntries(owners)));
+  }
+
+  async #load(): Promise<Map<string, string>> {
+    this.#owners ??= await this.#read();
+    return this.#owners;
   }
 
   /** A missing or damaged file names no owner. Each is found again while it listens. */
@@ -83,8 +126,19 @@ export class HostServers {
   }
 }
 
+async function isInUse(address: string): Promise<boolean> {
+  return (await bindProblem([address]))?.code === "ingress-port-taken";
+}
+
 /** Limited callers see the message, but not the hint, so only that names the service. */
 function serverProblem(address: string, service: string): ProxyProblem {
+  if (service === UNKNOWN) {
+    return {
+      code: "ingress-port-taken",
+      message: `ingress cannot listen on ${address}: the port belongs to another program of the host`,
+      hint: `${OTHER_PORTS}; or stop that program, and run flotilla restart ${INGRESS_UNIT}`,
+    };
+  }
   return {
     code: "ingress-port-taken",
     message: `ingress cannot listen on ${address}: the port is in use by a service of the host`,

@@ -37,16 +37,6 @@ export async function bindProblem(addresses: readonly string[]): Promise<ProxyPr
   return undefined;
 }
 
-/** Like {@link bindProblem}, for a proxy that has routes and so keeps trying. */
-export async function waitingProblem(
-  addresses: readonly string[],
-): Promise<ProxyProblem | undefined> {
-  const problem = await bindProblem(addresses);
-  if (problem?.code !== "ingress-port-taken") return problem;
-  const takeover = "ingress will take it as soon as it is free, even if that server only restarts";
-  return { ...problem, message: `${problem.message}; ${takeover}` };
-}
-
 async function tryToListen(address: string): Promise<ProxyProblem | undefined> {
   const { host, port } = splitAddress(address);
   const server = createServer((socket) => socket.destroy());

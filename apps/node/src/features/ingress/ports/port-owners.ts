@@ -13,6 +13,8 @@ export type PortOwnersOptions = Pick<FeatureContext, "view" | "models" | "planne
 /** A unit that declares one of Caddy's addresses. */
 export interface PortOwner {
   readonly address: string;
+  /** Absent in the answer of an older machine. */
+  readonly unit?: string;
   /** Such as `service traefik of project proxy`. */
   readonly description: string;
   /** Its name for `flotilla dashboard expose --via`. */
@@ -59,7 +61,7 @@ export class PortOwners {
     const units = [...this.#units.current()].sort();
     for (const address of addresses) {
       const unit = units.find((name) => matches(name, address));
-      if (unit !== undefined) return { address, ...this.#namesOf(unit) };
+      if (unit !== undefined) return { address, unit, ...this.#namesOf(unit) };
     }
     return undefined;
   }

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { startImageState } from "../../../../test/support/image-state.js";
 import { ClusterPlanner } from "../../../state/placement/cluster-planner.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
 import { resolveUnit } from "../../../state/units/unit-resolver.js";
 import { ClusterRoutes } from "../cluster-routes.js";
 import { ingressResolver } from "../resolver.js";
@@ -73,4 +74,26 @@ it("counts a unit without a machine if it is about to be placed here", async () 
   expect(owners.find([":443", ":80"])).toMatchObject({ address: ":80", via: "proxy.service" });
   await put("unit", "proxy.service", unit(M2));
   expect(owners.find([":80"])).toBeUndefined();
+});
+
+it("refuses a new route beside a project's proxy, unless the same request removes its port", async () => {
+  const { view, models, put } = await startImageState(M1);
+  const owner = { address: ":80", unit: "proxy@1.service", description: "service proxy" };
+  const routes = new ClusterRoutes(view, models);
+  const resolve = ingressResolver(view, routes, undefined, async () => ({ owner }));
+  const modelOf = (content: string) => parseUnit("web.service", content).model;
+  const submit = (more = {}) =>
+    resolve({ name: "web.service", model: modelOf(route()), content: route(), pins: {}, ...more });
+  const withProxy = (model) => ({ alongside: new Map([["proxy@.service", model]]) });
+
+  await expect(submit()).rejects.toMatchObject({ hint: expect.stringContaining("service proxy") });
+  await expect(submit({ project: "guest" })).rejects.toMatchObject({
+    hint: expect.not.stringContaining("proxy"),
+  });
+  await expect(submit(withProxy(modelOf(container("PublishPort=80:80"))))).rejects.toThrow(":80");
+  await submit(withProxy(modelOf(container("PublishPort=81:80"))));
+  await submit(withProxy(undefined));
+
+  await put("unit", "web.service", { content: route(), hash: "web" });
+  await submit();
 });

@@ -4,6 +4,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { startBackupState } from "../../../../test/support/backup-state.js";
 import { DASHBOARD_UNIT } from "../../../state/units/reserved-units.js";
 import { ClusterRoutes } from "../cluster-routes.js";
+import { HostServers } from "../ports/host-servers.js";
 import { BackendFiles } from "./backend-files.js";
 import { loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
 import { enableListenerHandover } from "./closing-listeners.js";
@@ -12,6 +13,8 @@ import { RequestGates } from "./request-gates.js";
 
 vi.mock("./caddy-admin.js");
 vi.mock("./closing-listeners.js");
+
+const hostServers = new HostServers({ file: "/nonexistent" });
 
 it("configures a new Caddy only after its backends are written, and lets it hand listeners over", async () => {
   const cluster = await startBackupState();
@@ -30,6 +33,7 @@ it("configures a new Caddy only after its backends are written, and lets it hand
   // No periodic pass may make up for a lost wake.
   vi.useFakeTimers({ toFake: ["setTimeout"] });
   const proxy = new MachineProxy({
+    hostServers,
     ...cluster,
     routes: new ClusterRoutes(cluster.view, cluster.models),
     machineId: "m1",
@@ -65,6 +69,7 @@ it("trusts the cluster's current CAs for the dashboard's route, and for no other
   });
   let root = "AAAA";
   const proxy = new MachineProxy({
+    hostServers,
     ...cluster,
     routes: new ClusterRoutes(cluster.view, cluster.models),
     http: "127.0.0.1:0",
@@ -105,6 +110,7 @@ it("keeps the last backend in a Caddy of 0.5.0 until its requests can wait", asy
   vi.useFakeTimers({ toFake: ["performance"] });
   onTestFinished(() => vi.useRealTimers());
   const proxy = new MachineProxy({
+    hostServers,
     ...cluster,
     routes,
     http: "127.0.0.1:0",
@@ -137,6 +143,7 @@ it("retries a failed load, and then leaves an idle machine alone", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   onTestFinished(() => vi.useRealTimers());
   const proxy = new MachineProxy({
+    hostServers,
     ...cluster,
     routes,
     machineId: "m1",

@@ -11,12 +11,13 @@ import { PassLoop } from "../../../pass-loop.js";
 import { Serial } from "../../../serial.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord } from "../../../state/records.js";
+import type { Attachment } from "../../network/index.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { ACCESS_LOG } from "../logs/log-files.js";
 import { loggerNames } from "../logs/serving-projects.js";
-import type { PortObstacle } from "../ports/cluster-check.js";
+import type { PortNeeds, PortObstacle } from "../ports/cluster-check.js";
 import type { HostServers } from "../ports/host-servers.js";
-import { bindProblem, type ProxyProblem, waitingProblem } from "../ports/listen-address.js";
+import { bindProblem, type ProxyProblem, splitAddress } from "../ports/listen-address.js";
 import {
   nextStartProblem,
   ownerProblem,
@@ -64,8 +65,7 @@ export interface MachineProxyOptions extends PortOwnersOptions {
   readonly trustedCa: () => string | undefined;
   /** Notices a dead machine before its lease expires. Absent if container networks are off. */
   readonly network: ProxyNetwork | undefined;
-  /** Absent on a host without systemd. */
-  readonly hostServers: HostServers | undefined;
+  readonly hostServers: HostServers;
   readonly log: Logger;
 }
 
@@ -73,6 +73,8 @@ export interface MachineProxyOptions extends PortOwnersOptions {
 export interface ProxyNetwork {
   /** The machines that do not answer this one. */
   readonly unreachable: ReadonlySet<string>;
+  /** Lists this machine's containers. */
+  local(): readonly Pick<Attachment, "ipv6Ports">[];
   onChange(listener: () => void): () => void;
 }
 
@@ -134,6 +136,8 @@ export class MachineProxy {
   /** The revision of the view that the written backends agree with. */
   #writtenRevision = 0;
   #session: Session | undefined;
+  /** This daemon has configured a Caddy before, so the next one is a restart. */
+  #hadSession = false;
   #problem: ProxyProblem | undefined;
   #retryAt = 0;
   /** The ID of a Caddy process that is about to stop, and must not be configured again. */
@@ -194,18 +198,21 @@ export class MachineProxy {
     return content?.includes("\nLogsDirectory=") === false ? this.#paths.home : this.#paths.logs;
   }
 
-  /** Returns what keeps Caddy from serving HTTP and HTTPS on this machine, whether or not it runs. */
-  async findObstacle(): Promise<PortObstacle | undefined> {
-    const { http, https, hostServers } = this.#options;
-    const owner = this.#owners.find([http, https]);
+  /** Returns what keeps Caddy from its ports on this machine, whether or not it runs. */
+  async findObstacle({ needsTls }: PortNeeds): Promise<PortObstacle | undefined> {
+    const { http, https, hostServers, routes } = this.#options;
+    const addresses = needsTls ? [http, https] : [http];
+    const owner = this.#owners.find(addresses);
     if (owner !== undefined) return { owner };
 
     const problem = await this.#bindings.run(async () => {
       const session = this.#session?.pid === this.#pid ? this.#session : undefined;
       // The ports may be those of a Caddy that is being adopted, or is stopping.
       if (this.#hasProcess && session === undefined) return undefined;
-      const unbound = [http, https].filter((one) => !session?.listening.includes(one));
-      return (await hostServers?.findProblem(unbound)) ?? (await bindProblem(unbound));
+      // A first route is a new request for the ports, and there is no Caddy to restart.
+      if (routes.table().routes.length === 0) await hostServers.forgetPrograms();
+      const unbound = addresses.filter((one) => !session?.listening.includes(one));
+      return (await hostServers.findProblem(unbound)) ?? (await bindProblem(unbound));
     });
     return problem && { problem };
   }
@@ -410,10 +417,7 @@ export class MachineProxy {
   ): Promise<ProxyProblem | undefined> {
     const added = listening.filter((address) => !session.listening.includes(address));
     // Caddy 2.6 keeps the other listeners of a load that fails to bind one.
-    const problem =
-      this.#ownerProblem(added) ??
-      (await this.#options.hostServers?.findProblem(added)) ??
-      (await waitingProblem(added));
+    const problem = this.#ownerProblem(added) ?? (await this.#hostProblem(added));
     if (problem !== undefined) return problem;
 
     // Without container networks, the daemon leaves the host's network settings alone.
@@ -435,6 +439,22 @@ export class MachineProxy {
     Object.assign(session, { routes: undefined, served: undefined, thumbprint: undefined });
   }
 
+  /** Returns the problem of an address that a program of the host has now, or had before. */
+  async #hostProblem(addresses: readonly string[]): Promise<ProxyProblem | undefined> {
+    const { hostServers, network } = this.#options;
+    const known = await hostServers.findProblem(addresses);
+    if (known !== undefined) return known;
+
+    // The relay of a removed container listens until that has stopped.
+    const relayed = network?.local().flatMap(({ ipv6Ports = [] }) => ipv6Ports) ?? [];
+    const foreign = addresses.filter((address) => {
+      const { port } = splitAddress(address);
+      return !relayed.some(({ host, count }) => host <= port && port < host + count);
+    });
+    await hostServers.rememberPrograms(foreign);
+    return (await hostServers.findProblem(foreign)) ?? (await bindProblem(addresses));
+  }
+
   #ownerProblem(addresses: readonly string[]): ProxyProblem | undefined {
     const owner = this.#owners.find(addresses);
     return owner && ownerProblem(owner, this.#onlyDashboardHost());
@@ -453,6 +473,11 @@ export class MachineProxy {
       readConfig(this.#paths.adminSocket, this.#closing.signal),
       traitsOf(this.#options.program),
     ]);
+    // A restart of Caddy is the way to take a port that another program has given up.
+    if (this.#hadSession)
+      await this.#bindings.run(() => this.#options.hostServers.forgetPrograms());
+    this.#hadSession = true;
+
     this.#keyCache.adopt(running);
     this.#logins.adopt(running);
     const withoutGates = lacksGates(running, this.#paths);
