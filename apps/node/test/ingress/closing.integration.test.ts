@@ -209,10 +209,9 @@ async function startProxy(state, { beforeLoad, adopted = "null", ...more } = {})
     for (const path of [paths.home, paths.shared]) rmSync(path, { recursive: true });
   });
   const status = { name: INGRESS_UNIT, active: "active", mainPid: 1 };
-  let report;
-  const onChange = (listener) => void (report = listener);
+  const onChange = vi.fn();
   proxy.start({ onChange, list: () => [status] }, () => 0n);
-  const restart = () => report({ ...status, mainPid: 2 });
+  const restart = () => onChange.mock.calls[0][0]({ ...status, mainPid: 2 });
   const record = () => state.view.records.ingressProxy.get(machineId)?.value;
   const hasBackends = (rule) => {
     const folder = join(paths.backends, routeFolder(rule));
