@@ -6,6 +6,7 @@ export {
   describeRefusal,
   unaccepted,
 } from "./consequences.js";
+export { HIDDEN, HIDDEN_SECTION, hasHiddenValues } from "./hidden-values.js";
 export { withRetries } from "./outages.js";
 export { isOvertaken, QueueTicket } from "./queue-ticket.js";
 export { describeUndone, missedBy, missedRequests, unconfirmedStops } from "./undone.js";

@@ -1,8 +1,13 @@
-import { splitPins, type UnitDetail } from "@flotilla/client";
+import { createHash } from "node:crypto";
+import { splitPins, type UnitDetail, withPins } from "@flotilla/client";
+import { hasHiddenValues } from "@flotilla/client/internal";
 
 /** Tells whether a local file is the one that the cluster has. */
-export function isSameFile({ content, pod }: UnitDetail, local: string): boolean {
-  const { source } = splitPins(content);
+export function isSameFile({ content, hash, pod }: UnitDetail, local: string): boolean {
+  const { source, pins } = splitPins(content);
+  if (hasHiddenValues(content)) {
+    return createHash("sha1").update(withPins(local, pins)).digest("hex") === hash;
+  }
   if (content === local || source === local) return true;
 
   // A pod trims the files of its containers, and may add its own WhenCutOff= to them.

@@ -33,15 +33,21 @@ MachineID=${ID.worker}
 
 const NOTHING: Rights = { store: [], peerPort: false, api: [] };
 const WORKER: Rights = {
-  store: ["status", "read cluster state", "the worker's records"],
+  store: ["status", "leases", "read cluster state", "the worker's records"],
   peerPort: false,
   api: ["any machine"],
 };
 const RIGHTS: Record<string, Rights> = {
   anonymous: NOTHING,
-  read: { store: ["status", "application keys"], peerPort: false, api: ["read"] },
+  read: { store: ["status", "read application keys"], peerPort: false, api: ["read"] },
   deploy: {
-    store: ["status", "application keys", "service registration"],
+    store: [
+      "status",
+      "leases",
+      "read application keys",
+      "change application keys",
+      "service registration",
+    ],
     peerPort: false,
     api: ["read", "deploy"],
   },
@@ -50,7 +56,7 @@ const RIGHTS: Record<string, Rights> = {
   manager: { store: "all", peerPort: true, api: ["any machine", "managers"] },
   "hand-made machine certificate": { store: "all", peerPort: true, api: [] },
   worker: WORKER,
-  "demoted manager": { ...WORKER, store: ["status", "read cluster state"] },
+  "demoted manager": { ...WORKER, store: ["status", "leases", "read cluster state"] },
   "removed machine": NOTHING,
   "manager with a replaced key": NOTHING,
 };
@@ -233,7 +239,7 @@ it("shows SetCredential= values to deploy but not to read", async () => {
   ]) {
     expect(await get("deploy", path)).toContain(SECRET);
     const shown = await get("read", path);
-    expect(shown).toContain("password:[redacted]");
+    expect(shown).toContain("password:[hidden]");
     expect(shown).not.toContain(SECRET);
   }
   const others = [

@@ -10,7 +10,13 @@ import { expectRights, type Rights } from "./matrix.js";
 import { type Caller, type Fixture, send } from "./operations.js";
 
 const APPLICATION: Rights = {
-  store: ["status", "application keys", "service registration"],
+  store: [
+    "status",
+    "leases",
+    "read application keys",
+    "change application keys",
+    "service registration",
+  ],
   peerPort: false,
   api: [],
 };

@@ -29,7 +29,9 @@ export interface Fixture {
 
 export type StoreClass =
   | "status"
-  | "application keys"
+  | "leases"
+  | "read application keys"
+  | "change application keys"
   | "service registration"
   | "read cluster state"
   | "the worker's records"
@@ -127,13 +129,13 @@ export function storeOperations({ directory, workerId, machineLease }: Fixture):
     call("status", "cluster/member/list", {}, (kv) => kv.members()),
     call("status", "maintenance/status", {}, (kv, url) => kv.status(url)),
     call("status", "maintenance/alarm", {}, (kv) => kv.maintenance.alarms()),
-    call("status", "lease/grant", { TTL: 60 }, (kv) => kv.leaseGrant(60)),
-    put("application keys", "/app/key"),
-    range("application keys", "/app/"),
-    watch("application keys", "/app/"),
-    remove("application keys", "/app/old/"),
-    nestedPut("application keys", "/flotilla-app/key"),
-    call("application keys", "lock/unlock", { key: btoa("/app/lock/1") }),
+    call("leases", "lease/grant", { TTL: 60 }, (kv) => kv.leaseGrant(60)),
+    put("change application keys", "/app/key"),
+    range("read application keys", "/app/"),
+    watch("read application keys", "/app/"),
+    remove("change application keys", "/app/old/"),
+    nestedPut("change application keys", "/flotilla-app/key"),
+    call("change application keys", "lock/unlock", { key: btoa("/app/lock/1") }),
     put("service registration", "/skydns/local/flotilla/own-app/a"),
     range("read cluster state", "/flotilla/"),
     watch("read cluster state", "/flotilla/"),

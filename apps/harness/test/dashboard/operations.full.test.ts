@@ -304,8 +304,10 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
     const responses = [];
     page.on("response", (one) => one.url().includes("/changes") && responses.push(one.text()));
     const difference = page.getByRole("region", { name: "Difference" });
-    await difference.getByText("+ postgres://app:[hidden]@db/shop").waitFor();
-    expect(await difference.innerText()).toMatch(/environment.WORKERS\s+− 4\s+\+ 8/);
+    await difference.getByText("environment.WORKERS").waitFor();
+    expect(await difference.innerText()).toMatch(/WORKERS\s+− \[hidden\]\s+\+ \[hidden\]/);
+    const admin = await open("admin", "projects/shop/revisions");
+    await admin.getByText("+ postgres://app:[hidden]@db/shop").waitFor();
     await page.getByLabel("From").selectOption("0");
     await difference.getByText("added").first().waitFor();
     expect((await Promise.all(responses)).join()).toContain("DB_PASSWORD");

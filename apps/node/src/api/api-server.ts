@@ -14,7 +14,6 @@ import type { ApiTls } from "../config/api-access.js";
 import { NodeError } from "../errors.js";
 import type { Authenticator } from "./auth/authenticator.js";
 import { LOCAL_CALLER } from "./auth/caller.js";
-import { restrictResponse } from "./auth/credentials.js";
 import { bearerToken } from "./auth/tokens.js";
 import { BrowserShells, ShellAwareRequest } from "./browser-shells.js";
 import { limitConnections } from "./connection-limit.js";
@@ -105,7 +104,6 @@ export class ApiServer implements AsyncDisposable {
       void handle(request, response, (needed) => {
         refusePages(request, this.#publicOrigin());
         const caller = authenticator.check(request, needed);
-        if (needed === "read") restrictResponse(response, caller);
         this.#keepChecking(response, () => authenticator.check(request, needed));
         return caller;
       });

@@ -3,7 +3,6 @@ import type { ErrorBody } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import { KvError, type KvErrorCode } from "@flotilla/kv";
 import { NodeError, type NodeErrorCode } from "../errors.js";
-import { visibleJson } from "./auth/credentials.js";
 import { filteredError, filteredValue } from "./response-filter.js";
 import type { JsonResponse } from "./responses.js";
 
@@ -63,7 +62,7 @@ export function sendJson<T>(response: JsonResponse<T>, status: number, body: NoI
 
 function writeJson(response: ServerResponse, status: number, body: unknown): void {
   response.writeHead(status, { "content-type": "application/json" });
-  response.end(`${visibleJson(response, body)}\n`);
+  response.end(`${JSON.stringify(body)}\n`);
 }
 
 /** Maps an error to an HTTP status and body. */

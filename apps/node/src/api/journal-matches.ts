@@ -39,16 +39,19 @@ export async function* lastMatches<Line extends Omit<JournalLine, "machine">>(
   batches: AsyncIterable<readonly Line[]>,
   { text, matches }: Search,
 ): AsyncGenerator<readonly Line[]> {
-  const wanted = text.toLowerCase();
-  const hasText = (message = ""): boolean => withoutColours(message).toLowerCase().includes(wanted);
-  const isMatch = (line: Line): boolean => hasText(line.message) || hasText(plainWordsOf(line));
-
   let kept: readonly Line[] = [];
   for await (const batch of batches) {
-    const found = batch.filter(isMatch);
+    const found = batch.filter((line) => hasText(line, text));
     if (found.length > 0) kept = kept.concat(found).slice(-matches);
   }
   if (kept.length > 0) yield kept;
+}
+
+/** Tells whether a search for a text finds a line. */
+export function hasText(line: Omit<JournalLine, "machine">, text: string): boolean {
+  const wanted = text.toLowerCase();
+  const isIn = (message = ""): boolean => withoutColours(message).toLowerCase().includes(wanted);
+  return isIn(line.message) || isIn(plainWordsOf(line));
 }
 
 /** Users search for what they have seen, and Compose's logs show the supervisor's lines in other words. */

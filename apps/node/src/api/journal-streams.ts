@@ -2,6 +2,7 @@ import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { ClientError, type JournalLine, readLineBatches, withJournalEvent } from "@flotilla/client";
 import type { JournalEntry, JournalOptions, Supervisor } from "@flotilla/supervisor";
+import { filteredValue, isFiltered } from "./response-filter.js";
 import type { Call } from "./router.js";
 
 type Target = Pick<Call, "response" | "signal">;
@@ -46,7 +47,8 @@ export function lineOf(machine: string, entry: JournalEntry): JournalLine {
 
 /** Sends lines as JSON Lines, in one write. */
 export async function sendLines(target: Target, lines: readonly JournalLine[]): Promise<void> {
-  const texts = lines.map((line) => JSON.stringify(line));
+  const shown = lines.flatMap((line) => filteredValue(target.response, line) ?? []);
+  const texts = shown.map((line) => JSON.stringify(line));
   await sendTexts(target, texts).catch(() => undefined);
 }
 
@@ -54,8 +56,14 @@ export async function sendLines(target: Target, lines: readonly JournalLine[]): 
 export async function passLines(body: IncomingMessage, target: Target): Promise<void> {
   for await (const texts of readLineBatches(body)) {
     if (target.signal.aborted) return;
-    await sendTexts(target, texts);
+    if (isFiltered(target.response)) await sendLines(target, parseLines(texts));
+    else await sendTexts(target, texts);
   }
+}
+
+/** Skips the empty lines that keep a stream alive. */
+function parseLines(texts: readonly string[]): JournalLine[] {
+  return texts.filter((text) => text !== "").map((text): JournalLine => JSON.parse(text));
 }
 
 async function sendTexts({ response, signal }: Target, texts: readonly string[]): Promise<void> {
@@ -72,9 +80,7 @@ export async function* peerBatches(body: IncomingMessage): AsyncGenerator<Journa
   let last: JournalLine | undefined;
   try {
     for await (const texts of readLineBatches(body)) {
-      const batch = texts
-        .filter((text) => text !== "")
-        .map((text): JournalLine => JSON.parse(text));
+      const batch = parseLines(texts);
       last = batch.at(-1) ?? last;
       yield batch;
     }

@@ -1,6 +1,7 @@
-import { type PlannedUnit, type PlanResult, splitPins } from "@flotilla/client";
+import { type PlannedUnit, type PlanResult, splitPins, type Warning } from "@flotilla/client";
+import { hasHiddenValues } from "@flotilla/client/internal";
 import type { Changes, Strategy, UnitJob } from "@flotilla/scheduler";
-import { parseUnitName } from "@flotilla/units";
+import { parseUnitName, type UnitName } from "@flotilla/units";
 import * as v from "valibot";
 import { dryRun } from "../engine/placement/dry-run.js";
 import { NodeError } from "../errors.js";
@@ -12,7 +13,7 @@ import { parseUnit, type UnitModels } from "../state/units/unit-models.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
 import { notLaunched, unitHash, unknownUnit } from "../state/writes/registry.js";
 import type { Caller } from "./auth/caller.js";
-import { visibleContent } from "./auth/credentials.js";
+import { isReader } from "./auth/readers/index.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { sideEffectsOf } from "./plan-side-effects.js";
@@ -126,20 +127,18 @@ function planUnit(
   const { name, template } = unit;
   const before = currentOf(name, view);
   const known = view.units.get(name)?.value.content;
+  // A reader's client sends back the file that it has got, which stands for the stored one.
+  const isEcho = isReader(caller) && hasHiddenValues(goal.content ?? "");
+  const given = isEcho ? undefined : goal.content;
   // A plan resolves no references: an unchanged file keeps its pins.
-  const isSame = known !== undefined && splitPins(known).source === goal.content;
+  const isSame = known !== undefined && splitPins(known).source === given;
   const content =
-    (isSame ? known : goal.content) ??
-    known ??
-    (template && view.units.get(template)?.value.content);
+    (isSame ? known : given) ?? known ?? (template && view.units.get(template)?.value.content);
   if (content === undefined) throw unknownUnit(name);
   const desired = goal.desired ?? before?.desired ?? "inactive";
   refuseRunningTemplate(unit, desired);
-  // Warnings and errors about a stored template can quote parts of its lines.
-  const checkable = goal.content ?? visibleContent(content, caller);
-  const found = content === known ? [] : checkUnit(unit, checkable);
-  // A redacted value causes warnings that the real one does not.
-  const warnings = checkable === content ? found : [];
+  const check = given === undefined && isReader(caller) ? checkWithoutQuotes : checkUnit;
+  const warnings = content === known ? [] : check(unit, content);
   const after = { hash: unitHash(content), desired };
   if (!parseUnitName(name).isTemplate) {
     jobs.set(name, jobFrom(name, desired, parseUnit(name, content), view));
@@ -155,6 +154,19 @@ function planUnit(
     restarts: runs && (before.hash !== after.hash || again),
     warnings,
   };
+}
+
+/** Checks a stored template for a reader. Warnings and errors would quote parts of its lines. */
+function checkWithoutQuotes(unit: UnitName, content: string): Warning[] {
+  try {
+    checkUnit(unit, content);
+    return [];
+  } catch (error) {
+    if (!NodeError.is(error) || error.code !== "bad-unit") throw error;
+    throw new NodeError("bad-unit", `${unit.name} is not a valid unit`, {
+      hint: "the role deploy sees the reasons",
+    });
+  }
 }
 
 function planRemoval(name: string, view: ClusterView): PlannedUnit {

@@ -17,23 +17,32 @@ interface ErrorTexts {
   readonly consequences?: readonly Consequence[] | undefined;
 }
 
-const filters = new WeakMap<ServerResponse, ResponseFilter>();
+const filters = new WeakMap<ServerResponse, readonly ResponseFilter[]>();
 
-/** Applies a filter to everything that is sent through this response from now on. */
+/** Applies a filter to everything that is sent through this response from now on, after earlier ones. */
 export function filterResponse(response: ServerResponse, filter: ResponseFilter): void {
-  filters.set(response, filter);
+  filters.set(response, [...(filters.get(response) ?? []), filter]);
+}
+
+/** Tells whether any filter applies to a response. */
+export function isFiltered(response: ServerResponse): boolean {
+  return filters.has(response);
 }
 
 /** Returns a value as the response's caller may see it. */
 export function filteredValue(response: ServerResponse, value: unknown): unknown {
-  const filter = filters.get(response);
-  return filter === undefined ? value : filter.value(value as never);
+  let shown = value;
+  for (const filter of filters.get(response) ?? []) {
+    if (shown !== undefined) shown = filter.value(shown as never);
+  }
+  return shown;
 }
 
 /** Returns an error as the response's caller may see it. */
 export function filteredError<E extends ErrorTexts>(response: ServerResponse, error: E): E {
-  const text = filters.get(response)?.errorText;
-  if (text === undefined) return error;
+  const all = filters.get(response);
+  if (all === undefined) return error;
+  const text = (given: string): string => all.reduce((rest, one) => one.errorText(rest), given);
   const { message, hint, diagnostics, consequences } = error;
   return {
     ...error,

@@ -5,6 +5,7 @@ import { NodeError } from "../errors.js";
 import { USER_ROLES } from "../state/membership/identity.js";
 import type { Access } from "./auth/authenticator.js";
 import type { Caller } from "./auth/caller.js";
+import { hideFromReader, isReader } from "./auth/readers/index.js";
 import { describeError } from "./http-errors.js";
 import { checkJsonDepth } from "./json-depth.js";
 import { noteOutcome, type Observer, type Outcome, outcomeOf } from "./observed-request.js";
@@ -195,6 +196,7 @@ export class Router {
           if (this.#projectGate === undefined) throw limitedRefusal(caller, entry.route);
           await this.#projectGate(entry.route as Route, authorized, caller.project);
         }
+        if (isReader(caller)) hideFromReader(entry.route, authorized);
         await entry.handler(authorized);
       };
       const target = { ...entry, path: url.pathname, run };

@@ -1,5 +1,5 @@
 import type { Explanation, PutUnitResult, UnitDetail, Warning } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import { harmless, hasHiddenValues } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import { whyUnsupported } from "@flotilla/supervisor";
 import {
@@ -162,6 +162,11 @@ function templateContent(name: UnitName, view: ClusterView): string | undefined 
  */
 export function checkUnit(name: UnitName, content: string): Warning[] {
   refuseDashboardUnit("write", name.name);
+  if (hasHiddenValues(content)) {
+    throw new NodeError("bad-unit", `the file of ${name.name} has hidden values`, {
+      hint: "it is the text that the role read sees; use the original file, or read the unit again with the role deploy",
+    });
+  }
   const { model, warnings } = checkFile(name, content);
   const pod = model.container?.pod?.unit;
   if (pod !== undefined) {

@@ -181,7 +181,7 @@ export interface IngressInfo {
 export interface IngressAddressSettings {
   /** The network interface. By default, the one whose subnet contains the address. */
   readonly interface?: string;
-  /** A shell command that each new holder runs as root, until it succeeds. Every reader sees it. */
+  /** A shell command that each new holder runs as root, until it succeeds. The role `read` gets `[hidden]`. */
   readonly command?: string;
 }
 

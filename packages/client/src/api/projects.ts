@@ -162,7 +162,10 @@ export interface ChangesQuery {
   readonly to?: number;
 }
 
-/** A setting that differs between two revisions. Credentials are replaced by `[hidden]`. */
+/**
+ * A setting that differs between two revisions. Credentials are replaced by `[hidden]`, and so is each value
+ * that the role `read` does not see in a unit's file, for that role.
+ */
 export interface SettingChange {
   /** A key of the unit file, or such as `Environment NAME`, `Image digest` or `Replicas`. */
   readonly key: string;

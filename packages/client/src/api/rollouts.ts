@@ -78,6 +78,6 @@ export interface RolloutRevision {
   readonly hash: string;
   /** The state of its rollout; `done` for a version that was submitted without one. */
   readonly phase: RolloutInfo["phase"];
-  /** The stored unit file with its pins. Deploy it to return to this version. */
+  /** The stored unit file with its pins. Deploy it to return to this version. The role `read` gets it with hidden values. */
   readonly content: string;
 }

@@ -71,7 +71,7 @@ export interface UnitInfo {
   readonly containerName?: string;
   /** The image of a container unit, as its file names it. Absent on older nodes. */
   readonly image?: string;
-  /** The URLs that its labels or variables declare for Traefik, caddy-docker-proxy or nginx-proxy. Absent on older nodes. */
+  /** The URLs that its labels or variables declare for Traefik, caddy-docker-proxy or nginx-proxy. Absent for the role `read`, and on older nodes. */
   readonly sites?: readonly string[];
   /** The pod that the unit is a container of, such as `web-pod@1.service`. */
   readonly pod?: string;
@@ -92,7 +92,10 @@ export type OneOff = (
 
 /** A unit with its file and its states on machines. */
 export interface UnitDetail extends UnitInfo {
-  /** The unit file, exactly as it was submitted. */
+  /**
+   * The unit file, exactly as it was submitted. The role `read` gets it without the values that may be
+   * secrets; it then begins with the section [X-Hidden], and is refused as a unit's content.
+   */
   readonly content: string;
   readonly states: readonly UnitStateInfo[];
   /**

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 
 /**
  * A worker sets this header to the role of the caller whose read it forwards under its own
- * certificate. The role decides only whether credentials are redacted.
+ * certificate. The role decides only whether values are hidden.
  */
 export const READ_AS_HEADER = "flotilla-read-as";
 

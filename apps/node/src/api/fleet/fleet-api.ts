@@ -12,7 +12,7 @@ import { type Registry, unitHash } from "../../state/writes/registry.js";
 import { refuseUnaccepted } from "../acceptance.js";
 import { stopIfActivated } from "../activated-units.js";
 import type { Access } from "../auth/authenticator.js";
-import { visibleContent } from "../auth/credentials.js";
+import { hideValues, isReader } from "../auth/readers/index.js";
 import { describeError } from "../http-errors.js";
 import type { Peers } from "../peers.js";
 import { type Call, type MountHandler, readBody } from "../router.js";
@@ -217,9 +217,10 @@ class FleetCall {
     if (info === undefined || content === undefined) {
       throw new FleetError(404, "unit does not exist");
     }
+    const { source } = splitPins(content);
     return {
       name,
-      options: optionsOf(visibleContent(splitPins(content).source, this.#call.caller)),
+      options: optionsOf(isReader(this.#call.caller) ? hideValues(source) : source),
       desiredState: info.desired,
       ...(info.current === undefined ? {} : { currentState: info.current }),
       ...(info.target === undefined ? {} : { machineID: info.target }),

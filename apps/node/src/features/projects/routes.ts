@@ -6,6 +6,7 @@ import {
   type ProjectResourceKind,
 } from "@flotilla/client";
 import * as v from "valibot";
+import { isReader } from "../../api/auth/readers/index.js";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { flagOption, numberOption } from "../../api/query.js";
@@ -116,7 +117,9 @@ export function projectRoutes(router: Router, options: RoutesOptions): void {
       async (call) => {
         const [from, to] = [numberOption(call.query, "from"), numberOption(call.query, "to")];
         const name = nameOf(call);
-        sendJson(call.response, 200, compareRevisions(name, await revisions.known(name), from, to));
+        const kept = await revisions.known(name);
+        const options = { from, to, isForReader: isReader(call.caller) };
+        sendJson(call.response, 200, compareRevisions(name, kept, options));
       },
       MANAGER,
     )

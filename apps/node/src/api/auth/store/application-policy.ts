@@ -11,6 +11,8 @@ export interface ApplicationOptions {
   readonly needs: string;
   /** Whether the caller may publish services of its own in the cluster's DNS domain. */
   readonly registers: boolean;
+  /** The caller may change nothing, and so gets neither leases nor locks. */
+  readonly isReadOnly?: boolean;
 }
 
 /**
@@ -19,12 +21,21 @@ export interface ApplicationOptions {
  */
 export function applicationPolicy(
   context: PolicyContext,
-  { who, needs, registers }: ApplicationOptions,
+  { who, needs, registers, isReadOnly }: ApplicationOptions,
 ): AccessPolicy {
   const { prefix, privatePrefix } = context.keys;
   const cluster = [folderRange(prefix), folderRange(privatePrefix)];
   const domain = folderRange(servicePrefix("x", context.domain).slice(0, -"x/".length));
   const mayRead = (range: KeyRange): boolean => !cluster.some((each) => overlaps(each, range));
+  if (isReadOnly) {
+    return {
+      reason: `${who} may only read application keys; changes need deploy, and ${prefix} needs ${needs}`,
+      features: ["keys", "status", "login"],
+      mayRead,
+      mayPut: () => false,
+      mayDelete: () => false,
+    };
+  }
   const mayWrite = (range: KeyRange): boolean => {
     if (!mayRead(range)) return false;
     if (!overlaps(domain, range)) return true;

@@ -88,7 +88,8 @@ export class StoreAuthorizer implements Authorizer {
       if (role === "admin" && listener === "client") return "full";
       const who = `certificate "${name}" (role ${role})`;
       if (listener === "peer") return refused(`${who} is not a member of the store`);
-      return applicationPolicy(this.#options, { who, needs: "admin", registers: role !== "read" });
+      const isReadOnly = role === "read";
+      return applicationPolicy(this.#options, { who, needs: "admin", registers: true, isReadOnly });
     }
     if (identity.role === "manager") return "full";
     if (listener === "client") return workerPolicy(this.#options, state, identity.name);

@@ -10,8 +10,7 @@ const group = (service, lines, { replicas = 1, pins = {} } = {}) => ({
   isAutoscaled: false,
 });
 const kept = (...states) => states.map((groups, i) => ({ revision: i + 4, groups }));
-const changes = (before, after) =>
-  compareRevisions("shop", kept(before, after), undefined).services;
+const changes = (before, after) => compareRevisions("shop", kept(before, after)).services;
 
 it("lists the settings that differ, by service", () => {
   const pins = (n) => ({ "image:a": `sha256:${n}`, "secret:db": `${n}-9f2c1a7e` });
@@ -54,8 +53,25 @@ it.each([
   expect(JSON.stringify([settings, changes([], b)])).not.toContain("hunter");
 });
 
+it("tells a reader which settings differ, with only the values that it sees in a file", () => {
+  const [before, after] = ["1", "2"].map((n) => [
+    group(
+      "web",
+      `Exec=run m4rker${n}\nEnvironment=A=m4rker${n} m4rker\nm4rker${n}==\nShmSize=${n}`,
+    ),
+  ]);
+  const { services } = compareRevisions("shop", kept(before, after), { isForReader: true });
+  expect(services[0].settings).toEqual([
+    { key: "Environment A", before: ["[hidden]"], after: ["[hidden]"] },
+    { key: "Exec", before: ["[hidden]"], after: ["[hidden]"] },
+    { key: "ShmSize", before: ["1"], after: ["2"] },
+  ]);
+});
+
 it("compares the oldest revision with nothing, and refuses one that is not kept", () => {
   const all = kept([group("web", "")], []);
-  expect(compareRevisions("shop", all, undefined, 4)).toMatchObject({ from: 0, to: 4 });
-  expect(() => compareRevisions("shop", all, 3)).toThrow("project shop has no revision 3");
+  expect(compareRevisions("shop", all, { to: 4 })).toMatchObject({ from: 0, to: 4 });
+  expect(() => compareRevisions("shop", all, { from: 3 })).toThrow(
+    "project shop has no revision 3",
+  );
 });

@@ -4,15 +4,31 @@ import {
   type SettingChange,
   splitPins,
 } from "@flotilla/client";
+import { HIDDEN } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { parseUnitFile, splitWords } from "@flotilla/units";
+import { shownLines } from "../../../api/auth/readers/index.js";
 import { NodeError } from "../../../errors.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import type { UnitGroup } from "./deployed-state.js";
 import type { StoredRevision } from "./revision-log.js";
 
+/** One value of a setting, and the text that the caller gets for it. */
+interface Value {
+  readonly real: string;
+  readonly shown: string;
+}
+
 /** The values of each setting, by service. */
-type Settings = Map<string, Map<string, string[]>>;
+type Settings = Map<string, Map<string, Value[]>>;
+
+/** Selects two revisions. */
+export interface Comparison {
+  readonly from?: number | undefined;
+  readonly to?: number | undefined;
+  /** Hides each value that the role `read` does not see in a unit's file. */
+  readonly isForReader?: boolean;
+}
 
 /** Names that suggest a credential, also if its value was written into the Compose file. */
 const SECRET_NAME = /pass|pwd|secret|token|key|credential|auth|salt|dsn|private/i;
@@ -21,7 +37,6 @@ const EMBEDDED = [
   /(:\/\/[^\s/:@]*:)[^\s/]+(?=@)/g,
   /((?:(?:pass|pwd|secret|token|key)[\w-]{0,16}=|-[\w-]{0,16}(?:pass|secret|token)[\w-]{0,16}"? +))(?:"[^"]*"|'[^']*'|[^\s"']+)/gi,
 ];
-const HIDDEN = "[hidden]";
 /** The secret that Compose makes of the values from outside the file. */
 const VARIABLES = "Variables from env_file or interpolation";
 
@@ -29,13 +44,12 @@ const VARIABLES = "Variables from env_file or interpolation";
 export function compareRevisions(
   project: string,
   kept: readonly Pick<StoredRevision, "revision" | "groups">[],
-  from: number | undefined,
-  to: number = kept.at(-1)?.revision ?? 1,
+  { from, to = kept.at(-1)?.revision ?? 1, isForReader = false }: Comparison = {},
 ): RevisionChanges {
-  const groupsOf = (number: number): readonly UnitGroup[] =>
-    number === 0 ? [] : groupsOfRevision(project, kept, number);
+  const settingsAt = (number: number): Settings =>
+    settingsOf(number === 0 ? [] : groupsOfRevision(project, kept, number), isForReader);
   const first = from ?? kept.findLast(({ revision }) => revision < to)?.revision ?? 0;
-  return { from: first, to, services: changesBetween(groupsOf(first), groupsOf(to)) };
+  return { from: first, to, services: changesBetween(settingsAt(first), settingsAt(to)) };
 }
 
 /** Returns the units of a kept revision. Throws NodeError if there is none with that number. */
@@ -51,8 +65,7 @@ export function groupsOfRevision(
   });
 }
 
-function changesBetween(from: readonly UnitGroup[], to: readonly UnitGroup[]): ServiceChange[] {
-  const [before, after] = [settingsOf(from), settingsOf(to)];
+function changesBetween(before: Settings, after: Settings): ServiceChange[] {
   return keysOf(before, after).flatMap((service): ServiceChange | [] => {
     const [old, now] = [before.get(service), after.get(service)];
     const settings = keysOf(old, now).flatMap((key) => compare(key, old?.get(key), now?.get(key)));
@@ -68,27 +81,28 @@ function keysOf(...maps: (ReadonlyMap<string, unknown> | undefined)[]): string[]
   return [...new Set(maps.flatMap((map) => [...(map?.keys() ?? [])]))].sort();
 }
 
-function compare(key: string, before: string[] = [], after: string[] = []): SettingChange[] {
-  if (before.join("\n") === after.join("\n")) return [];
+function compare(key: string, before: Value[] = [], after: Value[] = []): SettingChange[] {
+  const [oldTexts, newTexts] = [before.map(({ real }) => real), after.map(({ real }) => real)];
+  if (oldTexts.join("\n") === newTexts.join("\n")) return [];
   const name = /^(?:Environment|Label|Annotation) (.*)/.exec(key)?.[1] ?? "";
   const isHidden = SECRET_NAME.test(name) || key === VARIABLES || /SetCredential/i.test(key);
-  const shown = (values: string[]): string[] =>
-    values.map((value) =>
-      isHidden ? HIDDEN : EMBEDDED.reduce((text, one) => text.replace(one, `$1${HIDDEN}`), value),
+  const textsOf = (values: Value[]): string[] =>
+    values.map(({ shown }) =>
+      isHidden ? HIDDEN : EMBEDDED.reduce((text, one) => text.replace(one, `$1${HIDDEN}`), shown),
     );
   // Of a list, only the entries that differ are of interest, unless they were just reordered.
-  const removed = before.filter((value) => !after.includes(value));
-  const added = after.filter((value) => !before.includes(value));
+  const removed = before.filter(({ real }) => !newTexts.includes(real));
+  const added = after.filter(({ real }) => !oldTexts.includes(real));
   const isReordered = removed.length + added.length === 0;
   const [old, now] = isReordered ? [before, after] : [removed, added];
-  return [{ key, before: shown(old), after: shown(now) }];
+  return [{ key, before: textsOf(old), after: textsOf(now) }];
 }
 
-function settingsOf(groups: readonly UnitGroup[]): Settings {
+function settingsOf(groups: readonly UnitGroup[], isForReader: boolean): Settings {
   const all: Settings = new Map();
-  const add = (service: string, key: string, value: string): void => {
-    const own = all.get(service) ?? new Map<string, string[]>();
-    all.set(service, own.set(key, [...(own.get(key) ?? []), value]));
+  const add = (service: string, key: string, real: string, shown: string = real): void => {
+    const own = all.get(service) ?? new Map<string, Value[]>();
+    all.set(service, own.set(key, [...(own.get(key) ?? []), { real, shown }]));
   };
   for (const { name, service, content, units, isAutoscaled } of groups) {
     const { source, pins } = splitPins(content);
@@ -100,7 +114,8 @@ function settingsOf(groups: readonly UnitGroup[]): Settings {
         if (section.startsWith("X-Pod")) continue;
         for (const { key, value } of assignments) {
           if (section === "X-Compose" && BOOKKEEPING.includes(key)) continue;
-          for (const entry of entriesOf(section, key, value)) add(owner, ...entry);
+          const entries = isForReader ? readerEntriesOf : entriesOf;
+          for (const entry of entries(section, key, value)) add(owner, ...entry);
         }
       }
     }
@@ -119,18 +134,30 @@ function settingsOf(groups: readonly UnitGroup[]): Settings {
   return all;
 }
 
+type Entry = [setting: string, real: string, shown?: string];
+
 /** Each variable and label is a setting of its own. */
-function entriesOf(section: string, key: string, value: string): [string, string][] {
+function entriesOf(section: string, key: string, value: string): Entry[] {
   if (key === "Secret" && /^compose\..*,type=variables$/.test(value)) return [[VARIABLES, value]];
   if (!isOneOf(key, ["Environment", "Label", "Annotation"])) {
     return [[isOneOf(section, ["Container", "X-Flotilla"]) ? key : `${section}.${key}`, value]];
   }
   try {
-    return splitWords(value).map((word) => {
-      const [name, text = ""] = word.split(/=(.*)/s);
-      return [`${key} ${name}`, text];
+    return splitWords(value).map((word): Entry => {
+      const [name, text] = word.split(/=(.*)/s);
+      // A word without a name is usually the rest of a value that lacks its quotes.
+      return text === undefined ? [key, word, HIDDEN] : [`${key} ${name}`, text];
     });
   } catch {
-    return [[key, HIDDEN]];
+    return [[key, value, HIDDEN]];
   }
+}
+
+/** A reader learns that a hidden setting has changed, and nothing of a line that its file lacks. */
+function readerEntriesOf(section: string, key: string, value: string): Entry[] {
+  const [line] = shownLines(section, key, value);
+  if (line === undefined) return [];
+  const entries = entriesOf(section, key, value);
+  if (line === `${key}=${value}`) return entries;
+  return entries.map(([setting, real]) => [setting, real, HIDDEN]);
 }
