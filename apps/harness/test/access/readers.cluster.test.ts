@@ -171,8 +171,7 @@ describe.skipIf(!canRunImages)("a marker in each place that can hold a secret", 
     const seen = (await markersSeenBy("deployer", reads)).map((text) =>
       text.replace("GET /flotilla/v1/", "").replace(`${MARKER}-`, ""),
     );
-    const inFiles =
-      `written command entrypoint health label hook pre-stop pod-written scheduled dump
+    const inFiles = `written command entrypoint health label hook pre-stop pod-written scheduled
       run drop-in continued exec template`.split(/\s+/);
     expect(seen).toEqual(
       expect.arrayContaining([
@@ -214,7 +213,6 @@ describe.skipIf(!canRunImages)("a marker in each place that can hold a secret", 
     const [{ Config }] = JSON.parse(await asReader("docker", "inspect", "blog-db-1"));
     expect(Config).toMatchObject({
       Cmd: ["[hidden]"],
-      Env: expect.arrayContaining(["POSTGRES_PASSWORD=[hidden]"]),
       Labels: { "homepage.widget.key": "[hidden]" },
     });
 

@@ -16,7 +16,7 @@ import { filterResponse } from "../../response-filter.js";
 import type { Call } from "../../router.js";
 import type { Caller } from "../caller.js";
 import { hideImageHistory, hideImageValues } from "./images.js";
-import { hideLineDetails, hideQuotes } from "./messages.js";
+import { hideLineDetails, hideQuotes, hideRuntimeError } from "./messages.js";
 import { hideValues } from "./unit-text.js";
 
 export { hideValues, shownLines } from "./unit-text.js";
@@ -81,9 +81,11 @@ function status(report: UnitStatusReport): UnitStatusReport {
 
 function journalLine(line: JournalLine): JournalLine {
   const names = Object.keys(line.fields ?? {});
+  const runtimeError = line.source === "stderr" ? hideRuntimeError(line.message) : undefined;
   return {
     ...line,
     ...(line.source === "supervisor" && { message: hideLineDetails(line.message) }),
+    ...(runtimeError && { identifier: HIDDEN, message: runtimeError }),
     ...(line.fields && { fields: Object.fromEntries(names.map((name) => [name, HIDDEN])) }),
   };
 }

@@ -15,12 +15,24 @@ const COMMAND_EXIT = /^.+(?= exited: code=[^:]*$)/s;
 /** Returns a line of the supervisor without the details that may quote the unit. */
 export function hideLineDetails(message: string): string {
   const step = FAILED_STEP.exec(message)?.[1];
-  if (step !== undefined) {
-    return `${step}${HIDDEN}: ${FAILURE_CAUSE.exec(message)?.[0] ?? HIDDEN}`;
-  }
+  if (step !== undefined) return `${step}${HIDDEN}: ${causeIn(message)}`;
   if (SHOWN_DETAILS.test(message)) return message;
   if (COMMAND_EXIT.test(message)) return message.replace(COMMAND_EXIT, HIDDEN);
   return message.replace(/: .*/s, `: ${HIDDEN}`);
+}
+
+/** The errors that crun, runc and the Perl helper write to the standard error of a command that cannot run. */
+const RUNTIME_ERROR =
+  /executable file `|exec container process |exec failed: unable to start container process|^cannot execute /;
+
+/** Returns the line to show in place of a runtime's error, or undefined for a program's own line. */
+export function hideRuntimeError(message: string): string | undefined {
+  if (!RUNTIME_ERROR.test(message)) return undefined;
+  return `cannot run ${HIDDEN}: ${causeIn(message)}`;
+}
+
+function causeIn(message: string): string {
+  return FAILURE_CAUSE.exec(message)?.[0] ?? HIDDEN;
 }
 
 /** The quotes that reach states, deployments, events and findings. The first group precedes each. */
