@@ -6,6 +6,7 @@ const CLASSES = {
   "abandoned-data": "loses-data",
   crashing: "leaves-undone",
   "data-in-docker": "loses-data",
+  "hidden-setting": "opens-access",
   "ignored-restriction": "opens-access",
   "may-still-run": "leaves-undone",
   "missing-mount": "leaves-undone",
@@ -26,6 +27,7 @@ const CLASSES = {
   "unprotected-data": "loses-data",
   "unprotected-route": "opens-access",
   unreachable: "leaves-undone",
+  "unserved-route": "leaves-undone",
   "unsigned-images": "opens-access",
   "writes-not-returned": "loses-data",
 } as const;

@@ -77,6 +77,7 @@ export class MachineNetwork {
       .then(() => {
         const task = backgroundTask(log, "repair the container network");
         this.#repair = setInterval(() => void task.watch(this.#check()), REPAIR_MS);
+        this.#watch.onForwardingChange(() => void task.watch(this.#observe({ repair: true })));
       })
       .catch(() => undefined);
   }
@@ -222,6 +223,11 @@ export class MachineNetwork {
     await this.#sync.started;
     await this.#observe({ repair: false });
     await this.#sync.flush();
+  }
+
+  /** Resolves once the store has this machine's records, or after a short wait. */
+  async published(): Promise<void> {
+    await briefly(this.#sync.started.then(() => this.#sync.flush()));
   }
 
   /** Leaves the kernel's state in place for running containers and for the next daemon. */

@@ -31,6 +31,7 @@ import {
   storedAttachments,
 } from "./record-publisher.js";
 import { KnownSubnets } from "./subnets/known-subnets.js";
+import { CHOOSE_VXLAN, INSTALL_WIREGUARD } from "./tunnel-choice.js";
 import { TunnelHealth } from "./tunnel-health.js";
 
 /** The collaborators of {@link NetworkSync}. */
@@ -137,9 +138,9 @@ export class NetworkSync {
 
   /** The error that keeps this machine from connecting containers. */
   get failure(): unknown {
-    if (this.applied?.backend === "wireguard" && this.#wireguard === undefined) {
+    if (this.#cannotEncrypt()) {
       return new NodeError("failed", "the cluster requires WireGuard, which this machine lacks", {
-        hint: "install wireguard-tools, and wireguard-go if the kernel has no WireGuard; then restart flotillad",
+        hint: `${INSTALL_WIREGUARD}, and restart flotillad; or, ${CHOOSE_VXLAN}`,
       });
     }
     return this.#startFailure ?? this.#kernel?.failure;
@@ -189,9 +190,9 @@ export class NetworkSync {
   }
 
   /** Waits until the host is set up for this machine's subnet, and returns that. */
-  async subnetFor({ outsideOnly, signal, progress }: AttachRequest): Promise<string> {
+  async subnetFor({ outsideOnly, localOnly, signal, progress }: AttachRequest): Promise<string> {
     const { kernel } = await this.started;
-    if (outsideOnly && this.applied === undefined) {
+    if ((outsideOnly || localOnly) && this.applied === undefined) {
       this.#needsSubnet = true;
       this.wake();
     }
@@ -223,8 +224,15 @@ export class NetworkSync {
     await this.started.catch(() => undefined);
     clearTimeout(this.#retry);
     await Promise.all([this.#kernel?.idle(), this.#publisher.close()]);
+    await this.#stopForwarding();
     this.#launcher[Symbol.dispose]();
     this.#save();
+  }
+
+  /** A machine without peers has no tunnel, and so needs no WireGuard. */
+  #cannotEncrypt(): boolean {
+    if (this.applied?.backend !== "wireguard" || this.#wireguard !== undefined) return false;
+    return this.#options.view.records.subnet.size > 1;
   }
 
   async #start(): Promise<Started> {
@@ -317,11 +325,16 @@ export class NetworkSync {
   #ownRecords(): OwnRecords {
     const peer = { ...this.peer, ...(this.#needsSubnet && { needsSubnet: true }) };
     const ofUnits = new Map(
-      [...this.#options.attachments.all].filter(
-        ([, each]) => !each.localOnly && (!each.outsideOnly || each.networks.length > 0),
-      ),
+      [...this.#options.attachments.all].filter(([, each]) => !each.localOnly),
     );
     return { peer, attachments: ofUnits };
+  }
+
+  /** Without a daemon, the firewall would keep dropping the packets of a gateway that starts later. */
+  async #stopForwarding(): Promise<void> {
+    const { attachments, log } = this.#options;
+    if (this.#host === undefined || attachments.all.size > 0) return;
+    await backgroundTask(log, "turn IP forwarding off").watch(this.#host.stopForwarding());
   }
 
   /** Each pass begins with this, so the file is never behind the kernel's rules. */

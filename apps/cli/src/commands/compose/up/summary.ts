@@ -6,7 +6,7 @@ import {
   type MachineInfo,
   type UnitStateInfo,
 } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import { consequence, harmless } from "@flotilla/client/internal";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { ProjectPlan } from "@flotilla/deploy/internal";
 import { hasCapability } from "@flotilla/internal";
@@ -35,7 +35,7 @@ const OUTDATED = "its proxy does not serve the current routes";
 /** How far the proxies are with a project's routes. */
 interface IngressVerdict {
   readonly isPending: boolean;
-  /** Something else has a port of ingress on every machine that can run it. */
+  /** No machine can run ingress, or something else has one of its ports on each that can. */
   readonly isBlocked: boolean;
   readonly problems: string[];
 }
@@ -55,7 +55,7 @@ export async function readEndpoints(
   return { portsOf, states, machines, ingress };
 }
 
-/** Prints the result of a successful `up`, with the addresses that the project serves. */
+/** Prints the result of an `up`, with the project's addresses. Throws if nothing can serve its routes. */
 export async function printSummary(
   context: Context,
   plan: ProjectPlan,
@@ -90,7 +90,7 @@ export async function printSummary(
       : [],
   );
   const isTooEarly = !waits && isChanged && ingress.isPending;
-  const problems = isTooEarly ? [] : ingress.problems;
+  const problems = isTooEarly || ingress.isBlocked ? [] : ingress.problems;
   for (const problem of new Set([...problems, ...unserved])) {
     warn(harmless(`warning: ${printable(problem)}; see flotilla ingress ls`));
   }
@@ -115,7 +115,7 @@ export async function printSummary(
     const own = states.filter(({ name }) => attached.includes(name));
     const ports = own.flatMap(({ name, machine }) => portsOf(name, machine));
     const urls = ingressUrls(unit, content).map((url) =>
-      ingress.isBlocked ? `${url} (ingress is waiting for its port)` : url,
+      ingress.isBlocked ? `${url} (not served)` : url,
     );
     const all = [...urls, ...ports];
     return all.length === 0 ? [] : `  ${service}: ${all.join(", ")}\n`;
@@ -133,6 +133,11 @@ export async function printSummary(
       ? `Project ${plan.project} was started, but ${[...new Set(failed)].join(", ")} failed.\n`
       : `Project ${plan.project} is ${isChanged ? reached : "up to date"}.\n`;
   await output.show(plan, () => result + lines.join(""));
+  if (!ingress.isBlocked) return;
+
+  const message = `nothing serves the routes of ${plan.project}: ${printable(ingress.problems.join("; "))}`;
+  const hint = "flotilla doctor names the fix";
+  failIfUndone(context, [consequence("unserved-route", plan.project, message, hint)]);
 }
 
 function ownRoutes(
@@ -168,7 +173,7 @@ function judgeIngress(
     ),
   ];
   if (running.length + broken.length === 0) {
-    problems.push("no machine runs Caddy, so nothing serves the ingress");
+    problems.push("no machine runs Caddy");
   }
   // Waiting does not free a port that another program has.
   const blocked = broken.filter(({ errorCode }) => errorCode === "ingress-port-taken").length;
@@ -177,5 +182,5 @@ function judgeIngress(
   const lacksUsers = own.some(({ users, closed }) => users?.checked === false && !closed);
   const serving = running.length - loading.length;
   const isPending = hopeful > 0 && (lacksCertificate || lacksUsers || serving < hopeful);
-  return { isPending, isBlocked: blocked > 0 && hopeful <= 0, problems };
+  return { isPending, isBlocked: hopeful <= 0 && serving === 0, problems };
 }
