@@ -11,6 +11,7 @@ const CLASSES = {
   "may-still-run": "leaves-undone",
   "not-removed": "leaves-undone",
   "not-restored": "leaves-undone",
+  "older-access": "opens-access",
   "older-backup": "loses-data",
   "overwritten-data": "loses-data",
   "partial-backup": "loses-data",

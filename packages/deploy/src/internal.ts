@@ -60,7 +60,7 @@ export type { TransferObserver } from "./transfer.js";
 export { checkPlan, plannedDeployments } from "./up/check-plan.js";
 export { checkConfinement } from "./up/confinement.js";
 export { findHiddenVariables, type HiddenVariables } from "./up/hidden-variables.js";
-export { requireExternalNetworks } from "./up/networks.js";
+export { externalNetworksOf, warnOfDownNetworks } from "./up/networks.js";
 export { type PlannedUp, planUp } from "./up/plan.js";
 export { checkCluster } from "./up/preflight.js";
 export { type CheckpointChanges, type ProjectPlan, withEstimate } from "./up/project-plan.js";

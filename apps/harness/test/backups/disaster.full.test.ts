@@ -77,7 +77,10 @@ describe.runIf(canRun)("a cluster whose machines are all lost", { timeout: 400_0
     expect(result.code, result.stderr).toBe(0);
     return result.stdout;
   };
-  const snapshots = async () => JSON.parse(await restic("snapshots", "--json")).map(({ id }) => id);
+  const snapshots = async () =>
+    JSON.parse(await restic("snapshots", "--json"))
+      .filter(({ tags }) => !tags.includes("item=draft"))
+      .map(({ id }) => id);
 
   beforeAll(async () => {
     cluster = await startNetworkCluster({

@@ -3,13 +3,14 @@ import { rmSync } from "node:fs";
 import { mkdtempDisposable } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
+import { waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { shellProject } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
 import { startNetworkCluster } from "../network/cluster.js";
 import { runIn, untilRunIn } from "../observe.js";
 import { untilFinished } from "../support.js";
-import { canBackUp, passwordFile } from "./support.js";
+import { canBackUp, passwordFile, savedAccess } from "./support.js";
 
 const FLAGS = ["--ingress=false"];
 
@@ -38,6 +39,7 @@ it.runIf(canBackUp)(
     await inApp(WRITE);
     const saved = await inApp(DESCRIBE);
 
+    await cluster.ok("token", "create", "leaked", "--role=deploy");
     const repository = [join(cluster.root, "repository"), "--password-file", passwordFile(cluster)];
     await cluster.ok("backup", "configure", ...repository, "--schedule=2099-01-01");
     await cluster.ok("backup", "run");
@@ -69,12 +71,17 @@ it.runIf(canBackUp)(
     await cluster.ok(...copy, .../to do it anyway, add (.*)/.exec(undecided.stderr)[1].split(" "));
     expect(await volumes()).toContain("copy_named");
 
+    // A revocation reaches the repository without a backup.
+    await cluster.ok("token", "revoke", "leaked");
+    await waitFor("the revocation to be saved", () => savedAccess(repository) > 0);
+
     // All machines see the project's folder, so the test deletes it with its machine.
     await cluster.powerOff();
     for (const path of [project.directory, written]) rmSync(path, { recursive: true });
     const replacement = await cluster.addMachine("n2", FLAGS);
     await replacement.init("--restore-from", ...repository);
     expect(await inApp(DESCRIBE, replacement.api)).toBe(saved);
+    expect(await replacement.ok("token", "list")).not.toContain("leaked");
 
     // The restored cluster makes backups without being told to resume, and a second disaster finds them.
     await inApp(DAMAGE, replacement.api);

@@ -37,6 +37,14 @@ export function passwordFile({ root }: NetworkCluster, password = "correct horse
   return file;
 }
 
+/** Counts the snapshots that have only an access state. Takes the arguments of `backup configure`. */
+export function savedAccess([location, ...password]: string[]): number {
+  const args = ["-r", location, ...password, "snapshots", "--json", "--no-lock", "--no-cache"];
+  const snapshots = JSON.parse(execFileSync("restic", args, { encoding: "utf8" }));
+  return snapshots.filter(({ tags }) => tags.some((tag) => /^lineage=.*\/access$/.test(tag)))
+    .length;
+}
+
 /** Serves S3 on the cluster's client host. */
 export async function startS3(cluster: NetworkCluster) {
   const directory = mkdtempSync(join(cluster.root, "s3-"));

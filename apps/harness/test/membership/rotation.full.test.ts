@@ -302,15 +302,16 @@ describe("rotation of the cluster key and the CA", { timeout: 600_000 }, () => {
     if (hasRestic) expect(await a.ok("backup", "verify")).not.toBe("");
     await site.stopAll();
     const sources = [
+      ["--restore-from", file("repository"), "--password-file", file("password")],
       ["--restore", file("before.db"), "--cluster-key", file("old.key")],
       ["--restore", file("before.db"), "--cluster-key", file("new.key")],
-      ["--restore-from", file("repository"), "--password-file", file("password")],
     ];
-    for (const source of sources.slice(0, hasRestic ? 3 : 2)) {
+    for (const source of sources.slice(hasRestic ? 0 : 1)) {
       const restored = await site.local("restored");
       await restored.init(...source);
       expect(String(await restored.api.secrets.readConfig("settings"))).toBe("before");
-      expect(text(restored.tls.caFile)).toBe(old.admin.ca);
+      // Only the repository knows of the rotations.
+      expect(text(restored.tls.caFile) === old.admin.ca).toBe(source[0] === "--restore");
       await restored.stop();
     }
   });

@@ -46,6 +46,8 @@ export interface RolloutFailure {
   readonly machine?: string;
   /** Present if it was not reverted because a newer image could write to the data at this path of a container. */
   readonly newerData?: string;
+  /** The rollout was not reverted, because the earlier file would open what the new one protects. */
+  readonly keepsProtection?: boolean;
 }
 
 /** The progress of a rolling update. */

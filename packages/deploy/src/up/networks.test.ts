@@ -1,32 +1,23 @@
-import { NETWORK_RECORD_SUFFIX } from "@flotilla/client/docker";
 import { expect, it, vi } from "vitest";
-import { requireExternalNetworks } from "./networks.js";
+import { externalNetworksOf, warnOfDownNetworks } from "./networks.js";
 
-function check({ configs = [], networks = [] }) {
+it("lists only the external networks that the services join", () => {
   const project = {
-    name: "shop",
-    services: { web: { networks: { front: {} } } },
-    networks: { front: { name: "proxy", external: true } },
-    locate: () => ({ file: "compose.yaml", line: 5, column: 3 }),
+    services: { web: { networks: { front: {}, own: {} } }, db: { networks: { back: {} } } },
+    networks: {
+      front: { name: "proxy", external: true },
+      back: { name: "storage", external: true },
+      own: { name: "shop_own" },
+    },
   };
-  const read = { project, services: [{ service: "web" }], stored: { names: () => configs } };
-  const api = { network: async () => ({ networks }) };
-  return requireExternalNetworks({ api, warn: vi.fn() } as never, read as never);
-}
-
-it("refuses an external network that nobody has created", async () => {
-  await expect(check({ networks: [{ name: "other" }] })).rejects.toMatchObject({
-    details: [
-      expect.stringContaining("the external network proxy does not exist"),
-      expect.stringContaining("flotilla docker network create proxy"),
-    ],
-  });
+  expect(externalNetworksOf(project as never, ["web"])).toEqual(["proxy"]);
 });
 
-it.each([
-  { configs: [`proxy${NETWORK_RECORD_SUFFIX}`] },
-  { networks: [{ name: "proxy" }] },
-  { networks: [{ name: "proxy", down: true }] },
-])("accepts one that is created, in use or defined: %j", async (cluster) => {
-  await expect(check(cluster)).resolves.toBeUndefined();
+it("warns of a joined network whose project is down", async () => {
+  const networks = [{ name: "proxy", down: true }, { name: "up" }, { name: "other", down: true }];
+  const context = { api: { network: async () => ({ networks }) }, warn: vi.fn() };
+  await warnOfDownNetworks(context as never, ["proxy", "up"]);
+  expect(context.warn.mock.calls).toEqual([
+    [{ code: "unknown-network", message: expect.stringContaining("network proxy keeps") }],
+  ]);
 });

@@ -14,7 +14,7 @@ import type { Selection } from "../project/selection.js";
 import { readSnapshot } from "../project/snapshot.js";
 import { warnOfOmittedFiles } from "../source/read-source.js";
 import { checkPlan } from "./check-plan.js";
-import { requireExternalNetworks } from "./networks.js";
+import { externalNetworksOf, warnOfDownNetworks } from "./networks.js";
 import { type PlannedUp, planUp, projectPlan } from "./plan.js";
 import { type ProjectPlan, withEstimate } from "./project-plan.js";
 import { type ReadProject, readProject } from "./read-project.js";
@@ -116,7 +116,9 @@ async function makePlan(
   observer?.onRead?.(read);
 
   const unchecked = await planUp(context, read, settings);
-  if (!unchecked.isLimited) await requireExternalNetworks(context, unchecked.read);
+  const names = read.services.map(({ service }) => service);
+  if (!unchecked.isLimited)
+    await warnOfDownNetworks(context, externalNetworksOf(read.project, names));
   const consequences = await checkPlan(context, unchecked, settings);
   const plan = { ...unchecked.plan, ...(consequences.length > 0 && { consequences }) };
   const planned = { ...unchecked, plan };

@@ -11,14 +11,15 @@ import {
   checkConfinement,
   checkOwners,
   deployedServices,
+  externalNetworksOf,
   fetchImages,
   type ImageOptions,
   ProjectData,
   planImages,
-  requireExternalNetworks,
   requireUpdated,
   resourcesOf,
   StoredFiles,
+  warnOfDownNetworks,
 } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
 import { deployContext } from "../../projects/deploy-context.js";
@@ -81,7 +82,8 @@ export async function provideService(
   // It adds a container to those of the service.
   const oneOff = { ...service, unit };
   const isLimited = await checkConfinement(api, project, data.conversion, [oneOff]);
-  if (!isLimited) await requireExternalNetworks(steps, { project, services: [service], stored });
+  const network = externalNetworksOf(project, [name]);
+  if (!isLimited) await warnOfDownNetworks(steps, network);
   const needsHome =
     service.facts.sticky === true && !deployedServices(units, project.name).has(name);
   checkCluster(project, [service], [], {
@@ -93,7 +95,8 @@ export async function provideService(
   await data.check([name]);
   await context.consent.require(await data.dataInDocker([service], environment));
   await checkOwners(steps, project, [oneOff]);
-  await api.projects.addResources(project.name, resourcesOf(project, [oneOff]));
+  const { defines = {}, external } = resourcesOf(project, [oneOff]);
+  await api.projects.addResources(project.name, { defines, external: { ...external, network } });
   // Another service may be the one that builds the image.
   const users = services.filter(({ image }) => image.reference === service.image.reference);
   await fetchImages(steps, planImages(users, images, options), users, {

@@ -83,7 +83,8 @@ export async function createCluster(
     const isReplaced = record.name === chosen.name || record.api === api || !backup?.authority;
     if (!isReplaced || id === directory.machineId) continue;
     const { removing: _, ...rest } = record;
-    records[keys.of("member", id)] = encodeRecord("member", { ...rest, removed: true });
+    const removed = record.removed ? rest : { ...rest, removed: true, removedByRestore: true };
+    records[keys.of("member", id)] = encodeRecord("member", removed);
   }
   addPendingRecords(enrollment, records);
   if (backup !== undefined) {

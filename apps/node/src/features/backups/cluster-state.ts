@@ -46,18 +46,28 @@ export function deriveKey(password: string, salt: Uint8Array | string): Promise<
 }
 
 /**
- * Adds the manifest to a directory that has the store, and replaces both by encrypted files. Every
+ * Adds the manifest to a directory that has the store, and encrypts both and the `others`. Every
  * restic key opens the whole repository, so this is what keeps the cluster key from workers.
  */
 export async function sealState(
   directory: string,
   manifest: Manifest,
   password: string,
+  others: readonly string[],
 ): Promise<void> {
   await writeFile(join(directory, MANIFEST_FILE), JSON.stringify(manifest), { mode: 0o600 });
+  await sealFiles(directory, [MANIFEST_FILE, STORE_FILE, ...others], password);
+}
+
+/** Replaces each of these files by an encrypted one, whose name ends in `.enc`. */
+export async function sealFiles(
+  directory: string,
+  names: readonly string[],
+  password: string,
+): Promise<void> {
   const salt = randomBytes(SALT_BYTES);
   const key = await deriveKey(password, salt);
-  for (const name of [MANIFEST_FILE, STORE_FILE]) {
+  for (const name of names) {
     const [plain, sealed] = [join(directory, name), join(directory, `${name}.enc`)];
     const iv = randomBytes(IV_BYTES);
     const cipher = createCipheriv("aes-256-gcm", key, iv);
@@ -68,11 +78,20 @@ export async function sealState(
   }
 }
 
-/** Decrypts the files of {@link sealState}, and returns the manifest. */
-export async function unsealState(directory: string, password: string): Promise<Manifest> {
-  for (const name of [MANIFEST_FILE, STORE_FILE]) {
+/** Decrypts files of {@link sealFiles}. */
+export async function unsealFiles(
+  directory: string,
+  names: readonly string[],
+  password: string,
+): Promise<void> {
+  for (const name of names) {
     await decrypt(join(directory, `${name}.enc`), join(directory, name), password);
   }
+}
+
+/** Decrypts the files of {@link sealState}, and returns the manifest. */
+export async function unsealState(directory: string, password: string): Promise<Manifest> {
+  await unsealFiles(directory, [MANIFEST_FILE, STORE_FILE], password);
   const manifest = JSON.parse(await readFile(join(directory, MANIFEST_FILE), "utf8")) as Manifest;
   if (manifest.format <= MANIFEST_FORMAT) return manifest;
   throw new NodeError("failed", "a newer version of Flotilla made this backup", {

@@ -2,6 +2,7 @@ import type { Report } from "../../api/job-stream.js";
 import type { Data } from "../data/index.js";
 import type { FeatureContext } from "../feature.js";
 import type { Images } from "../images/index.js";
+import type { Ingress } from "../ingress/index.js";
 import type { Projects } from "../projects/index.js";
 import type { Secrets } from "../secrets/index.js";
 import type { Volumes } from "../volumes/index.js";
@@ -12,6 +13,7 @@ export interface BackupNeeds {
   readonly secrets: Secrets;
   readonly volumes: Volumes;
   readonly images: Images;
+  readonly ingress: Ingress;
   readonly projects: Projects;
 }
 

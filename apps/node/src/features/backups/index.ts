@@ -3,11 +3,14 @@ import { PassLoop } from "../../pass-loop.js";
 import { dataFeature } from "../data/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { imagesFeature } from "../images/index.js";
+import { ingressFeature } from "../ingress/index.js";
 import { localPathsFeature } from "../local-paths/index.js";
+import { membershipFeature } from "../membership/index.js";
 import { poolsFeature } from "../pools/index.js";
 import { projectsFeature } from "../projects/index.js";
 import { SECRET_CONSUMERS, secretsFeature } from "../secrets/index.js";
 import { volumesFeature } from "../volumes/index.js";
+import { AccessSaver } from "./access/saver.js";
 import { backupClaims } from "./claims.js";
 import type { BackupNeeds } from "./context.js";
 import { Operations } from "./controller/operations.js";
@@ -41,6 +44,8 @@ export const backupsFeature: FeatureDefinition<Feature, BackupNeeds> = {
     secrets: secretsFeature,
     volumes: volumesFeature,
     images: imagesFeature,
+    ingress: ingressFeature,
+    membership: membershipFeature,
     pools: poolsFeature,
     projects: projectsFeature,
   },
@@ -52,7 +57,7 @@ export const backupsFeature: FeatureDefinition<Feature, BackupNeeds> = {
 
 async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<Feature> {
   const { config, directory, member, store, keys, view, models, planner, peers, machineId } = given;
-  const { data, secrets, volumes, images, projects } = needs;
+  const { data, secrets, volumes, images, ingress, projects } = needs;
   const log = given.log.child({ part: "backups" });
   const closing = new AbortController();
   const context = {
@@ -70,12 +75,14 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
     secrets,
     volumes,
     images,
+    ingress,
     projects,
     log,
     closing: closing.signal,
   };
   const { writerStops } = data;
   let loop: PassLoop | undefined;
+  let accessSaver: AccessSaver | undefined;
   const credentialsOf = (machine: string): string[] =>
     [...view.records.backupOperation.values()]
       .filter(({ value }) => value.machines.includes(machine))
@@ -98,6 +105,7 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
       };
       backupRoutes(router, director);
       if (engine === undefined) return;
+      accessSaver = new AccessSaver(director, () => engine.leading);
       let recorded: number | undefined;
       const pass = async (): Promise<void> => {
         if (!view.connected || !engine.leading) return;
@@ -116,7 +124,7 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
     },
     async close() {
       closing.abort(new NodeError("failed", `flotillad on ${config.name} is stopping`));
-      await loop?.[Symbol.asyncDispose]();
+      await Promise.all([loop, accessSaver].map((part) => part?.[Symbol.asyncDispose]()));
     },
   };
 }

@@ -80,6 +80,8 @@ const result = fields({
   ),
   /** Snapshots that restic saved although they lack files. They are never restored. */
   incomplete: v.exactOptional(v.array(v.string())),
+  /** Only for `access`: the mark of the newest access state in the repository. */
+  access: v.exactOptional(fields({ revision: v.number(), digest: v.string() })),
   /** Only for `verify`: the damage that it has found. It stays until a verification passes. */
   damage: v.exactOptional(
     fields({
@@ -135,7 +137,7 @@ export const BACKUP_KINDS = {
   },
   /** By an item's key. They are also kept while backups are off. */
   backupItem: { folder: "backup-items", schema: item, writer: "manager", followers: "managers" },
-  /** By an item's key, and `verify`, `prune` and `unknown`. */
+  /** By an item's key, and `access`, `verify`, `prune` and `unknown`. */
   backupResult: {
     folder: "backup-results",
     schema: result,

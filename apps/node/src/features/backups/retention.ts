@@ -1,4 +1,5 @@
 import type { BackupRetention } from "@flotilla/client";
+import { accessLineage, markOf } from "./access/access-state.js";
 import { CLUSTER } from "./items.js";
 import { confirmationLineage, type Snapshot } from "./restic/snapshots.js";
 import { type Judged, wordsOf } from "./restic/verdicts.js";
@@ -60,7 +61,16 @@ export function expired(all: readonly Judged[], facts: RetentionFacts): Judged[]
   return [
     ...data.filter((one) => !remaining.has(one)),
     ...drafts.filter((draft) => !draft.isPinned && !isNeeded(draft, [...remaining])),
+    ...outdatedAccess([...remaining, ...all.filter(({ item }) => item === "draft")], facts.lineage),
   ];
+}
+
+/** Returns the snapshots that have only an access state, and are older than another of these snapshots. */
+export function outdatedAccess<S extends Snapshot>(all: readonly S[], lineage: string): S[] {
+  const alone = all.filter((one) => one.lineage === accessLineage(lineage));
+  const own = [...alone, ...all.filter((one) => one.lineage === lineage)];
+  const newest = own.reduce((max, one) => Math.max(max, markOf(one).revision), 0);
+  return alone.filter((one) => !one.isPinned && markOf(one).revision < newest);
 }
 
 /**

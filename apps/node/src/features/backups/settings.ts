@@ -48,7 +48,8 @@ export function requireSettings(view: ClusterView): Settings {
 }
 
 /** The things that a trial restore does not do. */
-export const PAUSED_IN_TRIAL = "floating addresses, alerts, pools, timers, ACME orders and backups";
+export const PAUSED_IN_TRIAL =
+  "connections of applications to the outside, floating addresses, alerts, pools, timers, ACME orders and backups";
 
 /** The things that any restored cluster does not do. */
 export const PAUSED_AFTER_RESTORE =

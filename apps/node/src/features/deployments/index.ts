@@ -9,6 +9,7 @@ import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { IMAGE_RESERVATIONS, type Images, imagesFeature } from "../images/index.js";
 import { ingressFeature, RESERVED_ROUTES } from "../ingress/index.js";
 import { localPathsFeature } from "../local-paths/index.js";
+import { networkFeature } from "../network/index.js";
 import { podsFeature } from "../pods/index.js";
 import {
   PROJECT_LEFTOVERS,
@@ -88,6 +89,7 @@ export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
     images: imagesFeature,
     ingress: ingressFeature,
     localPaths: localPathsFeature,
+    network: networkFeature,
     pods: podsFeature,
     projects: projectsFeature,
     restarts: restartsFeature,

@@ -21,6 +21,7 @@ export const DOCKER_API_KINDS = {
   dockerGrant: {
     folder: "docker-grants",
     schema: fields({ project: v.string(), service: v.string() }),
+    carried: "deletions",
     writer: "manager",
     followers: "all",
   },

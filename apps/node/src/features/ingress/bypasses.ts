@@ -2,8 +2,10 @@
 import type { Consequence, Warning } from "@flotilla/client";
 import { consequence, requested } from "@flotilla/client/internal";
 import { attachmentOf, type PortMapping } from "@flotilla/units";
+import { podOf } from "../../state/units/pods.js";
 import { parseUnit } from "../../state/units/unit-models.js";
 import type { NamedFile } from "../../state/units/unit-resolver.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { type Claim, claimsIn, ownersOf } from "./claims.js";
 import { isProtected } from "./protection.js";
 import { routeName } from "./route-table.js";
@@ -16,6 +18,23 @@ export interface FileChange extends NamedFile {
   readonly replaces: string | undefined;
   /** It comes from an earlier revision, so the user has not written its ports just now. */
   readonly isRestored: boolean;
+}
+
+/** A claim whose protection a file must not bypass. */
+export interface GuardedClaim extends Claim {
+  /** Its service also opens the route's port on the machine. By default, the replaced file tells that. */
+  readonly isPortOpen?: boolean;
+}
+
+/** Adds to the protected claims whether their units open their ports. A failed update leaves a template behind. */
+export function withOpenPorts(claims: readonly Claim[], view: ClusterView): GuardedClaim[] {
+  return claims.map((claim) => {
+    if (!protectsPort(claim)) return claim;
+    const name = podOf(view.units.get(claim.unit)?.value.content)?.unit ?? claim.unit;
+    const content = view.units.get(name)?.value.content;
+    if (content === undefined) return claim;
+    return { ...claim, isPortOpen: opensPort({ name, content }, claim.rule.port) };
+  });
 }
 
 /** Warns of each protected route whose port the same file also opens on the machine. */
@@ -34,7 +53,7 @@ export function publishedPortWarnings({ name, content }: NamedFile): Warning[] {
 }
 
 /** Returns the addresses and ports at which a file newly serves without protection what `present` protects. */
-export function newBypasses(file: FileChange, present: readonly Claim[]): Consequence[] {
+export function newBypasses(file: FileChange, present: readonly GuardedClaim[]): Consequence[] {
   const { name, content, replaces, isRestored } = file;
   const guarded = present.filter(protectsPort);
   if (guarded.length === 0) return [];
@@ -43,7 +62,8 @@ export function newBypasses(file: FileChange, present: readonly Claim[]): Conseq
   const isNew = ({ rule }: Claim): boolean =>
     !present.some((claim) => routeName(claim.rule) === routeName(rule));
 
-  return guarded.filter(claimsOfFile(file)).flatMap(({ rule: { port }, rule, compose }) => {
+  return guarded.filter(claimsOfFile(file)).flatMap(({ rule, compose, isPortOpen }) => {
+    const { port } = rule;
     const onPort = wanted.filter((claim) => claim.rule.port === port && !claim.rule.redirect);
     const staysProtected = onPort.some(protectsPort);
     const effect = `would serve without protection what ${routeName(rule)} protects now`;
@@ -54,7 +74,8 @@ export function newBypasses(file: FileChange, present: readonly Claim[]): Conseq
     );
 
     // A file that has both the protection and the port asks for both.
-    const wasOpen = replaces !== undefined && opensPort({ name, content: replaces }, port);
+    const wasOpen =
+      isPortOpen ?? (replaces !== undefined && opensPort({ name, content: replaces }, port));
     if (wasOpen || !opensPort(file, port) || (staysProtected && !isRestored)) return found;
     const service = compose?.service ?? name;
     const message = `port ${port} of service ${service} ${effect}`;

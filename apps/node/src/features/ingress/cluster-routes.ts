@@ -7,7 +7,7 @@ import {
 } from "@flotilla/units";
 import { formatAddress } from "../../address.js";
 import { modelOf } from "../../state/placement/ties.js";
-import type { StateRecord } from "../../state/records.js";
+import type { Records, StateRecord } from "../../state/records.js";
 import { fileOn, givenIn } from "../../state/rollouts/file-on.js";
 import { replacementsOf } from "../../state/rollouts/replacements.js";
 import { instancesOf } from "../../state/units/instances.js";
@@ -52,18 +52,7 @@ export class ClusterRoutes {
   /** The claims of all units and templates, in the order in which they win conflicts. */
   claims(): Claim[] {
     const files = [...this.#files()].sort(([a, x], [b, y]) => x.age - y.age || (a < b ? -1 : 1));
-    const declared = files.flatMap(([, { claims }]) => claims);
-    const instances = declared.filter((claim) => !isTemplate(claim));
-    const all = withoutSuperseded(declared, instances);
-    const running = new Set(instances.map(({ owner }) => owner));
-    // Instances decide how a route is served, but their template's protection applies as well.
-    const kept = all.filter(
-      (claim) => !isTemplate(claim) || !running.has(claim.owner) || isProtected(claim.rule),
-    );
-    // An idle template wins a conflict only if its route is protected.
-    const yields = (claim: Claim): boolean =>
-      isTemplate(claim) && (running.has(claim.owner) || !isProtected(claim.rule));
-    return [...kept.filter((claim) => !yields(claim)), ...kept.filter(yields)];
+    return inConflictOrder(files.flatMap(([, { claims }]) => claims));
   }
 
   /** The claims in each readable unit or template that has any. */
@@ -73,14 +62,8 @@ export class ClusterRoutes {
 
   /** The protected routes that unfinished deployments keep. */
   holds(): Hold[] {
-    return [...this.#view.records.ingressHold].flatMap(([project, { value }]) =>
-      [...value.rules, ...(value.earlier ?? [])].map((rule) => ({
-        project,
-        rule,
-        copyOf: value.copyOf,
-        isNew: value.newRoutes?.includes(routeName(rule)) === true,
-      })),
-    );
+    const records = [...this.#view.records.ingressHold];
+    return holdsIn(new Map(records.map(([project, { value }]) => [project, value])));
   }
 
   /** The project and service of a unit or template, if it exists and has a project. */
@@ -246,6 +229,33 @@ export class ClusterRoutes {
     }
     return [...claims.values()];
   }
+}
+
+/** Orders claims, which are given oldest first, so that the earlier one wins a conflict. */
+export function inConflictOrder(declared: readonly Claim[]): Claim[] {
+  const instances = declared.filter((claim) => !isTemplate(claim));
+  const all = withoutSuperseded(declared, instances);
+  const running = new Set(instances.map(({ owner }) => owner));
+  // Instances decide how a route is served, but their template's protection applies as well.
+  const kept = all.filter(
+    (claim) => !isTemplate(claim) || !running.has(claim.owner) || isProtected(claim.rule),
+  );
+  // An idle template wins a conflict only if its route is protected.
+  const yields = (claim: Claim): boolean =>
+    isTemplate(claim) && (running.has(claim.owner) || !isProtected(claim.rule));
+  return [...kept.filter((claim) => !yields(claim)), ...kept.filter(yields)];
+}
+
+/** Returns the holds in some records, which are given by project. */
+export function holdsIn(records: ReadonlyMap<string, Records["ingressHold"]>): Hold[] {
+  return [...records].flatMap(([project, value]) =>
+    [...value.rules, ...(value.earlier ?? [])].map((rule) => ({
+      project,
+      rule,
+      copyOf: value.copyOf,
+      isNew: value.newRoutes?.includes(routeName(rule)) === true,
+    })),
+  );
 }
 
 function isReady({ active, health = "healthy", awaitsPorts }: StateRecord): boolean {

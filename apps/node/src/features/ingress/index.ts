@@ -35,6 +35,7 @@ import { ProxyUnitController } from "./controller/proxy-unit-controller.js";
 import { revocationController } from "./controller/revocation-controller.js";
 import { ingressFindings } from "./findings.js";
 import { INGRESS_FOLLOWERS, PROXY_TOPIC } from "./followers.js";
+import { type SavedProtection, savedProtection } from "./later-protection.js";
 import { RequestMetrics } from "./logs/metrics.js";
 import { logRoutes } from "./logs/routes.js";
 import {
@@ -53,13 +54,15 @@ import { unitFence } from "./route-fence.js";
 import { ingressRoutes } from "./routes.js";
 import { areRoutesTakenOver } from "./served-routes.js";
 
-export { type FileChange, newBypasses, publishedPortWarnings } from "./bypasses.js";
+export { type FileChange, newBypasses, publishedPortWarnings, withOpenPorts } from "./bypasses.js";
 export { type Claim, claimsIn, type IngressLine, ingressLines, ownersOf } from "./claims.js";
 export { dashboardUnit, isDashboardUnit } from "./dashboard-route.js";
 export { withoutSuperseded } from "./idle-templates.js";
+export { closeRoutes, type SavedProtection } from "./later-protection.js";
 export type { PortObstacle } from "./ports/cluster-check.js";
 export { hostsOverlap, isProtected, protectionOf, stricter } from "./protection.js";
 export { proxyPaths } from "./proxy/caddy-unit.js";
+export { openings } from "./resolver.js";
 export {
   compareRoutes,
   newProtectedRules,
@@ -87,6 +90,8 @@ export const RESERVED_ROUTES: ExtensionPoint<() => readonly Claim[]> = new Exten
 export interface Ingress extends Feature {
   /** Returns one machine's obstacle if no machine has the ports for ingress free. */
   findPortObstacle(): Promise<PortObstacle | undefined>;
+  /** Returns the routes' present protection, for a restore of an older backup. Only a manager can. */
+  protection(): SavedProtection;
 }
 
 interface Needs {
@@ -184,6 +189,7 @@ async function openIngress(
 
   return {
     findPortObstacle: () => findObstacle({ needsTls: true }),
+    protection: () => savedProtection(routes, { view, models, ownership }),
     contributions: [proxySecrets, keepAcmeSecrets],
     capabilities: ["ingress-options", "route-holds", ...(proxy ? (["ingress"] as const) : [])],
     metrics: metrics && (() => metrics.render()),

@@ -8,7 +8,7 @@ import { parseUnit } from "../../state/units/unit-models.js";
 import type { NamedFile, ResolveRequest, UnitResolver } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { currentVersion, referenceOf } from "../secrets/index.js";
-import { newBypasses } from "./bypasses.js";
+import { newBypasses, withOpenPorts } from "./bypasses.js";
 import { currentValueId } from "./certificates/wanted.js";
 import { claimsOf, serviceNamed, unitsOf } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
@@ -90,15 +90,16 @@ export function ingressResolver(
 }
 
 /** Returns all that these files would serve with less protection than now. */
-function openings(
+export function openings(
   view: ClusterView,
   routes: ClusterRoutes,
   files: readonly NamedFile[],
   isRestored: boolean,
 ): Consequence[] {
+  const claims = withOpenPorts(routes.claims(), view);
   const bypasses = files.flatMap((file) => {
     const replaces = view.units.get(file.name)?.value.content;
-    return newBypasses({ ...file, replaces, isRestored }, routes.claims());
+    return newBypasses({ ...file, replaces, isRestored }, claims);
   });
   const affected = files.flatMap((file) => affectedUnits(view, file));
   // A unit that the caller lists has the file that it gives.

@@ -23,7 +23,11 @@ import { joinTokenRoutes } from "./routes/join-token-routes.js";
 import { memberRoutes } from "./routes/member-routes.js";
 
 export { machineRemoved } from "./controller/admission.js";
-export { readAuthorityBackup } from "./controller/authority-backup.js";
+export {
+  authorityBackupKey,
+  nextAuthorityKey,
+  readAuthorityBackup,
+} from "./controller/authority-backup.js";
 export type { JoiningMachine } from "./routes/context.js";
 
 /** The checks that a new machine must pass before it becomes a member. */

@@ -1,4 +1,5 @@
 import type { CachedRecord } from "@flotilla/discovery/dns";
+import { isTrial } from "../../state/membership/trial.js";
 import {
   type Attachment,
   derivedNames,
@@ -75,10 +76,11 @@ export function nameTable({ view, machineId, local, resolversOf }: TableSource):
     soleContainers(near).flatMap(({ service, synonyms }) => synonyms.map((one) => [one, service])),
   );
   const records = [...serviceAddress].filter(([key]) => used.has(networkOf(key)));
+  // As on an internal network, no query of a trial restore leaves the cluster.
   return {
     clients: own.map(({ unit, address, networks, links, outsideOnly }) => ({
       address,
-      networks,
+      networks: isTrial(view) ? networks.map((one) => ({ ...one, internal: true })) : networks,
       links,
       resolvers: resolversOf(unit, address),
       ...(outsideOnly && { outsideOnly }),

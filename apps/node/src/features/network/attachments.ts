@@ -75,7 +75,7 @@ function areNamesakes(
 /** Returns a value that changes whenever a network record changes or a machine comes or goes. */
 export function networkRevision(view: Pick<ClusterView, "versionOf" | "machinesVersion">): string {
   const leases = view.versionOf("networkSettings", "subnet", "serviceAddress", "networkAddress");
-  const pools = view.versionOf("networkPool", "keptIdentity");
+  const pools = view.versionOf("networkPool", "keptIdentity", "trial");
   const reports = view.versionOf("networkPeer", "attachment", "member", "replacement");
   return String(leases + pools + reports + view.machinesVersion);
 }

@@ -9,6 +9,7 @@ import {
   type Subnet,
   serviceRange,
 } from "@flotilla/network";
+import { isTrial } from "../../state/membership/trial.js";
 import type { Records } from "../../state/records.js";
 import { type Attachment, liveAttachments, type NetworkView } from "./attachments.js";
 import { networkSettings } from "./settings.js";
@@ -77,14 +78,17 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
       knownAs.set(address, { ...knownAs.get(address), [name]: place!.address });
     }
   }
+  // In a trial restore, applications have the secrets of the original. A build has no network of a unit.
+  const hasNoEgress = (attachment: Attachment): boolean =>
+    isInternal(attachment) || (isTrial(view) && attachment.networks.length > 0);
   const containers = attachments.map(
     (attachment): Container => ({
       address: attachment.address,
       networks: sharedNetworks(attachment),
-      internal: isInternal(attachment),
+      internal: hasNoEgress(attachment),
       outsideOnly: attachment.outsideOnly,
       // An internal container was given ports only if it is to keep them.
-      ...(isInternal(attachment) && attachment.ports.length > 0 && { keepsPorts: true }),
+      ...(hasNoEgress(attachment) && attachment.ports.length > 0 && { keepsPorts: true }),
       ports: attachment.machine === machineId ? attachment.ports : undefined,
       unreachable: unreachable.has(attachment.machine),
       ...uplinksOf(attachment),

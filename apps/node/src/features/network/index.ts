@@ -8,7 +8,8 @@ import { isConfined } from "../../state/capabilities/confined.js";
 import { isInCopy } from "../../state/units/copy-pin.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { JOIN_GUARDS, membershipFeature } from "../membership/index.js";
-import { type Projects, projectsFeature } from "../projects/index.js";
+import { NETWORK_CHECKS, type Projects, projectsFeature } from "../projects/index.js";
+import { secretsFeature } from "../secrets/index.js";
 import { containerAddresses } from "./attachments.js";
 import { acquireHost } from "./availability.js";
 import { NetworkController } from "./controller/network-controller.js";
@@ -19,6 +20,7 @@ import { checkJoinEncrypts } from "./join-guard.js";
 import { MachineNetwork } from "./machine-network.js";
 import { arePortsTakenOver } from "./pauses.js";
 import { NETWORK_KINDS } from "./records.js";
+import { requireNetworks } from "./require-networks.js";
 import { loopbackResolver } from "./resolvers.js";
 import { networkRoutes } from "./routes.js";
 import { networkSettings } from "./settings.js";
@@ -28,6 +30,7 @@ import { identityRoutes } from "./subnets/identity-routes.js";
 import { PARENT_CAPABILITY } from "./subnets/parents.js";
 import { addressResolver } from "./subnets/resolver.js";
 import { subnetRoutes } from "./subnets/routes.js";
+import { trialHook } from "./trial-hook.js";
 import { tunnelMachines } from "./tunnel-choice.js";
 
 export {
@@ -45,6 +48,7 @@ export { soleContainers } from "./sole-containers.js";
 export { namedNetworks } from "./subnets/routes.js";
 export { derivedNames, isUnitAddressKey, unitAddresses } from "./unit-addresses.js";
 export { WaitDeadlines } from "./wait-deadlines.js";
+export { requireNetworks };
 
 /** The services that the network offers to other features. */
 export interface Network extends Feature {
@@ -66,7 +70,7 @@ export const networkFeature: FeatureDefinition<Network, Needs> = {
     "network-addresses": (view) =>
       [...view.records.networkPool.keys()].map((name) => `network ${name}`),
   },
-  needs: { membership: membershipFeature, projects: projectsFeature },
+  needs: { membership: membershipFeature, projects: projectsFeature, secrets: secretsFeature },
   open: openNetwork,
 };
 
@@ -97,14 +101,20 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
 
   return {
     machine: network,
-    contributions: [joinGuard],
     capabilities: [
       "kept-identities",
       "network-addresses",
       ...(network ? (["network", ...network.parents] as const) : []),
     ],
+    contributions: [
+      joinGuard,
+      NETWORK_CHECKS.contribute((wanted) => requireNetworks(wanted, context, projects.ownership)),
+    ],
     resolver: addressResolver(context, refreshRoutes),
-    hooks: network === undefined ? [] : [networkHook(network, context), podAddressHook(network)],
+    hooks: [
+      trialHook(view, network !== undefined),
+      ...(network ? [networkHook(network, context), podAddressHook(network)] : []),
+    ],
     checks: {
       cluster: () => clusterFindings(view),
       machine() {

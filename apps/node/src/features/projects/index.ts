@@ -10,7 +10,7 @@ import { Ownership } from "./ownership.js";
 import { ProjectWriter } from "./project-writer.js";
 import { PROJECT_KINDS } from "./records.js";
 import type { ProjectLeftovers } from "./removal.js";
-import { resourceRoutes } from "./resource-routes.js";
+import { type ExternalNetworks, type NetworkCheck, resourceRoutes } from "./resource-routes.js";
 import {
   type CheckpointSource,
   type RestoreCheck,
@@ -26,6 +26,7 @@ export { withWritablePaths } from "./confinement/linked-paths.js";
 export { checkDefinitions } from "./conflicts.js";
 export * from "./declaration/index.js";
 export { isNetworkGranted, readHost } from "./grants.js";
+export { accessOfProjects, type ProjectAccess, withoutRevoked } from "./later-access.js";
 export { type CopyRecord, isProjectName } from "./records.js";
 export { cannotRemove, type ProjectLeftovers, removeProject } from "./removal.js";
 export { inNamespace, resourceId, resourcesOf } from "./resources.js";
@@ -47,7 +48,7 @@ export { nameOf } from "./routes.js";
 export { type SourceRecord, sourceInfoOf } from "./sources/records.js";
 export { ProjectSourceSchema } from "./sources/schema.js";
 export { withSourceScope } from "./sources/scope.js";
-export type { Ownership, SourceStore };
+export type { ExternalNetworks, Ownership, SourceStore };
 
 /** The records of other features that the removal of a project deletes. */
 export const PROJECT_LEFTOVERS: ExtensionPoint<ProjectLeftovers> = new ExtensionPoint();
@@ -57,6 +58,9 @@ export const REVISION_CHECKPOINTS: ExtensionPoint<CheckpointSource> = new Extens
 export const RESTORE_CHECKS: ExtensionPoint<RestoreCheck> = new ExtensionPoint();
 /** The reports from which revisions learn that a version has worked. */
 export const WORKING_SERVICES: ExtensionPoint<WorkingServices> = new ExtensionPoint();
+
+/** The checks of the external networks that a one-off container joins. */
+export const NETWORK_CHECKS: ExtensionPoint<NetworkCheck> = new ExtensionPoint();
 
 /** The services that projects offer to other features. */
 export interface Projects extends Feature {
@@ -101,6 +105,7 @@ async function openProjects(
   });
   const sources = new SourceStore(context, secrets.sealer, revisions);
   const revocations = new Revocations({ keys, view, ownership, confinement, writer });
+  const networkChecks = contributed.to(NETWORK_CHECKS);
   const leftovers = contributed.to(PROJECT_LEFTOVERS);
   return {
     beforePlan: (leadership) => revocations.stopUnits(leadership),
@@ -127,7 +132,7 @@ async function openProjects(
         leftovers,
       });
       sourceRoute(router, view, revisions, sources);
-      resourceRoutes(router, { view, models, ownership, writer });
+      resourceRoutes(router, { view, models, ownership, writer, networkChecks });
 
       if (engine === undefined) return;
       const controller = new ProjectController({

@@ -19,12 +19,17 @@ import { secretClaims } from "./usage.js";
 import { type VariableSet, variablesOf } from "./variables.js";
 import { type RemovalGuard, Vault } from "./vault.js";
 
-export { type ClusterKey, clusterKeyPath, readClusterKeys } from "./cluster-key.js";
+export {
+  type ClusterKey,
+  clusterKeyPath,
+  parseClusterKey,
+  readClusterKeys,
+} from "./cluster-key.js";
 export { KeyFiles } from "./key-files.js";
 export { currentKeyId, keyHolders, retiredKeyIds } from "./managers.js";
 export { findTmpfs } from "./memory-directory.js";
 export { referencesOf } from "./references.js";
-export { type Sealer, unsealWith } from "./sealer.js";
+export { type Sealer, sealWith, unsealWith } from "./sealer.js";
 export { currentVersion, referenceOf, usesOf, valueId } from "./usage.js";
 export { variableSetsOf } from "./variables.js";
 export { noNewUses, removalOps, type Vault, valueKey } from "./vault.js";

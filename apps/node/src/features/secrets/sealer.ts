@@ -1,5 +1,5 @@
 import type { RegistryKeys } from "../../state/keys.js";
-import { type ClusterKey, keyIdOf, unseal } from "./cluster-key.js";
+import { type ClusterKey, keyIdOf, seal, unseal } from "./cluster-key.js";
 
 /**
  * Encrypts values for the store. A value is bound to its store key, which must be below the private
@@ -28,6 +28,16 @@ export function labelOf({ privatePrefix }: RegistryKeys, storeKey: string): stri
   const path = storeKey.slice(privatePrefix.length);
   const folder = path.slice(0, path.indexOf("/") + 1);
   return (RELEASED_LABELS[folder] ?? folder) + path.slice(folder.length);
+}
+
+/** Encrypts a value for a store that no node uses. */
+export function sealWith(
+  clusterKey: ClusterKey,
+  keys: RegistryKeys,
+  storeKey: string,
+  value: Uint8Array,
+): Buffer {
+  return seal(clusterKey, labelOf(keys, storeKey), value);
 }
 
 /** Decrypts a stored value without a running node, with whichever of these keys encrypted it. */

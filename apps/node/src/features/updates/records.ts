@@ -115,6 +115,7 @@ export const UPDATE_KINDS = {
   updateKey: {
     folder: "update-keys",
     schema: fields({ pem: v.string() }),
+    carried: "all",
     writer: "manager",
     followers: "all",
   },

@@ -25,6 +25,7 @@ export const FailureSchema = fields({
   container: v.exactOptional(v.string()),
   machine: v.exactOptional(v.string()),
   newerData: v.exactOptional(v.string()),
+  keepsProtection: v.exactOptional(v.boolean()),
 });
 
 /** A launch of a timer's job, or of a container of `compose` or `run`, that has started on a machine. */
@@ -375,6 +376,12 @@ export const CORE_KINDS = {
     replans: "unit",
   },
   timer: { folder: "timers", schema: schemas.timer, writer: "manager", followers: "unit" },
-  token: { folder: "tokens", schema: schemas.token, writer: "manager", followers: "all" },
+  token: {
+    folder: "tokens",
+    schema: schemas.token,
+    writer: "manager",
+    followers: "all",
+    carried: "deletions",
+  },
   state: { folder: "states", schema: schemas.state, writer: "machine", followers: stateFollowers },
 } as const;

@@ -24,7 +24,12 @@ export interface RecordKind {
   readonly replans?: "unit" | "tied" | "all";
   /** The key is a template's name, and destroying the template deletes the record. */
   readonly belongsToTemplate?: boolean;
+  /** For records that decide access: their changes are saved at once, and apply to the restore of any backup. */
+  readonly carried?: Carried;
 }
+
+/** The changes to a kind's records that a restored cluster gets, although they came after its backup. */
+export type Carried = "deletions" | "writes" | "all";
 
 /**
  * Every worker (`all`), none (`managers`), the machine whose ID is the last part of the key

@@ -9,6 +9,8 @@ const schemas = {
     role: v.picklist(["manager", "worker"]),
     /** The machine is locked out permanently. */
     removed: v.exactOptional(v.boolean()),
+    /** With `removed`: it was left behind by a restore, and no user has removed it. */
+    removedByRestore: v.exactOptional(v.boolean()),
     /** The machine is locked out as soon as it has no vote in the store. */
     removing: v.exactOptional(v.boolean()),
     /** SHA-256 of the machine's public key (SPKI, DER), in hex. Renewals keep the key. */
@@ -71,12 +73,19 @@ export const CURRENT_AUTHORITY = "current";
 /** Record kinds for machine roles and certificates. Join tokens are under the private prefix. */
 export const MEMBERSHIP_KINDS = {
   member: { folder: "members", schema: schemas.member, writer: "manager", followers: "all" },
-  client: { folder: "clients", schema: schemas.client, writer: "manager", followers: "all" },
+  client: {
+    folder: "clients",
+    schema: schemas.client,
+    writer: "manager",
+    followers: "all",
+    carried: "writes",
+  },
   authority: {
     folder: "authorities",
     schema: schemas.authority,
     writer: "manager",
     followers: "all",
+    carried: "writes",
   },
   authorityReport: {
     folder: "authority-reports",

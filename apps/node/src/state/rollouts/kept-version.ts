@@ -3,11 +3,12 @@ import { givenIn } from "./file-on.js";
 
 /**
  * Returns a unit on which a failed rollout has left its new file, because the earlier image must not start
- * on its data. The record of the template or global unit `name` still has that earlier image.
+ * on its data, or the earlier file would open a route. The template or global unit `name` still has that file.
  */
 export function unitWithKeptVersion(name: string, view: ClusterView): string | undefined {
   const rollout = view.rollouts.get(name)?.value;
-  if (rollout?.phase !== "failed" || rollout.failure?.newerData === undefined) return undefined;
+  const isKept = rollout?.failure?.newerData !== undefined || rollout?.failure?.keepsProtection;
+  if (rollout?.phase !== "failed" || !isKept) return undefined;
 
   const { hash, units } = rollout;
   if (Object.values(givenIn(rollout, name, view)).includes(hash)) return name;

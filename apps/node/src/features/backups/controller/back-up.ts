@@ -240,6 +240,7 @@ async function prune(
       await restic.run(["forget", "--prune", ...ids.slice(0, FORGET_MAX)], {
         signal,
         limitMs: LONG_MS,
+        isExclusive: true,
       });
     }
     await record(PRUNE, { last: { at: startedAt } });

@@ -3,6 +3,8 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
+import { ACCESS_FILE, formatMark, readAccessState } from "../access/access-state.js";
+import { recordSaved } from "../access/saver.js";
 import { formatFor, STORE_FILE, sealState } from "../cluster-state.js";
 import type { BackupContext } from "../context.js";
 import { readAccess } from "../credentials.js";
@@ -11,6 +13,7 @@ import type { Restic } from "../restic/restic.js";
 import type { BackupTags } from "../restic/snapshots.js";
 import { type Saved, savePath, saveStream } from "../restic/transfer.js";
 import { type Judged, verdictsTag } from "../restic/verdicts.js";
+import { requireSettings } from "../settings.js";
 import { incompleteSnapshots } from "./director.js";
 import type { Operation } from "./operations.js";
 
@@ -39,6 +42,10 @@ export async function saveCluster(
   const { view, config, secrets, images } = context;
   const { signal, report, credentials } = operation;
   const directory = await mkdtemp(join(restic.scratch, "state-"));
+  const settings = requireSettings(view);
+  // A restore takes the store as it is, so that must not be older than the access state.
+  const access = await readAccessState(context, signal);
+  await writeFile(join(directory, ACCESS_FILE), JSON.stringify(access.state), { mode: 0o600 });
   await saveStore(context, join(directory, STORE_FILE), signal);
   const digests = images.withoutRegistry();
   const items = listItems(context);
@@ -52,7 +59,7 @@ export async function saveCluster(
     incomplete: incompleteSnapshots(view),
   };
   const { password } = await readAccess(context, credentials, "owner", signal);
-  await sealState(directory, manifest, password);
+  await sealState(directory, manifest, password, [ACCESS_FILE]);
   let problem: string | undefined;
   const whole = judged.filter(({ item, content }) => item === "image" && content !== "rewritten");
   for (const digest of digests) {
@@ -78,8 +85,10 @@ export async function saveCluster(
     method: "snapshot",
     images: digests.join(" "),
     verdicts: verdictsTag(judged),
+    access: formatMark(access.mark),
   };
   const saved = await savePath(restic, directory, { signal, report, label: CLUSTER, tags: own });
+  await recordSaved(context, settings, access.mark);
   await report({ type: "status", text: "saved the cluster's state and key" });
   return { ...saved, ...(problem !== undefined && { problem }) };
 }

@@ -3,6 +3,8 @@ import { join } from "node:path";
 import { refuseUnaccepted } from "../../../api/acceptance.js";
 import { NodeError } from "../../../errors.js";
 import { loadImageArchive } from "../../images/index.js";
+import { applyAccess } from "../access/apply-access.js";
+import { laterAccess, readNewestAccess } from "../access/newest-access.js";
 import { type Manifest, STORE_FILE, unsealState } from "../cluster-state.js";
 import { IMAGE_FILE } from "../controller/save-cluster.js";
 import { workDirectory } from "../credentials.js";
@@ -71,6 +73,8 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     const used = skipData ? [] : items.flatMap(({ key }) => newest.get(key) ?? []);
     const notices = new Notices();
     notices.add(...partialNotices(used, { good, skipDamaged: options.skipDamaged }));
+    const access = await readNewestAccess(restic, laterAccess(all, state), repository.password);
+    notices.add(...access.consequences);
     refuseUnaccepted(notices.consequences, options);
 
     const texts = [...notices.warnings, ...notices.consequences.map(({ message }) => message)];
@@ -92,6 +96,11 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
       notes.push(...data.notes);
       for (const { name, reason } of manifest.omitted ?? []) {
         notes.push(`${name} is in no backup: ${reason}.`);
+      }
+
+      if (access.found !== undefined) {
+        say(`Applying the passwords and revocations up to ${access.found.began}.`);
+        notes.push(...(await applyAccess(savedStore, manifest, access.found.state)));
       }
 
       const restored = {

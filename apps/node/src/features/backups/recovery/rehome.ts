@@ -117,7 +117,7 @@ export async function editRecords(store: KeyValue, restored: Restored): Promise<
 
   for (const [id, member] of await records.list("member")) {
     if (member.removed || restored.keepsMachines || awaited.has(id)) continue;
-    await records.put("member", id, { ...member, removed: true });
+    await records.put("member", id, { ...member, removed: true, removedByRestore: true });
     await records.delete("roster", id);
   }
   return notes;

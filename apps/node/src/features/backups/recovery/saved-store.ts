@@ -6,9 +6,11 @@ import { type RegistryKeys, registryKeys } from "../../../state/keys.js";
 import { decodeAs, encodeRecord, type Records, textOf } from "../../../state/records.js";
 import { dataFeature } from "../../data/index.js";
 import { imagesFeature } from "../../images/index.js";
+import { ingressFeature } from "../../ingress/index.js";
 import { localPathsFeature } from "../../local-paths/index.js";
 import { poolsFeature } from "../../pools/index.js";
 import { projectsFeature } from "../../projects/index.js";
+import { secretsFeature } from "../../secrets/index.js";
 import { volumesFeature } from "../../volumes/index.js";
 import { BACKUP_KINDS } from "../records.js";
 
@@ -37,37 +39,39 @@ export async function editSnapshot(
 
 /** Reads and writes the records of a store that no daemon uses. */
 export class RecordEditor {
+  readonly keys: RegistryKeys;
   readonly #store: KeyValue;
-  readonly #keys: RegistryKeys;
 
   constructor(store: KeyValue, keyPrefix: string) {
     this.#store = store;
-    this.#keys = registryKeys(keyPrefix, {
+    this.keys = registryKeys(keyPrefix, {
       ...volumesFeature.kinds,
       ...dataFeature.kinds,
       ...imagesFeature.kinds,
       ...poolsFeature.kinds,
       ...projectsFeature.kinds,
       ...localPathsFeature.kinds,
+      ...ingressFeature.kinds,
+      ...secretsFeature.kinds,
       ...BACKUP_KINDS,
     });
   }
 
   async list<K extends keyof Records>(kind: K): Promise<Map<string, Records[K]>> {
-    const prefix = this.#keys.of(kind, "");
+    const prefix = this.keys.of(kind, "");
     const found = new Map<string, Records[K]>();
     for (const { key, value } of (await this.#store.range(prefix, { prefix: true })).kvs) {
-      const record = decodeAs(this.#keys.kinds[kind], value) as Records[K] | undefined;
+      const record = decodeAs(this.keys.kinds[kind], value) as Records[K] | undefined;
       if (record !== undefined) found.set(textOf(key).slice(prefix.length), record);
     }
     return found;
   }
 
   async put<K extends keyof Records>(kind: K, name: string, record: Records[K]): Promise<void> {
-    await this.#store.put(this.#keys.of(kind, name), encodeRecord(kind, record));
+    await this.#store.put(this.keys.of(kind, name), encodeRecord(kind, record));
   }
 
   async delete(kind: keyof Records, name: string, prefix = false): Promise<void> {
-    await this.#store.delete(this.#keys.of(kind, name), { prefix });
+    await this.#store.delete(this.keys.of(kind, name), { prefix });
   }
 }

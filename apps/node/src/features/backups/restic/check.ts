@@ -17,7 +17,7 @@ export async function checkData(
       if (/packs$/.test(text)) await onProgress(text);
     }
   }
-  return await check(restic, ["--read-data"], { signal, read });
+  return await check(restic, ["--read-data"], { signal, read, isExclusive: true });
 }
 
 /** Like {@link checkData}, but reads no file's content, and takes no lock. It finds no corrupt packs. */

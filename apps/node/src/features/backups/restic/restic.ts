@@ -7,6 +7,7 @@ import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { text } from "node:stream/consumers";
 import type { BackupRepository } from "@flotilla/client";
+import { sleep } from "@flotilla/internal";
 import { makeDirectories } from "@flotilla/internal/node";
 import { workloadOomScore } from "../../../oom-score.js";
 import { backendEnvironment, sftpOptions } from "./backend.js";
@@ -34,6 +35,8 @@ export interface RunOptions {
   readonly mount?: { readonly source: string; readonly entry: string };
   /** Runs at normal priority, because a stopped service waits for it. */
   readonly isUrgent?: boolean;
+  /** It needs the repository for itself, so it waits a little for a save of the access state. */
+  readonly isExclusive?: boolean;
   /** Exit statuses besides 0 that are no failure. */
   readonly accepted?: readonly number[];
 }
@@ -49,6 +52,8 @@ export interface Outcome {
 const QUICK_MS = 120_000;
 /** After SIGINT, restic gets this long to remove its lock. */
 const INTERRUPT_MS = 5_000;
+/** The pauses between further attempts at an exclusive lock. */
+const LOCK_PAUSES_MS = [1_000, 3_000];
 /** Lines of error output that are kept. */
 export const LINES_MAX = 1_000;
 
@@ -118,21 +123,25 @@ export class Restic implements AsyncDisposable {
     await this.#locks.clear(unlock).catch(() => undefined);
   }
 
-  /** Runs a command. If a lock is in its way, it removes stale locks and tries once more. */
+  /** Runs a command. If a lock is in its way, it removes stale locks and tries again. */
   async run(args: readonly string[], options: RunOptions): Promise<Outcome> {
     if (args.includes("--no-lock")) return await this.#spawn(args, options);
     // Only this machine can tell that the locks of its earlier runs are stale.
     await this.#unlock();
     const attempt = (): Promise<Outcome> =>
       this.#locks.track((host) => this.#spawn(args, options, host));
-    try {
-      return await attempt();
-    } catch (error) {
-      // A killed restic leaves its lock, and so does one that is interrupted while it takes it.
-      await this.#unlock();
-      const wasLocked = error instanceof ResticError && error.problem === "locked";
-      if (!wasLocked || options.write !== undefined) throw error;
-      return await attempt();
+    const pausesMs = options.isExclusive ? [0, ...LOCK_PAUSES_MS] : [0];
+    for (;;) {
+      try {
+        return await attempt();
+      } catch (error) {
+        // A killed restic leaves its lock, and so does one that is interrupted while it takes it.
+        await this.#unlock();
+        const wasLocked = error instanceof ResticError && error.problem === "locked";
+        const pauseMs = pausesMs.shift();
+        if (!wasLocked || options.write !== undefined || pauseMs === undefined) throw error;
+        if (pauseMs > 0) await sleep(pauseMs, options.signal);
+      }
     }
   }
 

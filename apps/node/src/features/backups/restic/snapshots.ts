@@ -41,6 +41,8 @@ export interface Tags {
   readonly confirms?: string;
   /** On a `draft` without data: the keys of items that the user has moved to other disks, separated by spaces. */
   readonly moved?: string;
+  /** For the cluster's state, and a `draft` that has only its access state: see `formatMark`. */
+  readonly access?: string;
   /** For the cluster's state: see `verdictsTag`. It is long, so it is only in the copy of the tags. */
   readonly verdicts?: string;
   /** For a path of a machine: the mount points that had its files, URL-encoded and separated by spaces. */

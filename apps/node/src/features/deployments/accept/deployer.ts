@@ -19,6 +19,7 @@ import { pullImages, updateAsUp } from "../update/as-up.js";
 import { admit } from "./admission.js";
 import { refuseSecondContainers } from "./container-names.js";
 import { withDefaultSelection } from "./default-selection.js";
+import { requireExternalNetworks } from "./external-networks.js";
 import { handlerOf } from "./handlers/index.js";
 import { withTagsLookedUp } from "./look-up-tags.js";
 import type { DeployerOptions, Parts } from "./parts.js";
@@ -312,6 +313,7 @@ export class Deployer {
         : withDefaultSelection(project, request, this.#parts);
     const planned = await handlerOf(given).plan({ project, given, caller, staged }, this.#parts);
     refuseSecondContainers(planned.program, this.#parts);
+    requireExternalNetworks(planned, this.#parts);
     const namesLosses = given.action === "rollback" && given.revertProtection === true;
     return reviewData(planned, this.#parts, { namesLosses });
   }

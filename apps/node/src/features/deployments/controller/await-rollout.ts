@@ -5,6 +5,7 @@ import { generatedNameOf, templateOf } from "../plan/names.js";
 import type { Step } from "../plan/program.js";
 import { UNPLACED } from "../plan/readiness.js";
 import { isMoving } from "../plan/rollout-phase.js";
+import { reopenHint } from "../reverts/opened-route.js";
 import { wayBackHint } from "../reverts/refuse-revert.js";
 import { inTime } from "./await-containers.js";
 import type { Outcome, StepRun } from "./step-run.js";
@@ -46,14 +47,15 @@ export function awaitRollout(
   const cause = `cannot update ${service}: ${inWords(reason, failure, service, run)}`;
   const logs = `flotilla compose -p ${project} logs ${service} shows more`;
   // The rollout's reason says why it has kept the new version.
-  const isKept = failure?.newerData !== undefined;
+  const isKept = failure?.newerData !== undefined || failure?.keepsProtection === true;
+  const wayBack = failure?.keepsProtection ? reopenHint(project) : wayBackHint(project);
   return {
     type: "fail",
     isReverted,
     failure: {
       code: "rollout-failed",
       message: isKept ? cause : `${cause}; ${outcome}`,
-      hint: isKept ? `${logs}; ${wayBackHint(project)}` : logs,
+      hint: isKept ? `${logs}; ${wayBack}` : logs,
       ...placeOf(failure),
       replaced: phase !== "failed",
     },

@@ -4,6 +4,7 @@
  */
 import type { Program, Revert, Task } from "../plan/program.js";
 import type { TaskRecord } from "../records.js";
+import { reopenHint } from "../reverts/opened-route.js";
 import { wayBackHint } from "../reverts/refuse-revert.js";
 import { rolledBack } from "./await-rollout.js";
 
@@ -29,8 +30,9 @@ export function withReverts(project: string, program: Program, all: TaskRecord[]
     const outcome = result.failure
       ? `it cannot be rolled back: ${result.failure.message}`
       : rolledBack(revert.hasData);
-    const wayBack = wayBackHint(project);
-    const isKept = result.failure?.hint === wayBack;
+    const hints = [wayBackHint(project), reopenHint(project)];
+    const wayBack = hints.find((hint) => hint === result.failure?.hint);
+    const isKept = wayBack !== undefined;
     for (const gate of task.after) {
       const watched = all[gate.task];
       // The message of a reverted update says so already.

@@ -16,6 +16,7 @@ import {
   type Route,
   routeFor,
   routeName,
+  withOpenPorts,
 } from "../../ingress/index.js";
 import { loadDeclaration, type Projects, routesOf } from "../../projects/index.js";
 import type { PlanRequest } from "../plan/index.js";
@@ -197,7 +198,7 @@ export class RouteGuard {
         rule,
         compose: { project, service },
       }));
-    const claims = this.#routes.claims();
+    const claims = withOpenPorts(this.#routes.claims(), this.#options.view);
     return files.flatMap((file) =>
       newBypasses(file, file.replaces === undefined ? [...claims, ...declared] : claims),
     );

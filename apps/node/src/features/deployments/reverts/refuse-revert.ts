@@ -7,15 +7,16 @@ import { destroyedUnits, type Program, type Step, type Task } from "../plan/prog
 import type { TaskRecord } from "../records.js";
 import { mayHaveRun } from "./may-have-run.js";
 import { findNewerData, type Known, newerDataText, type Version } from "./newer-data.js";
+import { findOpenedRoute, reopenHint } from "./opened-route.js";
 
-/** Returns the failure of a task's revert if it would start an earlier image on newer data. */
+/** Returns the failure of a task's revert if it would start an earlier image on newer data, or open a route. */
 export function refuseRevert(
   project: string,
   { after, revert }: Task,
   { program, tasks }: { readonly program: Program; readonly tasks: readonly TaskRecord[] },
   known: Known,
 ): DeploymentFailure | undefined {
-  if (revert === undefined || revert.isForced) return undefined;
+  if (revert === undefined) return undefined;
   const { view } = known;
 
   // A retired unit is only stopped so far, and starts again with the file that it has.
@@ -32,6 +33,10 @@ export function refuseRevert(
     ...rewritten,
     ...resumed.filter(({ unit }) => !rewritten.some((other) => other.unit === unit)),
   ];
+
+  const opened = findOpenedRoute(earlier, known);
+  if (opened) return { code: "rollout-failed", message: opened, hint: reopenHint(project) };
+  if (revert.isForced) return undefined;
 
   const watched = after.map(({ task }) => ({
     steps: program.tasks[task]?.steps ?? [],

@@ -10,19 +10,32 @@ import {
   type Return,
   type Version,
 } from "./newer-data.js";
+import { findOpenedRoute } from "./opened-route.js";
 
 /**
- * Stops a failed rollout instead of reverting it, if that would start an earlier image on newer data.
- * It sees the rollouts of all units, with or without a project.
+ * Stops a failed rollout instead of reverting it, if that would start an earlier image on newer data, or
+ * open a protected route. It sees the rollouts of all units, with or without a project.
  */
 export function revertGate(known: Known): RolloutGate {
   return {
     admit(name, step) {
       if (step.type !== "turn" || step.phase !== "reverting") return step;
       const rollout = known.view.rollouts.get(name)?.value;
-      if (rollout === undefined || rollout.strategy.forceRevert) return step;
+      if (rollout === undefined) return step;
 
-      const newerData = findNewerData(returnOf(name, rollout, known), known);
+      const change = returnOf(name, rollout, known);
+      const opened = findOpenedRoute(change.earlier, known);
+      if (opened !== undefined) {
+        return {
+          ...step,
+          phase: "failed",
+          reason: `${step.reason}; it was not rolled back, because ${opened}`,
+          failure: { cause: "failed", ...step.failure, keepsProtection: true },
+        };
+      }
+      if (rollout.strategy.forceRevert) return step;
+
+      const newerData = findNewerData(change, known);
       if (newerData === undefined) return step;
       return {
         ...step,

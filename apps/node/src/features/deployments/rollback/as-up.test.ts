@@ -106,6 +106,40 @@ describe("needs --revert-protection", () => {
     expect([phase, `${warnings}`]).toEqual(["done", expect.stringContaining("without protection")]);
   });
 
+  it("for a port and an earlier host name at once", async () => {
+    const world = await startWorld();
+    await world.put("secret", "users", { versions: ["1"], createdAt: 0, updatedAt: 0 });
+    await world.up([routed("old.test 80", "PublishPort=8080:80")]);
+    await world.up([routed("a.test 80 basic-auth=users")]);
+    await expect(world.deploy({ action: "rollback" })).rejects.toMatchObject({
+      consequences: [{ name: "unprotected-route:old.test" }, { name: "unprotected-route:web:80" }],
+    });
+  });
+
+  it.each([
+    ["a port", routed("a.test 80", "PublishPort=8080:80"), "web:80", {}],
+    ["a host name", routed("old.test 80"), "old.test", {}],
+    ["a host name, by force", routed("old.test 80"), "old.test", { forceRevert: true }],
+  ])("after a failed update, whose revert would open %s", async (_, open, subject, more) => {
+    const world = await startWorld();
+    await world.put("secret", "users", { versions: ["1"], createdAt: 0, updatedAt: 0 });
+    await world.up([open]);
+    const update = { atOnce: 1, healthyMs: 0, deadlineMs: 60_000, revert: true, ...more };
+    const lines = "[X-Flotilla]\nIngress=a.test 80 basic-auth=users\n";
+    const failed = await world.up([web(2, { lines, act: "fail", update })]);
+    expect(world.files()["shop-web@1.service"]).not.toMatch(/old\.test|PublishPort/);
+    expect(failed.failure).toMatchObject({
+      message: expect.stringMatching(/not rolled back.*without protection/),
+      hint: expect.stringContaining("rollback --revert-protection"),
+    });
+
+    await expect(world.deploy({ action: "rollback" })).rejects.toMatchObject({
+      consequences: [{ name: `unprotected-route:${subject}` }],
+    });
+    expect((await world.deploy({ action: "rollback", revertProtection: true })).phase).toBe("done");
+    expect(world.files()["shop-web@1.service"]).toContain("V=1");
+  });
+
   it("but not for a port that is open already, which an up may publish", async () => {
     const world = await startWorld();
     const guarded = (lines: string) => routed("a.test 80 basic-auth=users", lines);

@@ -28,6 +28,7 @@ export const TRUST_KINDS = {
   trustKey: {
     folder: "trust-keys",
     schema: trustKey,
+    carried: "all",
     writer: "manager",
     followers: "all",
     replans: "all",
@@ -36,12 +37,19 @@ export const TRUST_KINDS = {
   trustSettings: {
     folder: "trust-settings",
     schema: trustSettings,
+    carried: "all",
     writer: "manager",
     followers: "all",
     replans: "all",
   },
-  /** By `DIGEST/FINGERPRINT/FORMAT`. */
-  signature: { folder: "trust-signatures", schema: signature, writer: "manager", followers: "all" },
+  /** By `DIGEST/FINGERPRINT/FORMAT`. A restored image needs those of keys that came after its backup. */
+  signature: {
+    folder: "trust-signatures",
+    schema: signature,
+    writer: "manager",
+    followers: "all",
+    carried: "writes",
+  },
 } as const;
 
 declare module "../../../state/records.js" {
