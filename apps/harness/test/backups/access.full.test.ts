@@ -68,7 +68,7 @@ it.runIf(canBackUp)(
       return stdout.trim() === "401";
     });
 
-    const send = `wget -qO- -T 5 http://${cluster.client.ip}:9000/ || echo blocked`;
+    const send = `timeout 20 wget -qO- http://${cluster.client.ip}:9000/ || echo blocked`;
     const outcome = async () => (await untilRunIn(trial.api, "notes-web@1", send)).trim();
     expect(await outcome()).toBe("blocked");
     const content = "[Service]\nExecStart=/bin/sleep 9999\n";
