@@ -42,6 +42,8 @@ export interface Container {
   readonly networks: readonly string[];
   /** The container can reach nothing outside its networks. */
   readonly internal?: boolean | undefined;
+  /** Although it is internal, it reaches the host's services at the gateways of its subnets. */
+  readonly reachesGateways?: boolean | undefined;
   /** The container can reach DNS, but no machine, published port or link-local address. */
   readonly outsideOnly?: boolean | undefined;
   /** The container cannot connect to hosts other than its own. Its published ports stay open. */

@@ -163,6 +163,23 @@ print $heard`;
     }
   });
 
+  it("reach a published port at their gateway, unless they are internal", async () => {
+    const { containers } = site;
+    const ports = [{ host: 7050, container: 80, count: 1, protocol: "tcp" }];
+    site.containers = containers.map((one) =>
+      one.address === "10.210.0.2" ? { ...one, ports } : one,
+    );
+    await site.apply();
+    const answers = [
+      await ask(other, "10.210.0.1:7050"),
+      await ask(hidden, "10.210.0.1:7050"),
+      await ask(hidden, `${n1.host.ip}:7050`),
+    ];
+    site.containers = containers;
+    await site.apply();
+    expect(answers).toEqual(["web 10.210.0.3", "refused", "refused"]);
+  });
+
   it("cannot reach the protected ports or the tunnel of any machine", async () => {
     for (const address of [n1.host.ip, n2.host.ip, "10.210.0.1", "10.210.1.1"]) {
       expect(await ask(web, `${address}:${STORE_PORT}`), address).toBe("refused");

@@ -9,12 +9,13 @@ const IN_DOCKER_TREE = `for d in /etc /usr; do mount --make-private $d; done
 for d in /etc/alternatives /usr; do mount --bind "$0$d" $d; done
 exec "$@"`;
 
-async function startDockerd(machine: Machine): Promise<void> {
+/** Starts Docker on a machine that can also run Flotilla. It does not wait for the daemon. */
+export async function startDockerd(machine: Machine): Promise<void> {
   await machine.run(["sh", "-c", PREPARE, "sh", DOCKER_ROOT, join(machine.directory, "system")]);
   const cgroup = `docker-${basename(machine.directory)}`;
   machine.otherCgroups.add(cgroup);
   // Some kernels lack this table.
-  machine.environment["DOCKER_INSECURE_NO_IPTABLES_RAW"] = "1";
+  machine.environment["DOCKER_INSECURE_NO_IPTABLES_RAW"] ??= "1";
   const unshare = ["unshare", "--mount", "--propagation=unchanged"];
   const cgroups = [
     "--exec-opt=native.cgroupdriver=cgroupfs",

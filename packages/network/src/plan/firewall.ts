@@ -20,7 +20,7 @@ import {
 } from "../state.js";
 import { addressMap, baseChain, chain, type Entry, hashOf, set, verdictMap } from "./objects.js";
 import { pauseObjects, TO_PAUSES } from "./pauses.js";
-import { sourceObjects } from "./sources.js";
+import { sourceObjects, subnetAddresses } from "./sources.js";
 import { planUpdate, type Table, withTable } from "./table.js";
 import { type AllowedTransit, TRANSIT_CHAIN, transitObjects } from "./transit.js";
 
@@ -150,7 +150,13 @@ function subnetObjects({ subnets = [], local }: Facts): Entry[] {
     `ip saddr ${subnet} drop`,
     `ip daddr ${subnet} drop`,
   ]);
+  const gateways = local
+    .filter(({ reachesGateways }) => reachesGateways)
+    .flatMap((each) =>
+      subnetAddresses(each, subnets).map(({ gateway }) => `${each.address} . ${gateway}`),
+    );
   return [
+    set("open_gateways", "ipv4_addr . ipv4_addr", gateways),
     chain("to_subnets", unserved),
     chain("foreign_subnets", foreign),
     set("uplink_addresses", "ipv4_addr", [...new Map(uplinks).keys()]),
@@ -259,7 +265,7 @@ function natChains(facts: Facts): Entry[] {
       `${dns} dnat ip to ${gateway}:${DNS_PORT}`,
       // A container that publishes this port must not get the dashboard's tokens.
       `ip daddr ${gateway} tcp dport ${DASHBOARD_PORT} accept`,
-      `iifname != ${TUNNEL} ip daddr != 127.0.0.0/8 ${toPublished}`,
+      `iifname != ${TUNNEL} ip saddr != @internal ip daddr != 127.0.0.0/8 ${toPublished}`,
     ]),
     baseChain("nat_input", "nat hook input priority 90", [
       // The name server, the store and the dashboard identify a container by its address in the range.
@@ -288,7 +294,7 @@ function natChains(facts: Facts): Entry[] {
   ];
 }
 
-function fromContainerRules({ range }: Facts): string[] {
+function fromContainerRules({ range, gateway }: Facts): string[] {
   // A cloud's metadata service is link-local.
   const inside = ["ct status dnat", "ip daddr 169.254.0.0/16", "ip daddr @machines"];
   return [
@@ -298,6 +304,7 @@ function fromContainerRules({ range }: Facts): string[] {
     "jump to_subnets",
     // A port that this host publishes is open to all, whichever networks its container is on.
     `ct status dnat ct original ip daddr != ${range} accept`,
+    `ct status dnat ct original ip daddr ${gateway} accept`,
     `ip daddr ${range} goto refuse`,
     "ip saddr @no_outbound goto refuse",
     "ip daddr . tcp dport @protected_endpoints goto refuse",
@@ -333,7 +340,7 @@ function toHostRules({ gateway }: Facts): string[] {
     `ip daddr ${gateway} meta l4proto { tcp, udp } th dport ${DNS_PORT} accept`,
     `ip daddr ${gateway} tcp dport ${STORE_PORT} accept`,
     "tcp dport @protected_ports goto refuse",
-    "ip saddr @internal goto refuse",
+    "ip saddr @internal ip saddr . ip daddr != @open_gateways goto refuse",
     "ip saddr @outside_only goto refuse",
   ];
 }

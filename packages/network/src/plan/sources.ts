@@ -68,7 +68,11 @@ function hostRules(sender: Container, subnets: readonly Subnet[]): string[] {
   return outwardAddress === undefined ? byGateway : [...byGateway, `snat ip to ${outwardAddress}`];
 }
 
-function subnetAddresses({ knownAs = {} }: Container, subnets: readonly Subnet[]): SubnetAddress[] {
+/** Returns a container's addresses in the subnets that the host serves. */
+export function subnetAddresses(
+  { knownAs = {} }: Container,
+  subnets: readonly Subnet[],
+): SubnetAddress[] {
   return Object.entries(knownAs).flatMap(([network, address]) => {
     const gateway = subnets.find(({ subnet }) => contains(subnet, address))?.gateway;
     return gateway === undefined ? [] : { network, address, gateway };

@@ -113,7 +113,7 @@ async function startDockerd(machine: Machine, flags: readonly string[] = []): Pr
   const config = join(machine.directory, "daemon.json");
   writeFileSync(config, "{}");
   // Some kernels lack this table.
-  machine.environment["DOCKER_INSECURE_NO_IPTABLES_RAW"] = "1";
+  machine.environment["DOCKER_INSECURE_NO_IPTABLES_RAW"] ??= "1";
   await machine.run(["sh", "-ec", ENTER_TREE, DOCKER_ROOT]);
   machine.start([
     "dockerd",

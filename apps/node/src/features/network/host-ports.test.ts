@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
-import { choosePorts } from "./host-ports.js";
+import { checkWithGateways, choosePorts } from "./host-ports.js";
 
 const span = (first: number, last = first) => ({ first, last });
 const tcp = { container: span(80), protocol: "tcp" } as const;
@@ -36,4 +36,17 @@ it("leaves a port to the host process that listens on it", async () => {
   await expect(choosePorts([{ ...tcp, ip: "127.0.0.1", host }], [])).rejects.toThrow(
     "used by a process on the host",
   );
+});
+
+it("takes a port on a gateway that the host is about to get, unless a process has it on all addresses", async () => {
+  const server = createServer().listen(0, "0.0.0.0");
+  await once(server, "listening");
+  const host = span((server.address() as { port: number }).port);
+  const choose = (ip) =>
+    choosePorts([{ ...tcp, ip, host }], [], checkWithGateways(["203.0.113.1"]));
+  await expect(choose("203.0.113.1")).rejects.toThrow("used by a process on the host");
+
+  await once(server.close(), "close");
+  expect(await choose("203.0.113.1")).toMatchObject([{ ip: "203.0.113.1", host: host.first }]);
+  await expect(choose("203.0.113.2")).rejects.toThrow("an address that this machine does not have");
 });

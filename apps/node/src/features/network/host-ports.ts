@@ -11,6 +11,9 @@ export type HostPorts = Records["attachment"]["ports"][number];
 const PICKED = { first: 30_000, last: 32_767 };
 /** Of a longer range, only so many ports are checked for a listener on the host. */
 const CHECKS_MAX = 256;
+/** A port of this address is taken only by a process that listens on all addresses. */
+const SPARE_ADDRESS = "127.210.0.1";
+const NO_ADDRESS = "on an address that this machine does not have";
 
 /** The host ports that are taken, each with a description of its user. */
 export type PortUsers = readonly (readonly [ports: HostPorts, user: string])[];
@@ -77,6 +80,20 @@ export function collide(a: HostPorts, b: HostPorts): boolean {
   return a.protocol === b.protocol && isSameAddress && overlap;
 }
 
+/**
+ * Returns the check of {@link choosePorts} for a container whose subnets have these gateways. The host
+ * gets such an address only with the subnet's first container.
+ */
+export function checkWithGateways(
+  gateways: readonly string[],
+): (ports: HostPorts) => Promise<string | undefined> {
+  return async (ports) => {
+    const obstacle = await bindError(ports);
+    const isComing = obstacle === NO_ADDRESS && gateways.includes(ports.ip ?? "");
+    return isComing ? await bindError({ ...ports, ip: SPARE_ADDRESS }) : obstacle;
+  };
+}
+
 /** NAT would silently take the port from a process on the host, such as sshd. */
 async function bindError({ ip, host, count, protocol }: HostPorts): Promise<string | undefined> {
   // An IPv6 port has a socket, whose binding is the check.
@@ -91,7 +108,7 @@ async function bindError({ ip, host, count, protocol }: HostPorts): Promise<stri
       await once(socket, "listening");
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
-      if (code === "EADDRNOTAVAIL") return "on an address that this machine does not have";
+      if (code === "EADDRNOTAVAIL") return NO_ADDRESS;
       return "used by a process on the host";
     } finally {
       socket.close(() => undefined);

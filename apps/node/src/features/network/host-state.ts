@@ -86,6 +86,8 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
       address: attachment.address,
       networks: sharedNetworks(attachment),
       internal: hasNoEgress(attachment),
+      // A trial restore must not use the host's services. A copy of a project has no subnets.
+      ...(isInternal(attachment) && !isTrial(view) && { reachesGateways: true }),
       outsideOnly: attachment.outsideOnly,
       // An internal container was given ports only if it is to keep them.
       ...(hasNoEgress(attachment) && attachment.ports.length > 0 && { keepsPorts: true }),

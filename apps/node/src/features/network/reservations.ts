@@ -2,7 +2,7 @@ import { allocateAddress, TUNNEL_PORTS } from "@flotilla/network";
 import { NodeError } from "../../errors.js";
 import type { Records } from "../../state/records.js";
 import type { AttachRequest } from "./attach-request.js";
-import { byFamily, choosePorts, type PortUsers } from "./host-ports.js";
+import { byFamily, checkWithGateways, choosePorts, type PortUsers } from "./host-ports.js";
 import { isInternal } from "./host-state.js";
 import type { LocalAttachments } from "./local-attachments.js";
 import { type RecordTarget, storedAttachments } from "./record-publisher.js";
@@ -53,7 +53,8 @@ export class Reservations {
     const isDirect = networks.length > 0 && networks.every(({ own }) => own?.driver);
     const isHidden = isDirect || (isInternal({ networks }) && !request.keepsPorts);
     const mappings = isHidden ? [] : (request.publishedPorts ?? []);
-    const chosen = await choosePorts(mappings, this.#portUsers(peer));
+    const gateways = networks.flatMap(({ own }) => (own && !own.driver ? own.gateway : []));
+    const chosen = await choosePorts(mappings, this.#portUsers(peer), checkWithGateways(gateways));
     const ports = byFamily(mappings, chosen, request.opensIpv6 === true);
     const { view, attachments } = this.#options;
     const used = [...attachments.all.values()].map(({ address }) => address);
