@@ -24,6 +24,7 @@ function stateWith(attachments: object, unreachable: string[] = [], knownSubnets
       subnet: recordsOf(Object.fromEntries(subnets)),
       networkPeer: recordsOf({ b: { ...peer, addresses: ["198.51.100.2"], controlPorts: [2379] } }),
       member: recordsOf({}),
+      trial: recordsOf({}),
       attachment: recordsOf(attachments),
       serviceAddress: recordsOf({ "n/db": { address: "10.210.240.1" } }),
     },
