@@ -12,6 +12,7 @@ const CLASSES = {
   "missing-mount": "leaves-undone",
   "not-removed": "leaves-undone",
   "not-restored": "leaves-undone",
+  "older-access": "opens-access",
   "older-backup": "loses-data",
   "overwritten-data": "loses-data",
   "partial-backup": "loses-data",
