@@ -3,7 +3,7 @@ import { convertProject } from "../../src/convert/index.js";
 import { loadProject } from "../../src/index.js";
 import { convertGenerated, summaryOf } from "./generated-mounts.js";
 
-// The file was recorded with the converter of 0.6.0. Other lines of mounts would restart deployed services.
+// The file has the lines that the converter of 0.6.0 wrote. Other lines of mounts would restart deployed services.
 it("gives generated projects the recorded mounts and messages", { timeout: 60_000 }, async () => {
   let summaries = "";
   for (let seed = 0; seed < 20; seed++) {

@@ -139,14 +139,16 @@ async function readCopies(
  * its machine, but one without a machine, as after `down`, may have left its copy anywhere.
  */
 function mayBeOn(machine: string, upload: Upload, facts: DataFacts): boolean {
-  if (upload.bind.override?.machine === machine) return true;
+  const { override } = upload.bind;
+  if (override?.machine === machine) return true;
   const units = unitsOf(upload, facts);
   return units.length === 0 || units.some(({ target = machine }) => target === machine);
 }
 
 /** A first deployment looks only for the copies of a project that was removed. */
 function hasBeenDeployed(upload: Upload, facts: DataFacts): boolean {
-  return upload.bind.earlier !== "new" || !upload.isMerged || unitsOf(upload, facts).length > 0;
+  const { earlier } = upload.bind;
+  return earlier !== "new" || !upload.isMerged || unitsOf(upload, facts).length > 0;
 }
 
 function unitsOf({ owner }: Upload, { units }: DataFacts): UnitInfo[] {

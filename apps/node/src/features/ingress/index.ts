@@ -57,7 +57,7 @@ import { areRoutesTakenOver } from "./served-routes.js";
 import { usersGuard } from "./users-guard.js";
 
 export { type FileChange, newBypasses, publishedPortWarnings, withOpenPorts } from "./bypasses.js";
-export { type Claim, claimsIn, type IngressLine, ingressLines, ownersOf } from "./claims.js";
+export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
 export { dashboardUnit, isDashboardUnit } from "./dashboard-route.js";
 export { withoutSuperseded } from "./idle-templates.js";
 export { closeRoutes, type SavedProtection } from "./later-protection.js";

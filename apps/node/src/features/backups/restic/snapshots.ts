@@ -204,7 +204,7 @@ export function withoutIncomplete(all: readonly Snapshot[], known: readonly stri
 /** Groups snapshots into backups, oldest first. Those that a copy of the cluster `viewer` has made are marked. */
 export function backupsOf(snapshots: readonly Snapshot[], viewer?: Maker): BackupInfo[] {
   const isOfCopy = (one: Snapshot): boolean =>
-    one.cluster === viewer?.cluster && !descendsFrom(viewer, one);
+    viewer !== undefined && one.cluster === viewer.cluster && !descendsFrom(viewer, one);
   const byId = new Map<string, Snapshot[]>();
   for (const one of snapshots.filter(isItem)) {
     // A backup that another operation interrupts may save an item again.

@@ -33,11 +33,14 @@ const READINGS = [
 
 /** All other code reads fields, and takes names from `@flotilla/internal/compose`. */
 const EXCEPTIONS = {
+  "../packages/deploy/src/up/hidden-variables.ts": "finds the image of another project's proxy",
   "cli/src/folder-plan/placement-query.ts": "writes a unit to ask where it may run",
   "cli/src/migrate/plan/host-jobs/job-files.ts": "reads the services of the server's own systemd",
+  "node/src/api/auth/readers/shown-keys.ts": "lists the keys that a reader sees",
   "node/src/state/units/unit-models.ts": "turns a file into fields",
   "node/src/state/capabilities/quadlet-keys.ts": "finds the lines that release 0.5.0 refuses",
   "node/src/features/deployments/copies/isolate.ts": "rewrites the files of a copy",
+  "node/src/features/deployments/copies/keep-format.ts": "keeps the format of that rewrite",
   "node/src/features/deployments/copies/line-edits.ts": "has the rules of that rewrite",
   "node/src/features/projects/confinement/allowed-keys.ts": "checks each line that will run",
   "node/src/features/projects/revisions/changes.ts": "shows the lines that differ",
