@@ -34,7 +34,7 @@ export const AREAS = {
     tests: [
       harnessTests("volumes backups checkpoints standby/conversion simulation operator"),
       harnessTests("compose/binds compose/data compose/local-paths compose/path compose/upgrades"),
-      harnessTests("compose/host-resources applications/lost-server"),
+      harnessTests("compose/host-resources compose/written-uploads applications/lost-server"),
       daemonTests("claims"),
       features("backups"),
     ],
@@ -73,7 +73,7 @@ export const AREAS = {
     tests: [
       harnessTests("folders units fleet comparison/quadlet compatibility/timers"),
       harnessTests("compatibility/folders-upgrade simulation"),
-      harnessTests("compatibility/paths-upgrade"),
+      harnessTests("compatibility/paths-upgrade compose/local-paths"),
     ],
   },
   "the move from Docker": {

@@ -7,7 +7,6 @@ import { requireRestorable } from "../docker/network-request.js";
 import { importImages } from "../images/index.js";
 import { storeFiles } from "../journal/as-run.js";
 import { type Arrival, type MovedProject, newMoveId, savedContainer } from "../journal/records.js";
-import { isRestricted } from "../plan/networks.js";
 import { isManager } from "../plan/roles.js";
 import { beginStep, type Session } from "../session.js";
 import { recordBaseline } from "../verify/index.js";
@@ -87,14 +86,15 @@ export async function prepareArrival(
 
 /** Tells whether the cluster can plan a project while Docker still has its networks and volumes. */
 function canPlanEarly({ moved, read: { project } }: Candidate, move: Arrival): boolean {
-  const joined = move.networks.filter(({ network }) =>
+  // The cluster refuses a plan whose external network it does not have yet.
+  const joinsMovingNetwork = move.networks.some(({ network }) =>
     moved.externalNetworks.includes(network.Name),
   );
   const attachments = Object.values(project.services).flatMap(({ networks = {} }) =>
     Object.values(networks),
   );
   return (
-    !joined.some(({ network }) => isRestricted(network)) &&
+    !joinsMovingNetwork &&
     !attachments.some((attachment) => attachment?.ipv4_address) &&
     !Object.values(project.networks).some(({ ipam }) => ipam.config?.length) &&
     !Object.values(project.volumes).some(({ external }) => external)

@@ -14,6 +14,7 @@ import {
   requestJoin,
 } from "../../pki/manager-client.js";
 import { hostOf, type JoinRequest, type JoinResponse } from "../../pki/protocol.js";
+import { createTrialNetwork } from "../check/trial-network.js";
 import { addressesOf, refuseStoreOptions } from "../enrolled/enrolled-config.js";
 import { discardStore } from "../enrolled/store-directory.js";
 import { sourceAddress } from "./network.js";
@@ -156,7 +157,15 @@ async function describeTunnel(config: Config): Promise<Pick<JoinRequest, "tunnel
   if (!config.network || config["docker-engine"] !== "off") return {};
   const backend = config["network-backend"];
   const option = backend === "auto" ? undefined : backend;
-  return { tunnel: { option, wireguard: await detectWireguard() } };
+  const wireguard = await detectWireguard();
+  // Without container networks, the machine has no traffic to encrypt.
+  if (wireguard === undefined && !(await canCreateNetwork())) return {};
+  return { tunnel: { option, wireguard } };
+}
+
+async function canCreateNetwork(): Promise<boolean> {
+  using network = await createTrialNetwork().catch(() => undefined);
+  return network !== undefined;
 }
 
 async function retrying<T>(attempt: () => Promise<T>): Promise<T> {
