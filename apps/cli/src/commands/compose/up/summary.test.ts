@@ -27,13 +27,10 @@ it("does not expect a limited caller to see the states of Caddy's unit", async (
   expect(await summary([], true)).toContain("no machine runs Caddy");
 });
 
-it("fails without polling if the port of ingress is taken", async () => {
+it("fails if the port of ingress is taken", async () => {
   const error = "ingress cannot listen on :80: the port is in use";
   const taken = { machine: "m1", error, errorCode: "ingress-port-taken" };
-  // The API has no `units`, which a poll would read.
-  await expect(
-    summary([taken], false, [{ service: "web", action: "create" }]),
-  ).rejects.toMatchObject({
+  await expect(summary([taken], false)).rejects.toMatchObject({
     message: `nothing serves the routes of shop: first: ${error}`,
     hint: expect.stringContaining("--accept unserved-route:shop"),
   });
@@ -47,8 +44,11 @@ it("fails if no machine can run Caddy", async () => {
   await expect(summary([], false, [], [], [])).rejects.toThrow("no machine runs Caddy");
 });
 
-it("waits until the proxies have loaded the routes", async () => {
-  const answers = [{ loading: true }, { loading: true }, {}];
+it.each([
+  ["have loaded the routes", { loading: true }],
+  ["have got a port that was just freed", { error: "in use", errorCode: "ingress-port-taken" }],
+])("waits until the proxies %s", async (_, early) => {
+  const answers = [early, early, {}];
   const { context } = contextOf({
     machines: async () => [{ id: "m1", name: "first", capabilities: ["ingress"] }],
     units: async () => [],

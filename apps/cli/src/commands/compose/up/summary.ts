@@ -30,6 +30,8 @@ export interface Endpoints {
 
 /** How long to wait for the proxies and first certificates, in milliseconds. */
 const INGRESS_MS = 60_000;
+/** How long a proxy may still report a port as taken after it was freed, in milliseconds. */
+const PORT_RETRY_MS = 4_000;
 const OUTDATED = "its proxy does not serve the current routes";
 
 /** How far the proxies are with a project's routes. */
@@ -37,6 +39,8 @@ interface IngressVerdict {
   readonly isPending: boolean;
   /** No machine can run ingress, or something else has one of its ports on each that can. */
   readonly isBlocked: boolean;
+  /** It is blocked by a port, which this deployment may just have freed. */
+  readonly isPortTaken: boolean;
   readonly problems: string[];
 }
 
@@ -74,11 +78,15 @@ export async function printSummary(
     plan.services.some(({ action }) => action !== "none") ||
     plan.orphans.some(({ remove }) => remove);
   const waits = known.wait !== false;
-  const deadline = performance.now() + INGRESS_MS;
+  const began = performance.now();
+  const isWorthWaiting = ({ isPending, isPortTaken }: IngressVerdict): boolean => {
+    const waitedMs = performance.now() - began;
+    return (isPending && waitedMs < INGRESS_MS) || (isPortTaken && waitedMs < PORT_RETRY_MS);
+  };
   let endpoints = await (known.endpoints ?? readEndpoints(api, services));
   using poller = new ClusterPoller(api);
   let ingress = judgeIngress(endpoints, services, known.isLimited);
-  while (waits && isChanged && ingress.isPending && performance.now() < deadline) {
+  while (waits && isChanged && isWorthWaiting(ingress)) {
     const { states } = await poller.next();
     endpoints = { ...endpoints, states, ingress: await api.ingress.info() };
     ingress = judgeIngress(endpoints, services, known.isLimited);
@@ -153,7 +161,8 @@ function judgeIngress(
   services: readonly ConvertedService[],
   isLimited: boolean,
 ): IngressVerdict {
-  if (ingress === undefined) return { isPending: false, isBlocked: false, problems: [] };
+  if (ingress === undefined)
+    return { isPending: false, isBlocked: false, isPortTaken: false, problems: [] };
   const { proxies } = ingress;
   const able = machines.filter((machine) => hasCapability(machine, "ingress")).length;
   const own = ownRoutes(ingress, services);
@@ -182,5 +191,6 @@ function judgeIngress(
   const lacksUsers = own.some(({ users, closed }) => users?.checked === false && !closed);
   const serving = running.length - loading.length;
   const isPending = hopeful > 0 && (lacksCertificate || lacksUsers || serving < hopeful);
-  return { isPending, isBlocked: hopeful <= 0 && serving === 0, problems };
+  const isBlocked = hopeful <= 0 && serving === 0;
+  return { isPending, isBlocked, isPortTaken: isBlocked && blocked > 0, problems };
 }
