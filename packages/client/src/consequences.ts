@@ -18,6 +18,7 @@ const CLASSES = {
   "partial-backup": "loses-data",
   "partial-checkpoint": "leaves-undone",
   "project-stays": "leaves-undone",
+  "reopened-port": "opens-access",
   "route-closed": "leaves-undone",
   "route-moves": "opens-access",
   "second-writer": "loses-data",

@@ -26,6 +26,7 @@ import { parseUnit, type UnitModels } from "../state/units/unit-models.js";
 import {
   checkEdits,
   consequencesOf,
+  consequencesOfLaunch,
   fenceFor,
   resolveUnit,
   type UnitResolver,
@@ -126,6 +127,11 @@ async function putUnit(
   refuseRunningTemplate(name, desired);
   if (desired !== "inactive") await waitForBacklog(options, call.signal);
   const content = body.content ?? templateContent(name, view);
+  const file = {
+    name: name.name,
+    content: content ?? view.units.get(name.name)?.value.content ?? "",
+  };
+  refuseUnaccepted(consequencesOfLaunch(resolvers, file, desired), body);
   let created = false;
   const warnings: Warning[] = [];
   if (content === undefined) {

@@ -4,6 +4,7 @@ import * as v from "valibot";
 import {
   checkEdits,
   consequencesOf,
+  consequencesOfLaunch,
   fenceFor,
   resolveUnit,
   type UnitResolver,
@@ -267,6 +268,8 @@ class FleetCall {
     // state.
     const desired = desiredState || "inactive";
     refuseRunningTemplate(unit, desired);
+    const file = { name: item, content: isNew ? content : (known ?? "") };
+    refuseUnaccepted(consequencesOfLaunch(resolvers, file, desired), {});
     if (isNew) {
       checkUnit(unit, content);
       const pinned = await resolveUnit(resolvers, item, content);

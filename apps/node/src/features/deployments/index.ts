@@ -8,7 +8,7 @@ import { containerStoreFeature } from "../container-store/index.js";
 import { type Data, dataFeature } from "../data/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { IMAGE_RESERVATIONS, type Images, imagesFeature } from "../images/index.js";
-import { ingressFeature, RESERVED_ROUTES } from "../ingress/index.js";
+import { closureController, ingressFeature, RESERVED_ROUTES } from "../ingress/index.js";
 import { localPathsFeature } from "../local-paths/index.js";
 import { networkFeature } from "../network/index.js";
 import { podsFeature } from "../pods/index.js";
@@ -169,6 +169,10 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     });
     engine.addController("copies", copies);
     engine.addController("route holds", holdController({ store, keys, view, deployments }));
+    const closures = closureController({ store, keys, view }, (project) =>
+      deployments.hasSucceeded(project),
+    );
+    engine.addController("route closures", closures);
     const idlePods = new IdlePodController({ store, keys, view, models, log, deployments });
     engine.addController("idle pods", idlePods);
     const manualRuns = new ManualRunController({ store, keys, view, models, log, deployments });

@@ -1,16 +1,15 @@
 /** Finds the ways to reach a service that its route's protection does not cover. */
 import type { Consequence, Warning } from "@flotilla/client";
 import { consequence, requested } from "@flotilla/client/internal";
-import { attachmentOf, type PortMapping } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units";
 import { podOf } from "../../state/units/pods.js";
 import { parseUnit } from "../../state/units/unit-models.js";
 import type { NamedFile } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { type Claim, claimsIn, ownersOf } from "./claims.js";
+import { publicPortsOf, publishes } from "./exposure.js";
 import { isProtected } from "./protection.js";
 import { routeName } from "./route-table.js";
-
-const LOOPBACK = /^(127\.|::1$)/;
 
 /** A file that is about to be written. */
 export interface FileChange extends NamedFile {
@@ -97,9 +96,6 @@ function protectsPort({ rule }: Pick<Claim, "rule">): boolean {
 }
 
 /** Tells whether a file lets other computers reach a container's TCP port. */
-function opensPort({ name, content }: NamedFile, port: number): boolean {
-  const { network, publishedPorts = [] } = attachmentOf(parseUnit(name, content).model) ?? {};
-  const isOpen = ({ ip = "", container, protocol }: PortMapping): boolean =>
-    protocol === "tcp" && container.first <= port && port <= container.last && !LOOPBACK.test(ip);
-  return network === "host" || publishedPorts.some(isOpen);
+function opensPort(file: NamedFile, port: number): boolean {
+  return publishes(publicPortsOf(file), port);
 }

@@ -58,12 +58,15 @@ import { usersGuard } from "./users-guard.js";
 
 export { type FileChange, newBypasses, publishedPortWarnings, withOpenPorts } from "./bypasses.js";
 export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
+export { closureController, launchConsequences } from "./closures.js";
 export { dashboardUnit, isDashboardUnit } from "./dashboard-route.js";
+export { deployedExposures, type Exposure, exposureOf } from "./exposure.js";
 export { withoutSuperseded } from "./idle-templates.js";
 export { closeRoutes, type SavedProtection } from "./later-protection.js";
 export type { PortObstacle } from "./ports/cluster-check.js";
 export { hostsOverlap, isProtected, protectionOf, stricter } from "./protection.js";
 export { proxyPaths } from "./proxy/caddy-unit.js";
+export { projectBypasses, reopenedPorts } from "./reopenings.js";
 export { openings } from "./resolver.js";
 export {
   compareRoutes,

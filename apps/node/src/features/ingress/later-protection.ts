@@ -1,13 +1,19 @@
 /** Carries the protection of routes from a cluster's last state to an older backup of it. */
-import type { IngressRule } from "@flotilla/units";
+import type { Consequence } from "@flotilla/client";
+import { consequence } from "@flotilla/client/internal";
+import { type IngressRule, parseUnitName } from "@flotilla/units";
 import type { Records } from "../../state/records.js";
 import { podOf } from "../../state/units/pods.js";
+import { parseUnit } from "../../state/units/unit-models.js";
+import type { NamedFile } from "../../state/units/unit-resolver.js";
 import type { FeatureContext } from "../feature.js";
 import { declarationOf, type Ownership, routesOf } from "../projects/index.js";
 import { type GuardedClaim, newBypasses, withOpenPorts } from "./bypasses.js";
 import { type Claim, claimsIn, ownersOf } from "./claims.js";
 import { type ClusterRoutes, holdsIn, inConflictOrder } from "./cluster-routes.js";
+import { deployedExposures, type Exposure } from "./exposure.js";
 import { hasOtherLogin, hostsOverlap, isProtected } from "./protection.js";
+import { projectBypasses } from "./reopenings.js";
 import { type Transition, transitionsOf } from "./route-changes.js";
 import {
   buildRoutes,
@@ -26,6 +32,13 @@ export interface SavedProtection {
   readonly routes: readonly Pick<Route, "rule" | "project">[];
   /** All claims of the services that have a protected one. */
   readonly claims: readonly GuardedClaim[];
+  /** Those of all services of the projects that have a protected route. */
+  readonly exposures: readonly Exposure[];
+}
+
+/** The part of a later protection that a unit would bypass with the file from a backup. */
+export interface Closure extends SavedProtection {
+  readonly project?: string;
 }
 
 /** The records of a saved store that decide its routes. */
@@ -41,6 +54,8 @@ export interface Closing {
   readonly holds: ReadonlyMap<string, HoldRecord>;
   /** The units that must not run, because no hold covers what they would serve. */
   readonly closed: readonly { readonly unit: string; readonly reason: string }[];
+  /** The records that keep those units from starting unasked, by unit or template. */
+  readonly closures: ReadonlyMap<string, Closure>;
 }
 
 /** Returns the cluster's present protection. A service that is down counts with the routes that it had last. */
@@ -75,9 +90,21 @@ export function savedProtection(
   const ofStopped = unserved.flatMap(({ claim, state }) =>
     state === "declared" && hosts.includes(claim.rule.host) ? claim : [],
   );
-  const byText = new Map([...ofUnits, ...ofStopped].map((one) => [JSON.stringify(one), one]));
-  const claims = [...byText].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, claim]) => claim);
-  return { routes, claims };
+  const claims = distinctInOrder([...ofUnits, ...ofStopped]);
+  const projects = new Set(claims.flatMap(({ compose }) => compose?.project ?? []));
+  // The ports of a service that is down are not known, and count as closed.
+  const ofDown = unserved.flatMap(({ claim: { compose, rule }, state }) =>
+    state === "declared" && projects.has(compose.project) && rule.redirect === undefined
+      ? { ...compose, ports: [], usesHostNetwork: false, rules: [rule] }
+      : [],
+  );
+  const exposures = distinctInOrder([...deployedExposures(projects, view), ...ofDown]);
+  return { routes, claims, exposures };
+}
+
+function distinctInOrder<Item>(items: readonly Item[]): Item[] {
+  const byText = new Map(items.map((item) => [JSON.stringify(item), item]));
+  return [...byText].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, item]) => item);
 }
 
 function serviceOf({ compose }: Claim): Claim["compose"] {
@@ -102,19 +129,55 @@ export function closeRoutes(later: SavedProtection, saved: SavedRoutes): Closing
   }
 
   const remaining = openings();
+  const closures = new Map<string, Closure>();
   const closed = files.flatMap((file) => {
     // The containers of a pod follow its desired state.
     if (podOf(file.content) !== undefined) return [];
     const owners = ownersOf([file]);
     const isOwn = ({ owner }: Claim): boolean => owners.has(owner);
-    const opened = remaining.find(({ to }) => to.claims.some(isOwn));
-    const [bypass] = newBypasses({ ...file, replaces: undefined, isRestored: true }, later.claims);
-    const reason = opened
-      ? `${routeName(opened.place)} would lose the protection that it got after the backup`
-      : bypass?.message;
-    return reason === undefined ? [] : { unit: file.name, reason };
+    const opened = remaining.filter(({ to }) => to.claims.some(isOwn));
+    const [first] = [...opened.map(lostProtectionOf), ...bypassesOf(file, later)];
+    if (first === undefined) return [];
+    closures.set(parseUnitName(file.name).template ?? file.name, closureOf(file, opened, later));
+    return { unit: file.name, reason: first.message };
   });
-  return { holds, closed };
+  return { holds, closed, closures };
+}
+
+/** Returns all that a file would serve around the protection of a closure. */
+export function closureConsequences(file: NamedFile, closure: Closure): Consequence[] {
+  const laterRoutes = closure.routes.map((route) => ({ ...route, claims: [] }));
+  const { routes } = buildRoutes(claimsIn(file.name, file.content));
+  const opened = transitionsOf(() => true, laterRoutes, routes).filter(isOpening);
+  return [...opened.map(lostProtectionOf), ...bypassesOf(file, closure)];
+}
+
+/** Takes from `later` the part that concerns a file. Holds cover the routes that it does not open. */
+function closureOf(file: NamedFile, opened: readonly Opening[], later: SavedProtection): Closure {
+  const project = parseUnit(file.name, file.content).compose?.project;
+  const owners = ownersOf([file]);
+  const hosts = opened.map(({ place }) => place.host);
+  return {
+    ...(project && { project }),
+    routes: later.routes.filter(({ rule }) => hosts.some((host) => hostsOverlap(host, rule.host))),
+    claims: later.claims.filter(
+      ({ owner, compose }) => owners.has(owner) || (project && compose?.project === project),
+    ),
+    exposures: later.exposures.filter((one) => one.project === project),
+  };
+}
+
+function bypassesOf(file: NamedFile, { claims, exposures }: SavedProtection): Consequence[] {
+  return [
+    ...newBypasses({ ...file, replaces: undefined, isRestored: true }, claims),
+    ...projectBypasses(file, claims, exposures),
+  ];
+}
+
+function lostProtectionOf({ place }: Opening): Consequence {
+  const address = routeName(place);
+  const message = `${address} would lose the protection that it got after the backup`;
+  return consequence("unprotected-route", address, message);
 }
 
 type Opening = Transition & { readonly to: Route };

@@ -4,6 +4,7 @@ import * as v from "valibot";
 import { fields, openCode } from "../../state/kinds/kind.js";
 import type { Claim } from "./claims.js";
 import { proxyFollowers } from "./followers.js";
+import type { Closure } from "./later-protection.js";
 
 /** The name of the record with the settings of all proxies. */
 export const PROXY_SETTINGS = "all";
@@ -79,6 +80,12 @@ const schemas = {
     earlierNewRoutes: v.exactOptional(v.array(v.string())),
   }),
   claims: fields({ claims: v.array(claim) }),
+  closure: fields({
+    project: v.exactOptional(v.string()),
+    routes: v.array(fields({ rule })),
+    claims: v.array(claim),
+    exposures: v.array(fields({ project: v.string(), service: v.string(), rules: heldRules })),
+  }) as unknown as v.GenericSchema<Closure>,
   signer: fields({
     key: storedKey,
     /** The CA's certificate (PEM), or the JWK thumbprint of the ACME account key. */
@@ -183,6 +190,13 @@ export const INGRESS_KINDS = {
     schema: schemas.claims,
     writer: "manager",
     followers: proxyFollowers,
+  },
+  /** By unit or template, for each that the restore of a cluster has unloaded: see closures.ts. */
+  ingressClosure: {
+    folder: "ingress-closures",
+    schema: schemas.closure,
+    writer: "manager",
+    followers: "managers",
   },
   /** Two records, each created on first use: `ca` and `account`. */
   ingressSigner: {

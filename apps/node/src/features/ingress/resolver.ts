@@ -11,7 +11,9 @@ import { currentVersion, referenceOf } from "../secrets/index.js";
 import { newBypasses, withOpenPorts } from "./bypasses.js";
 import { currentValueId } from "./certificates/wanted.js";
 import { claimsOf, serviceNamed, unitsOf } from "./claims.js";
+import { launchConsequences } from "./closures.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
+import { deployedExposures } from "./exposure.js";
 import { readHtpasswd } from "./htpasswd.js";
 import { olderMachines, requireCurrentManagers, UPGRADE_HINT } from "./older-machines.js";
 import { changedProtection, openedPaths } from "./opened-paths.js";
@@ -19,6 +21,7 @@ import type { FindObstacle } from "./ports/cluster-check.js";
 import { checkNewRoutes } from "./ports/new-route-check.js";
 import { checkPublishedPorts } from "./ports/resolver.js";
 import { isProtected, isReadableByOlder } from "./protection.js";
+import { projectBypasses } from "./reopenings.js";
 import { conflictError, rivalsOf } from "./route-fence.js";
 import { buildRoutes, routeName } from "./route-table.js";
 
@@ -89,6 +92,7 @@ export function ingressResolver(
     changedProtection: (files: readonly NamedFile[]) => changedProtection(routes, files),
     consequences: (files: readonly NamedFile[], isRestored: boolean) =>
       openings(view, routes, files, isRestored),
+    launchConsequences: (file: NamedFile) => launchConsequences(view, [file]),
   });
 }
 
@@ -100,14 +104,19 @@ export function openings(
   isRestored: boolean,
 ): Consequence[] {
   const claims = withOpenPorts(routes.claims(), view);
+  const projectOf = ({ name, content }: NamedFile) => parseUnit(name, content).compose?.project;
+  const restored = new Set(isRestored ? files.flatMap((file) => projectOf(file) ?? []) : []);
+  const exposures = deployedExposures(restored, view);
   const bypasses = files.flatMap((file) => {
     const replaces = view.units.get(file.name)?.value.content;
-    return newBypasses({ ...file, replaces, isRestored }, claims);
+    const own = newBypasses({ ...file, replaces, isRestored }, claims);
+    return isRestored && own.length === 0 ? projectBypasses(file, claims, exposures) : own;
   });
   const affected = files.flatMap((file) => affectedUnits(view, file));
   // A unit that the caller lists has the file that it gives.
   const byName = new Map([...affected, ...files].map((file) => [file.name, file]));
-  return [...openedPaths(routes, [...byName.values()]), ...bypasses];
+  const closed = isRestored ? launchConsequences(view, files) : [];
+  return [...openedPaths(routes, [...byName.values()]), ...bypasses, ...closed];
 }
 
 /** Returns the files that a template's instances or a removed pod's containers have after a change. */

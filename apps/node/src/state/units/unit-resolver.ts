@@ -63,6 +63,8 @@ export interface UnitResolver {
   readonly checkEdit?: (file: NamedFile) => void;
   /** See {@link consequencesOf}. */
   readonly consequences?: (files: readonly NamedFile[], isRestored: boolean) => Consequence[];
+  /** See {@link consequencesOfLaunch}. */
+  readonly launchConsequences?: (file: NamedFile) => Consequence[];
   /** See {@link fenceFor}. All resolvers return the same fence, if any, so one stands for all. */
   readonly fence?: (files: readonly NamedFile[], submitter: Submitter) => Fence | undefined;
   /** The one with `admit` has it. See {@link revokedIn}. */
@@ -97,6 +99,16 @@ export function consequencesOf(
 ): Consequence[] {
   const all = resolvers.flatMap((resolver) => resolver.consequences?.(files, isRestored) ?? []);
   return [...new Map(all.map((each) => [each.name, each])).values()];
+}
+
+/** Returns the consequences of giving a unit a desired state outside a deployment. Only a launch has any. */
+export function consequencesOfLaunch(
+  resolvers: readonly UnitResolver[],
+  file: NamedFile,
+  desired: string,
+): Consequence[] {
+  if (desired !== "launched") return [];
+  return resolvers.flatMap((resolver) => resolver.launchConsequences?.(file) ?? []);
 }
 
 /** Returns the check that keeps the write of these files from taking what another unit has or is about to get. */

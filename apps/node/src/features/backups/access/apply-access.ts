@@ -73,12 +73,13 @@ async function revokeGrants(records: RecordEditor, { projects }: AccessState): P
 }
 
 async function protectRoutes(records: RecordEditor, access: AccessState): Promise<string[]> {
-  const { holds, closed } = closeRoutes(access.protection, {
+  const { holds, closed, closures } = closeRoutes(access.protection, {
     units: await records.list("unit"),
     holds: await records.list("ingressHold"),
     projects: new Set((await records.list("project")).keys()),
   });
   for (const [project, hold] of holds) await records.put("ingressHold", project, hold);
+  for (const [owner, closure] of closures) await records.put("ingressClosure", owner, closure);
 
   const notes = [...holds.keys()].map(
     (project) =>

@@ -23,10 +23,12 @@ import type { PlanRequest } from "../plan/index.js";
 import type { Target } from "../plan/plan-up.js";
 import { withConsequences } from "../plan/with-consequences.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
+import { stateBeforeFailure } from "../rollback/choose-revision.js";
 import type { Planned } from "./candidate.js";
 import { activeHolds, activeNewRoutes } from "./holds.js";
 import { formerRoutes, keepProtection, keptRoutes, routesIn } from "./keep-protection.js";
 import { type RouteReservation, reservationFor } from "./reserve-routes.js";
+import { reviewLaunches, reviewRollback } from "./review-reopenings.js";
 import { claimsOfFiles, reviewRoutes } from "./review-routes.js";
 
 /** The parts of the daemon that {@link RouteGuard} uses. */
@@ -139,9 +141,15 @@ export class RouteGuard {
     const kept = isRollback ? (request as KeptProtection).keptProtection : undefined;
     const files = this.#filesOf(request);
     const written = files.filter(({ name }) => Object.hasOwn(program.files, name));
-    const harms = [...consequences, ...(await this.#bypasses(project, written))];
+    const harms = [
+      ...consequences,
+      ...(await this.#bypasses(project, written, isRollback)),
+      ...reviewLaunches(program, this.#options.view),
+    ];
     const isNamed = ({ code }: Consequence): boolean =>
-      isRollback && kept === undefined && code === "unprotected-route";
+      isRollback &&
+      kept === undefined &&
+      (code === "unprotected-route" || code === "reopened-port");
     const named = new Set(harms.filter(isNamed).map(({ message }) => message));
     const warnings = [
       ...program.plan.warnings,
@@ -187,7 +195,11 @@ export class RouteGuard {
   }
 
   /** Returns the new bypasses in some files. A service that is down counts with the routes that it had last. */
-  async #bypasses(project: string, files: readonly FileChange[]): Promise<Consequence[]> {
+  async #bypasses(
+    project: string,
+    files: readonly FileChange[],
+    isRollback: boolean,
+  ): Promise<Consequence[]> {
     if (files.length === 0) return [];
     const { declaration } = await loadDeclaration(project, this.#options);
     const declared = routesOf(declaration)
@@ -198,10 +210,27 @@ export class RouteGuard {
         rule,
         compose: { project, service },
       }));
-    const claims = withOpenPorts(this.#routes.claims(), this.#options.view);
-    return files.flatMap((file) =>
+    const { view, deployments } = this.#options;
+    const claims = withOpenPorts(this.#routes.claims(), view);
+    const own = files.flatMap((file) =>
       newBypasses(file, file.replaces === undefined ? [...claims, ...declared] : claims),
     );
+    if (!isRollback) return own;
+
+    const revisions = await this.#options.revisions.known(project);
+    const reopened = reviewRollback(files, {
+      project,
+      view,
+      claims: [...claims, ...declared],
+      declaration,
+      revisions,
+      beforeFailure: stateBeforeFailure(project, revisions, deployments),
+    });
+    // Each port or address is named once, with its most specific cause.
+    const bySubject = Map.groupBy([...own, ...reopened], ({ name, code }) =>
+      name.slice(code.length),
+    );
+    return [...bySubject.values()].flatMap((same) => same.slice(0, 1));
   }
 
   /** Returns the files that a request deploys. With `--no-recreate`, a deployed service keeps its own. */

@@ -95,6 +95,12 @@ export class DeploymentLog {
     return openFailures(this.list(project).map(({ record }) => record));
   }
 
+  /** Tells whether a project has neither an active deployment nor an open failure. */
+  hasSucceeded(project: string): boolean {
+    const isActive = this.list(project).some(({ record }) => isActiveDeployment(record));
+    return !isActive && this.openFailures(project).size === 0;
+  }
+
   /**
    * Tells whether an `up` must be submitted even if it changes nothing: either one that is ahead of it
    * could still change the project, or its success may close a failure.

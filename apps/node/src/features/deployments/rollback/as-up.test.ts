@@ -149,7 +149,7 @@ describe("needs --revert-protection", () => {
     expect((await world.deploy({ action: "rollback" })).phase).toBe("done");
   });
 
-  it.each(["", "PublishPort=127.0.0.1:8080:80", "PublishPort=8080:81"])(
+  it.each(["", "PublishPort=127.0.0.1:8080:80"])(
     "but not if the route goes and its port stays closed: %j",
     async (lines) => {
       const world = await startWorld();

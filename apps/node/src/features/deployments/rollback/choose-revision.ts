@@ -79,6 +79,16 @@ export async function defaultRevision(
   });
 }
 
+/** Returns the last good state if an `up` has failed since. */
+export function stateBeforeFailure(
+  project: string,
+  known: readonly StoredRevision[],
+  deployments: DeploymentLog,
+): StoredRevision | undefined {
+  if (actualFailures(deployments.openFailures(project), known).length === 0) return undefined;
+  return lastGoodState(project, finishedRevisions(project, known, deployments));
+}
+
 /** Tells whether the images, secrets and volumes of a revision still exist. */
 function hasAllParts(project: string, revision: StoredRevision, source: Source): boolean {
   try {

@@ -1,5 +1,7 @@
 import type { LifecycleRequest } from "@flotilla/client";
 import { planDeployment } from "../../plan/index.js";
+import { withConsequences } from "../../plan/with-consequences.js";
+import { reviewLaunches } from "../../protection/review-reopenings.js";
 import { readState } from "../read-state.js";
 import { check, storeProgram, withPlanWarnings } from "../steps.js";
 import type { Handler } from "./handler.js";
@@ -9,7 +11,9 @@ export const lifecycleHandler: Handler<LifecycleRequest> = {
   async plan(command, parts) {
     const { given: request, caller } = command;
     const state = await readState(command, parts);
-    return { request, state, caller, program: planDeployment(request, state) };
+    const steps = planDeployment(request, state);
+    const program = withConsequences(steps, reviewLaunches(steps, parts.view));
+    return { request, state, caller, program };
   },
 
   async accept(reserved, parts) {

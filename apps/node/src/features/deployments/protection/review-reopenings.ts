@@ -1,0 +1,80 @@
+/** Reviews the deployments that bring an earlier version back: a rollback, or a start after a cluster's restore. */
+import type { Consequence } from "@flotilla/client";
+import type { NamedFile } from "../../../state/units/unit-resolver.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import {
+  type Claim,
+  deployedExposures,
+  type Exposure,
+  exposureOf,
+  isProtected,
+  launchConsequences,
+  projectBypasses,
+  reopenedPorts,
+  routeName,
+} from "../../ingress/index.js";
+import type { Declaration, StoredRevision } from "../../projects/index.js";
+import { fileFor } from "../plan/names.js";
+import type { Program } from "../plan/program.js";
+
+/** The facts that decide which of a project's ports and host names count as open. */
+export interface PresentAccess {
+  readonly project: string;
+  readonly view: ClusterView;
+  /** With those of the services that are down. */
+  readonly claims: readonly Claim[];
+  readonly declaration: Declaration;
+  readonly revisions: readonly StoredRevision[];
+  /** The state that last worked, if an `up` has failed since. */
+  readonly beforeFailure: StoredRevision | undefined;
+}
+
+/** Returns the ports and host names that the files of a rollback would open again. */
+export function reviewRollback(files: readonly NamedFile[], access: PresentAccess): Consequence[] {
+  const { project, claims, beforeFailure } = access;
+  const present = presentExposures(access);
+
+  // A failed up has closed nothing, unless it has also added a protection.
+  const lastGood = beforeFailure ? exposuresIn(beforeFailure) : [];
+  const known = [...present, ...lastGood];
+  const wasProtected = lastGood.flatMap(({ rules }) => rules.filter(isProtected).map(routeName));
+  const addsProtection = claims.some(
+    ({ compose, rule }) =>
+      compose?.project === project && isProtected(rule) && !wasProtected.includes(routeName(rule)),
+  );
+  return files.flatMap((file) => [
+    ...projectBypasses(file, claims, addsProtection ? present : known),
+    ...reopenedPorts(file, known),
+  ]);
+}
+
+/** Returns all that a program would open by deploying or launching units that the restore of a cluster has unloaded. */
+export function reviewLaunches({ tasks, files }: Program, view: ClusterView): Consequence[] {
+  if (view.records.ingressClosure.size === 0) return [];
+  const launched = tasks
+    .flatMap(({ steps }) => steps)
+    .flatMap((step) => (step.type === "data" ? (step.units ?? []) : step))
+    .flatMap((step) => (step.type === "put" && step.desired === "launched" ? step.units : []));
+  const stored = launched.flatMap((name) => {
+    const content = view.units.get(name)?.value.content;
+    return content === undefined || fileFor(files, name) !== undefined ? [] : { name, content };
+  });
+  const written = Object.entries(files).map(([name, content]) => ({ name, content }));
+  return launchConsequences(view, [...written, ...stored]);
+}
+
+/** A service that is down counts with the version that it had last. */
+function presentExposures({ project, view, declaration, revisions }: PresentAccess): Exposure[] {
+  const deployed = deployedExposures(new Set([project]), view);
+  const down = declaration.applied.services.filter(
+    ({ service }) => !deployed.some((one) => one.service === service),
+  );
+  if (down.length === 0) return deployed;
+  const past = revisions.flatMap(exposuresIn);
+  const last = down.flatMap(({ service }) => past.findLast((one) => one.service === service) ?? []);
+  return [...deployed, ...last];
+}
+
+function exposuresIn({ groups }: StoredRevision): Exposure[] {
+  return groups.flatMap((group) => exposureOf(group) ?? []);
+}
