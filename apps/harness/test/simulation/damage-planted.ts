@@ -106,6 +106,7 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
   standbyReport: { name: MACHINE },
   volumeLease: { name: `running/${MACHINE}` },
   ingressRevocation: { name: "1" },
+  ingressClosure: { name: "shop-web@.service" },
   ingressCertificate: { name: "shop.example.com" },
   ingressAddress: { name: ADDRESS },
   ingressHolder: { name: `${ADDRESS}/${MACHINE}` },

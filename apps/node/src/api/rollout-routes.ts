@@ -103,7 +103,8 @@ async function revert(call: Call, options: RolloutRoutesOptions): Promise<Warnin
   const known = find(name, options);
   const rollback = { ...known, ...newRollback(name, known, view) };
   const files = filesBefore(rollback).filter((file) => view.units.has(file.name));
-  warnings.push(...reviewRestored(name, files, keepsProtection, resolvers));
+  const undoesFailure = known.phase !== "done";
+  warnings.push(...reviewRestored(name, files, { keepsProtection, undoesFailure }, resolvers));
   const fencing = fenceFor(resolvers, files, { project: call.caller.project });
   await registry.putRollout(name, rollback, fencing);
   return warnings;
@@ -127,14 +128,24 @@ async function checkRollback(name: string, options: RolloutRoutesOptions): Promi
   return [...warnings];
 }
 
+interface RestoreFacts {
+  readonly keepsProtection: boolean;
+  /** The rollout has not succeeded, so it has closed no port. */
+  readonly undoesFailure?: boolean;
+}
+
 /** Throws if restored files change a protection that must stay. Otherwise warns of all that they open. */
 function reviewRestored(
   name: string,
   files: readonly NamedFile[],
-  keepsProtection: boolean,
+  { keepsProtection, undoesFailure = false }: RestoreFacts,
   resolvers: readonly UnitResolver[],
 ): Warning[] {
-  const opened = consequencesOf(resolvers, files, { isRestored: true }).map((one) => one.message);
+  const bypasses = consequencesOf(resolvers, files, { isRestored: true }).map((one) => one.message);
+  const ports = resolvers.flatMap((one) =>
+    files.flatMap((file) => one.reopenedPorts?.(file) ?? []),
+  );
+  const opened = undoesFailure ? bypasses : [...bypasses, ...new Set(ports)];
   if (!keepsProtection) return opened.map((message) => requested(`warning: ${message}`));
 
   const changed = resolvers.flatMap((resolver) => resolver.changedProtection?.(files) ?? []);
@@ -174,7 +185,7 @@ async function begin(call: Call, options: RolloutRoutesOptions): Promise<Warning
   // Only a rollback to a chosen revision has this option.
   if (call.query.has("keepProtection")) {
     const keepsProtection = flagOption(call.query, "keepProtection");
-    for (const line of reviewRestored(name.name, files, keepsProtection, resolvers)) warn(line);
+    for (const line of reviewRestored(name.name, files, { keepsProtection }, resolvers)) warn(line);
   } else {
     checkEdits(resolvers, files);
     refuseUnaccepted(consequencesOf(resolvers, files), { accept });

@@ -2,10 +2,10 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Consequence } from "@flotilla/client";
 import { consequence } from "@flotilla/client/internal";
-import type { IngressRule, PortMapping } from "@flotilla/units";
+import { type IngressRule, type PortMapping, parseUnitName } from "@flotilla/units";
 import type { NamedFile } from "../../state/units/unit-resolver.js";
 import type { Claim } from "./claims.js";
-import { type Exposure, exposureOf, publishes } from "./exposure.js";
+import { type Exposure, exposureOf, publicPortsOf, publishes } from "./exposure.js";
 import { covers, isProtected } from "./protection.js";
 import { routeName } from "./route-table.js";
 
@@ -19,9 +19,20 @@ interface Entrance {
 export function reopenedPorts(file: NamedFile, present: readonly Exposure[]): Consequence[] {
   const restored = exposureOf(file);
   if (restored === undefined || versionsOf(restored, present).length === 0) return [];
-  return closedPorts(restored, present).map(({ subject, text }) =>
-    consequence("reopened-port", subject, `${text} would be open to other computers again`),
+  return closedPorts(restored, present).map((port) =>
+    consequence("reopened-port", port.subject, reopenedText(port)),
   );
+}
+
+/** Like {@link reopenedPorts}, for the rollback of one unit, which need not have a project. */
+export function reopenedPortsOfUnit(file: NamedFile, presentContent: string): string[] {
+  const exposure = (content: string): Exposure => ({
+    project: "",
+    service: parseUnitName(file.name).template ?? file.name,
+    rules: [],
+    ...publicPortsOf({ name: file.name, content }),
+  });
+  return closedPorts(exposure(file.content), [exposure(presentContent)]).map(reopenedText);
 }
 
 /**
@@ -98,6 +109,10 @@ function closedPorts(restored: Exposure, present: readonly Exposure[]): Entrance
       const port = protocol === "tcp" ? range : `${range}/${protocol}`;
       return { subject: `${service}:${port}`, text: `port ${port} of service ${service}` };
     });
+}
+
+function reopenedText({ text }: Entrance): string {
+  return `${text} would be open to other computers again`;
 }
 
 function versionsOf({ project, service }: Exposure, present: readonly Exposure[]): Exposure[] {

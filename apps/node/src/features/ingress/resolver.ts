@@ -21,7 +21,7 @@ import type { FindObstacle } from "./ports/cluster-check.js";
 import { checkNewRoutes } from "./ports/new-route-check.js";
 import { checkPublishedPorts } from "./ports/resolver.js";
 import { isProtected, isReadableByOlder } from "./protection.js";
-import { projectBypasses } from "./reopenings.js";
+import { projectBypasses, reopenedPortsOfUnit } from "./reopenings.js";
 import { conflictError, rivalsOf } from "./route-fence.js";
 import { buildRoutes, routeName } from "./route-table.js";
 
@@ -92,6 +92,10 @@ export function ingressResolver(
     changedProtection: (files: readonly NamedFile[]) => changedProtection(routes, files),
     consequences: (files: readonly NamedFile[], isRestored: boolean) =>
       openings(view, routes, files, isRestored),
+    reopenedPorts: (file: NamedFile) => {
+      const present = view.units.get(file.name)?.value.content;
+      return present === undefined ? [] : reopenedPortsOfUnit(file, present);
+    },
     launchConsequences: (file: NamedFile) => launchConsequences(view, [file]),
   });
 }

@@ -59,6 +59,8 @@ export interface UnitResolver {
   readonly rewrite?: (name: string, content: string, submitter: Submitter) => string;
   /** Describes each protection that would end or be replaced if units had these files. */
   readonly changedProtection?: (files: readonly NamedFile[]) => string[];
+  /** Describes each port that a unit keeps closed now, and would publish with this earlier file. */
+  readonly reopenedPorts?: (file: NamedFile) => string[];
   /** See {@link checkEdits}. */
   readonly checkEdit?: (file: NamedFile) => void;
   /** See {@link consequencesOf}. */

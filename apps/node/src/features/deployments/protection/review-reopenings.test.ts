@@ -2,6 +2,7 @@ import { createClient } from "@flotilla/client";
 import { describe, expect, it } from "vitest";
 import { service, startWorld } from "../../../../test/support/deployment-world.js";
 import { serve } from "../../../../test/support/serve.js";
+import { rolloutRoutes } from "../../../api/rollout-routes.js";
 import { Router } from "../../../api/router.js";
 import { UnitReader } from "../../../api/unit-info.js";
 import { unitRoutes } from "../../../api/unit-routes.js";
@@ -35,6 +36,17 @@ async function deployed(...versions) {
   const world = await startWorld();
   for (const services of versions) await world.up(services);
   return world;
+}
+
+async function unitApi(world) {
+  const { view, models } = world;
+  const router = new Router();
+  const resolvers = [ingressResolver(view, new ClusterRoutes(view, models))];
+  const reader = new UnitReader(view, models, { reason: () => undefined });
+  const options = { view, models, registry: new Registry(world), resolvers, reader };
+  unitRoutes(router, options);
+  rolloutRoutes(router, options);
+  return createClient({ endpoints: [(await serve(router)).url] });
 }
 
 describe("a project with a protected route", () => {
@@ -96,6 +108,18 @@ describe("the rollback of a published port", () => {
     const world = await deployed(app(before), app(after, more));
     expect((await world.deploy(ROLLBACK)).phase).toBe("done");
     expect(world.files()["shop-app@1.service"]).toContain(before);
+  });
+
+  it("of a unit needs --revert-protection, unless its rollout has failed", async () => {
+    const rollBack = async (more) => {
+      const strategy = { ...update, revert: false };
+      const world = await deployed(app("5555:80"), app("", { update: strategy, ...more }));
+      return (await unitApi(world)).turnRollout("shop-app@.service", "revert");
+    };
+    await expect(rollBack({})).rejects.toMatchObject({
+      hint: expect.stringContaining("--revert-protection"),
+    });
+    await rollBack({ act: "fail" });
   });
 
   it("goes no further back than the failed up without one", async () => {
@@ -168,17 +192,12 @@ describe("a restored cluster", () => {
       await withRoute("a.test 80"),
       await withRoute("a.test 80 allow=::1"),
     );
-    const { view, models } = world;
-    const router = new Router();
-    const resolvers = [ingressResolver(view, new ClusterRoutes(view, models))];
-    const reader = new UnitReader(view, models, { reason: () => undefined });
-    unitRoutes(router, { view, models, registry: new Registry(world), resolvers, reader });
-    const api = createClient({ endpoints: [(await serve(router)).url] });
+    const api = await unitApi(world);
 
     const accept = ["unprotected-route:a.test"];
     const request = { desired: "launched" };
     await expect(api.put("a.service", request)).rejects.toMatchObject(refusal(accept));
     await api.put("a.service", { ...request, accept });
-    expect(view.desired.get("a.service").value.state).toBe("launched");
+    expect(world.view.desired.get("a.service").value.state).toBe("launched");
   });
 });
