@@ -49,7 +49,7 @@ const isAcknowledged = (row: string) => !row.includes(" migrated ");
 function replacesData(command: Command, project: string): boolean {
   const { verb, operands } = command;
   if (command.accepts("abandoned-data", "overwritten-data")) return command.concerns(project);
-  const namesVolume = operands.some((word) => word.startsWith(project));
+  const namesVolume = operands.some((word) => word.replace(/^anon-/, "").startsWith(project));
   if (verb === "compose down") return command.project === project && command.has("-v", "--volumes");
   if (verb === "compose rollback") return command.project === project && command.has("--data");
   if (verb === "backup restore")
