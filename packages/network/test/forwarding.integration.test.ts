@@ -104,10 +104,16 @@ describe.skipIf(!canRun)("a server between a neighbour and a private network", (
 
   it("follows a program that turns forwarding on and off later", async () => {
     await startContainer();
+    // A repair changes settings too, so more can follow. They must end before the machines do.
+    const repairs: Promise<void>[] = [];
+    await using _repaired = {
+      [Symbol.asyncDispose]: async () => void (await Promise.all(repairs)),
+    };
     using watch = new HostWatch(server.enter);
     let repairing: Promise<void> | undefined;
     watch.onForwardingChange(() => {
       repairing = repair();
+      repairs.push(repairing);
     });
     watch.takeChange();
     await waitFor("the watch to listen", () => watch.takeChange());

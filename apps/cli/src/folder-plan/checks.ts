@@ -3,10 +3,11 @@
 import { dirname, join } from "node:path";
 import type { Client } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
-import { isSharedUploadVolume } from "@flotilla/internal/compose";
+import { isSharedUploadVolume, projectOfBindVolume } from "@flotilla/internal/compose";
 import { formatDiagnostic } from "@flotilla/units";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
+import type { Draft } from "../folder-compiler/draft.js";
 import { draftsOf, type Folder } from "../folder-compiler/folder.js";
 import type { Graph } from "../folder-compiler/graph.js";
 import { volumesOf } from "../folder-compiler/groups.js";
@@ -91,8 +92,15 @@ export function warnOfLeftVolumes(
     .filter((draft) => !draft.value(SECTION, "Template"));
   for (const volume of new Set(before.flatMap(volumesOf))) {
     if (kept.has(volume) || isSharedUploadVolume(folder.name, volume)) continue;
+    // A local path that was only read has no data of its own.
+    if (projectOfBindVolume(volume) === folder.name && !isWritten(volume, before)) continue;
     warn(harmless(`warning: the folder no longer mounts volume ${volume}; its data is kept`));
   }
+}
+
+function isWritten(volume: string, drafts: readonly Draft[]): boolean {
+  const mounts = drafts.flatMap((draft) => draft.model()?.container?.volumes ?? []);
+  return mounts.some(({ name, readOnly }) => name === volume && !readOnly);
 }
 
 /** Units outside the folder are not started or placed with it. */

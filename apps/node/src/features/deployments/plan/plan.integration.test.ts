@@ -84,6 +84,8 @@ it("takes a container without a health check for ready only once it has stayed u
     readiness.judge({ status, machine: "m1", state: { mainPid, restarts } }, ms);
   expect(at(0, "running", 1, 0)).toEqual({ type: "waiting", leftMs: 1_000 });
   expect(at(1_500, "running", 2, 1).type).toBe("waiting");
-  expect(at(2_500, "running", 2, 1).type).toBe("ready");
-  expect(at(9_000, "restarting", 0, 4).type).toBe("looping");
+  // After a crash, a second is not enough.
+  expect(at(2_500, "running", 2, 1).type).toBe("waiting");
+  expect(at(11_500, "running", 2, 1).type).toBe("ready");
+  expect(at(19_000, "restarting", 0, 4).type).toBe("looping");
 });
