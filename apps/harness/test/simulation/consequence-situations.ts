@@ -30,7 +30,8 @@ export const CONSEQUENCE_SITUATIONS: Record<string, Scenario> = {
       accept,
     ],
   ),
-  "up names a job that has completed": situation({ migrate: job() }, [
-    succeed("compose up migrate"),
-  ]),
+  "up names a job that has completed": situation(
+    { migrate: job(), web: server({ dependsOn: { migrate: "completed_successfully" } }) },
+    [succeed("compose up migrate")],
+  ),
 };
