@@ -105,7 +105,10 @@ describe.runIf(canRunLightServer)("the plan of a move", LONG, () => {
 
     await expectRefusal(server, /odd.*uts/s, "odd");
     await expectRefusal(server, /unknown/, "unknown");
-    expect(await server.fails("flotilla migrate from-docker")).toContain("--yes");
+    expect(await server.fails(migrate("from-docker"))).toContain("--accept project-stays:odd");
+    expect(await server.fails("flotilla migrate from-docker --accept project-stays")).toContain(
+      "--yes",
+    );
     expect(await server.sh("flotilla migrate from-docker --dry-run")).toMatch(/plain.*docker run/);
 
     await server.sh(migrate("from-docker", "blog"));

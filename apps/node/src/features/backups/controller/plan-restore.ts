@@ -65,7 +65,9 @@ export function planRestore<S extends Source>(
       ? undefined
       : resolveName(known, [...items, ...unplaced], request.volume);
   const asked = { ...request, ...(named && { volume: named.name }) };
-  const selected = select(known, [...items, ...unplaced], snapshots, asked, notices);
+  // A request for one path inside a volume does not ask for the volume's other parts.
+  const skipped = named?.only ? new Notices() : notices;
+  const selected = select(known, [...items, ...unplaced], snapshots, asked, skipped);
   // A path inside a volume is not in any of the volume's parts, or it would have been found there.
   const own = named?.only
     ? selected.filter(({ name, part }) => below(name, part) === named.name)
