@@ -14,7 +14,7 @@ if (!hasPrograms) console.warn("skipped: needs sqlite3 and redis-server");
 /** Receives files under temporary names, as rsync does, while the file `go` exists. */
 const RECEIVER = `for ($n = 0; -e "go" && $n < 60000; $n++) { open F, ">.$n.part"; print F "photo"; close F;
   select undef, undef, undef, 0.01; rename ".$n.part", ($n % 50) . ".jpg" }`;
-const sleeper = (...volumes: string[]) => script("exec sleep 100000", { volumes });
+const sleeper = (...volumes) => script("exec sleep 100000", { volumes });
 
 describe.runIf(canBackUp && hasPrograms)(
   "captures on a server with other work",
@@ -77,8 +77,14 @@ describe.runIf(canBackUp && hasPrograms)(
     it("skips a project that is removed meanwhile", async () => {
       const before = "touch /gate/reached; until [ -e /gate/open ]; do sleep 0.1; done";
       await onHost(`mkdir ${cluster.root}/gate`);
+      const gate = {
+        type: "bind",
+        source: `${cluster.root}/gate`,
+        target: "/gate",
+        "x-flotilla": { backup: false },
+      };
       await up("kept", {
-        services: { app: sleeper("data:/data", `${cluster.root}/gate:/gate`) },
+        services: { app: sleeper("data:/data", gate) },
         volumes: { data: { "x-flotilla": { backup: { before } } } },
       });
       const removed = await up("removed", {
