@@ -28,6 +28,8 @@ import {
   consequencesOf,
   consequencesOfLaunch,
   fenceFor,
+  mayStart,
+  recordAcceptedLaunch,
   resolveUnit,
   type UnitResolver,
 } from "../state/units/unit-resolver.js";
@@ -131,7 +133,8 @@ async function putUnit(
     name: name.name,
     content: content ?? view.units.get(name.name)?.value.content ?? "",
   };
-  refuseUnaccepted(consequencesOfLaunch(resolvers, file, desired), body);
+  const starting = mayStart(desired, view.desired.get(name.name)?.value.state) ? [file] : [];
+  refuseUnaccepted(consequencesOfLaunch(resolvers, starting), body);
   let created = false;
   const warnings: Warning[] = [];
   if (content === undefined) {
@@ -152,6 +155,7 @@ async function putUnit(
     const fencing = fenceFor(resolvers, files, { project });
     ({ created } = await registry.putUnit(name.name, pinned, desired, { replace, fencing, again }));
   }
+  await recordAcceptedLaunch(resolvers, starting, body);
   for (const one of extensions) await one.afterWrite?.(name.name);
   const unit = reader.info(name.name);
   if (unit === undefined) throw unknownUnit(name.name);

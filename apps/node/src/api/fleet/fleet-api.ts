@@ -6,6 +6,7 @@ import {
   consequencesOf,
   consequencesOfLaunch,
   fenceFor,
+  mayStart,
   resolveUnit,
   type UnitResolver,
 } from "../../state/units/unit-resolver.js";
@@ -269,7 +270,8 @@ class FleetCall {
     const desired = desiredState || "inactive";
     refuseRunningTemplate(unit, desired);
     const file = { name: item, content: isNew ? content : (known ?? "") };
-    refuseUnaccepted(consequencesOfLaunch(resolvers, file, desired), {});
+    const starting = mayStart(desired, view.desired.get(item)?.value.state) ? [file] : [];
+    refuseUnaccepted(consequencesOfLaunch(resolvers, starting), {});
     if (isNew) {
       checkUnit(unit, content);
       const pinned = await resolveUnit(resolvers, item, content);

@@ -1,24 +1,38 @@
 /**
  * A closure keeps a unit from starting unasked after the restore of a cluster has unloaded it. It has the
- * protection that the cluster got after the backup, and ends once a start of the unit has been accepted or has succeeded.
+ * protection that the cluster got after the backup. A request that accepts its consequences deletes it, and
+ * so does the leader once a file that has none is launched.
  */
 import type { Consequence } from "@flotilla/client";
+import { unaccepted } from "@flotilla/client/internal";
 import { parseUnitName } from "@flotilla/units";
 import { type CommitContext, commit } from "../../engine/commit.js";
 import type { Controller } from "../../engine/engine.js";
 import { instancesOf } from "../../state/units/instances.js";
+import { podOf } from "../../state/units/pods.js";
 import type { NamedFile } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { deleteOp, unchanged } from "../../state/writes/registry.js";
-import { type Closure, closureConsequences } from "./later-protection.js";
+import type { FeatureContext } from "../feature.js";
+import { closureConsequences, timedJobOf } from "./later-protection.js";
 
-/** Returns all that these units would serve around the protection of their closures, if they were launched. */
+/** Returns all that these units would serve around the protection of their closures, if they were started. */
 export function launchConsequences(view: ClusterView, files: readonly NamedFile[]): Consequence[] {
-  return files.flatMap((file) => {
-    const owner = parseUnitName(file.name).template ?? file.name;
-    const closure = view.records.ingressClosure.get(owner)?.value;
-    return closure && !isAccepted(owner, closure, view) ? closureConsequences(file, closure) : [];
-  });
+  const all = [...consequencesByOwner(view, files).values()].flat();
+  return [...new Map(all.map((each) => [each.name, each])).values()];
+}
+
+/** Deletes each closure that these units bypass, if `accept` names all of that. */
+export async function acceptLaunch(
+  { store, keys, view }: Pick<FeatureContext, "store" | "keys" | "view">,
+  files: readonly NamedFile[],
+  accept: readonly string[],
+): Promise<void> {
+  for (const [owner, consequences] of consequencesByOwner(view, files)) {
+    if (consequences.length === 0 || unaccepted(consequences, accept).length > 0) continue;
+    const { revision } = await store.delete(keys.of("ingressClosure", owner));
+    await view.reaches(revision);
+  }
 }
 
 /** Ends closures, also those of removed projects. After a failed `up`, a rollback could still return to the backup's file. */
@@ -33,9 +47,12 @@ export function closureController(
         const { project } = value;
         const found = project === undefined ? undefined : view.lookup("project", project);
         const isRemoved = found?.type === "absent";
+        const launched = launchedFiles(owner, view);
         const isReplaced =
-          launchedFiles(owner, view).length > 0 && (project === undefined || hasSucceeded(project));
-        if (!isRemoved && !isReplaced && !isAccepted(owner, value, view)) continue;
+          launched.length > 0 &&
+          launched.every((file) => closureConsequences(file, value).length === 0) &&
+          (project === undefined || hasSucceeded(project));
+        if (!isRemoved && !isReplaced) continue;
 
         const key = keys.of("ingressClosure", owner);
         await commit(options, leadership, {
@@ -48,9 +65,36 @@ export function closureController(
   };
 }
 
-/** A unit that bypasses its closure is launched only if a request has accepted that. */
-function isAccepted(owner: string, closure: Closure, view: ClusterView): boolean {
-  return launchedFiles(owner, view).some((file) => closureConsequences(file, closure).length > 0);
+function consequencesByOwner(
+  view: ClusterView,
+  files: readonly NamedFile[],
+): Map<string, Consequence[]> {
+  const byOwner = new Map<string, Consequence[]>();
+  if (view.records.ingressClosure.size === 0) return byOwner;
+  for (const file of [...files, ...startedBy(files, view)]) {
+    const owner = ownerOf(file.name);
+    const closure = view.records.ingressClosure.get(owner)?.value;
+    if (closure === undefined) continue;
+    const known = byOwner.get(owner) ?? [];
+    known.push(...closureConsequences(file, closure));
+    byOwner.set(owner, known);
+  }
+  return byOwner;
+}
+
+/** Returns the stored files of the containers' pods and the timers' jobs. These start even if they are not loaded. */
+function startedBy(files: readonly NamedFile[], view: ClusterView): NamedFile[] {
+  const given = new Set(files.map(({ name }) => name));
+  return files.flatMap((file) => {
+    const name = podOf(file.content)?.unit ?? timedJobOf(file);
+    if (name === undefined || given.has(name) || given.has(ownerOf(name))) return [];
+    const content = view.units.get(name)?.value.content;
+    return content === undefined ? [] : { name, content };
+  });
+}
+
+function ownerOf(unit: string): string {
+  return parseUnitName(unit).template ?? unit;
 }
 
 function launchedFiles(owner: string, view: ClusterView): NamedFile[] {

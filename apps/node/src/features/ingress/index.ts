@@ -4,6 +4,7 @@ import { NodeError } from "../../errors.js";
 import { findProgram } from "../../find-program.js";
 import { isConfined } from "../../state/capabilities/confined.js";
 import { isUpWith } from "../../state/capabilities/queries.js";
+import type { NamedFile } from "../../state/units/unit-resolver.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Network, networkFeature } from "../network/index.js";
@@ -26,6 +27,7 @@ import { Issuer } from "./certificates/issuer.js";
 import { Lego } from "./certificates/lego.js";
 import { ACME_SETTINGS } from "./certificates/wanted.js";
 import type { Claim } from "./claims.js";
+import { acceptLaunch } from "./closures.js";
 import { ClusterRoutes } from "./cluster-routes.js";
 import { CertificateController } from "./controller/certificate-controller.js";
 import { claimsController } from "./controller/claims-controller.js";
@@ -58,7 +60,7 @@ import { usersGuard } from "./users-guard.js";
 
 export { type FileChange, newBypasses, publishedPortWarnings, withOpenPorts } from "./bypasses.js";
 export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
-export { closureController, launchConsequences } from "./closures.js";
+export { acceptLaunch, closureController, launchConsequences } from "./closures.js";
 export { dashboardUnit, isDashboardUnit } from "./dashboard-route.js";
 export { deployedExposures, type Exposure, exposureOf } from "./exposure.js";
 export { withoutSuperseded } from "./idle-templates.js";
@@ -210,6 +212,8 @@ async function openIngress(
       return proxy && unit === INGRESS_UNIT && isShuttingDown ? () => proxy.drain() : undefined;
     },
     resolver: Object.assign(ingressResolver(view, routes, read, isGranted, findObstacle), {
+      acceptLaunch: (files: readonly NamedFile[], accept: readonly string[]) =>
+        acceptLaunch(context, files, accept),
       fence,
     }),
     checks: {

@@ -141,7 +141,19 @@ export function closeRoutes(later: SavedProtection, saved: SavedRoutes): Closing
     closures.set(parseUnitName(file.name).template ?? file.name, closureOf(file, opened, later));
     return { unit: file.name, reason: first.message };
   });
-  return { holds, closed, closures };
+  const timers = files.flatMap((file) => {
+    const job = timedJobOf(file);
+    const reason = closed.find(({ unit }) => unit === job)?.reason;
+    return reason === undefined
+      ? []
+      : { unit: file.name, reason: `it starts ${job}, and ${reason}` };
+  });
+  return { holds, closed: [...closed, ...timers], closures };
+}
+
+/** Returns the unit that a timer launches. */
+export function timedJobOf({ name, content }: NamedFile): string | undefined {
+  return name.endsWith(".timer") ? parseUnit(name, content).model?.timer?.unit : undefined;
 }
 
 /** Returns all that a file would serve around the protection of a closure. */

@@ -96,7 +96,7 @@ export function ingressResolver(
       const present = view.units.get(file.name)?.value.content;
       return present === undefined ? [] : reopenedPortsOfUnit(file, present);
     },
-    launchConsequences: (file: NamedFile) => launchConsequences(view, [file]),
+    launchConsequences: (files: readonly NamedFile[]) => launchConsequences(view, files),
   });
 }
 

@@ -40,7 +40,7 @@ async function openScaling(context: FeatureContext): Promise<Feature> {
         return resolveUnit(resolvers, name, content);
       };
       const fence = (template: NamedFile) => fenceFor(resolvers, [template])();
-      const scaler = new Scaler({ store, keys, view, admit, fence });
+      const scaler = new Scaler({ store, keys, view, admit, fence, resolvers });
       const controller = new AutoscaleController({
         store,
         keys,

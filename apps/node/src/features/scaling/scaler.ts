@@ -1,14 +1,20 @@
 import { randomUUID } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
-import type { AutoscaleDecision, AutoscalePolicy, ScalePlan } from "@flotilla/client";
+import type { AutoscaleDecision, AutoscalePolicy, Consequence, ScalePlan } from "@flotilla/client";
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
+import { refuseUnaccepted } from "../../api/acceptance.js";
 import { commit } from "../../engine/commit.js";
 import { NodeError } from "../../errors.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
 import { nextFile } from "../../state/units/next-file.js";
 import { refusePodContainer } from "../../state/units/pods.js";
-import type { NamedFile } from "../../state/units/unit-resolver.js";
+import {
+  consequencesOfLaunch,
+  type NamedFile,
+  recordAcceptedLaunch,
+  type UnitResolver,
+} from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { readOrRefuse, refuseUnreadable, unreadableOfUnit } from "../../state/view/unreadable.js";
 import {
@@ -43,6 +49,7 @@ export interface ScalerOptions {
   readonly admit: (name: string, content: string) => Promise<string>;
   /** Keeps a template without instances from taking back what another unit is about to get. */
   readonly fence?: (template: NamedFile) => Fence | undefined;
+  readonly resolvers?: readonly UnitResolver[];
 }
 
 /** One change of a template's instances, policy or both. */
@@ -55,6 +62,8 @@ export interface ScaleChange {
   readonly policy?: AutoscalePolicy | null;
   /** Stored with `policy`: the names of the consequences that the autoscaler may cause under it. */
   readonly accepted?: readonly string[];
+  /** The consequences that the request names. A start with another one is refused. */
+  readonly accept?: readonly string[];
   /** Submits the instances' file as the template if the cluster lacks it. */
   readonly keepTemplate?: boolean;
   /** The engine's term, if a controller makes the change. */
@@ -69,16 +78,23 @@ export class Scaler {
     this.#options = options;
   }
 
+  /** Returns the consequences of starting a plan's instances. `apply` refuses those that a change does not accept. */
+  launchConsequences({ start }: ScalePlan): Consequence[] {
+    return consequencesOfLaunch(this.#options.resolvers ?? [], this.#filesOf(start));
+  }
+
   /**
    * Applies a change that was planned from the view in this turn of the event loop. Resolves to
    * false if another change came first; the caller must then plan again. The decision is written
    * with the first instances, and only a large plan takes several transactions.
    */
   async apply(change: ScaleChange): Promise<boolean> {
-    const { store, view } = this.#options;
+    const { store, view, resolvers = [] } = this.#options;
     const { template, plan: { start = [], remove = [] } = {} } = change;
     for (const name of [...start, ...remove]) refusePodContainer(name, view);
     refuseSharedNames({ start, remove }, view);
+    const starting = this.#filesOf(start);
+    refuseUnaccepted(consequencesOfLaunch(resolvers, starting), change);
     const source = fileOf(template, view)?.unit.content;
     let head: GuardedWrite | undefined = this.#head(change);
     const isNew = new Set(start.filter((name) => !view.units.has(name)));
@@ -116,7 +132,20 @@ export class Scaler {
         head = undefined;
       }
     }
+    await recordAcceptedLaunch(resolvers, starting, change);
     return true;
+  }
+
+  /** Returns the files with which these instances would start. */
+  #filesOf(instances: readonly string[]): NamedFile[] {
+    const { view } = this.#options;
+    return [...Map.groupBy(instances, templateOfInstance)].flatMap(([template, names]) => {
+      const source = fileOf(template, view)?.unit.content;
+      return names.flatMap((name) => {
+        const content = view.units.get(name)?.value.content ?? source;
+        return content === undefined ? [] : { name, content };
+      });
+    });
   }
 
   /** The conditions and operations that concern the template as a whole. */

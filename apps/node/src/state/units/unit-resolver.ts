@@ -1,4 +1,5 @@
 import {
+  type Acceptance,
   type Consequence,
   type Pins,
   type RevokedUse,
@@ -9,6 +10,7 @@ import {
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import { needsQuadletKeys } from "../capabilities/quadlet-keys.js";
+import type { Desired } from "../records.js";
 import type { Fence, Fencing } from "../writes/registry.js";
 import { parseUnit } from "./unit-models.js";
 
@@ -66,7 +68,9 @@ export interface UnitResolver {
   /** See {@link consequencesOf}. */
   readonly consequences?: (files: readonly NamedFile[], isRestored: boolean) => Consequence[];
   /** See {@link consequencesOfLaunch}. */
-  readonly launchConsequences?: (file: NamedFile) => Consequence[];
+  readonly launchConsequences?: (files: readonly NamedFile[]) => Consequence[];
+  /** See {@link recordAcceptedLaunch}. */
+  readonly acceptLaunch?: (files: readonly NamedFile[], accept: readonly string[]) => Promise<void>;
   /** See {@link fenceFor}. All resolvers return the same fence, if any, so one stands for all. */
   readonly fence?: (files: readonly NamedFile[], submitter: Submitter) => Fence | undefined;
   /** The one with `admit` has it. See {@link revokedIn}. */
@@ -103,14 +107,26 @@ export function consequencesOf(
   return [...new Map(all.map((each) => [each.name, each])).values()];
 }
 
-/** Returns the consequences of giving a unit a desired state outside a deployment. Only a launch has any. */
+/** Tells whether a new desired state lets a unit start. A dependency or a socket can start one that is only loaded. */
+export function mayStart(desired: Desired, present: Desired | undefined): boolean {
+  return desired === "launched" || (desired === "loaded" && present !== "launched");
+}
+
+/** Returns the consequences of letting these units start outside a deployment. */
 export function consequencesOfLaunch(
   resolvers: readonly UnitResolver[],
-  file: NamedFile,
-  desired: string,
+  files: readonly NamedFile[],
 ): Consequence[] {
-  if (desired !== "launched") return [];
-  return resolvers.flatMap((resolver) => resolver.launchConsequences?.(file) ?? []);
+  return resolvers.flatMap((resolver) => resolver.launchConsequences?.(files) ?? []);
+}
+
+/** Records which of those consequences a successful request has accepted, so that no later start has them. */
+export async function recordAcceptedLaunch(
+  resolvers: readonly UnitResolver[],
+  files: readonly NamedFile[],
+  { accept = [] }: Acceptance,
+): Promise<void> {
+  for (const { acceptLaunch } of resolvers) await acceptLaunch?.(files, accept);
 }
 
 /** Returns the check that keeps the write of these files from taking what another unit has or is about to get. */

@@ -12,6 +12,7 @@ import type { Program } from "../plan/program.js";
 import type { Submission } from "../plan/request.js";
 import type { Planned } from "../protection/candidate.js";
 import { reviewData } from "../protection/review-data.js";
+import { acceptLaunches } from "../protection/review-reopenings.js";
 import { reviewReplicas } from "../protection/review-replicas.js";
 import { RouteGuard } from "../protection/route-guard.js";
 import type { Reservation, StoredDeployment } from "../queue/deployment-log.js";
@@ -186,6 +187,7 @@ export class Deployer {
       const planned = await planAsExpected();
       const reserved = { ...planned, id, stored };
       const accepted = await handlerOf(recorded).accept(reserved, this.#parts);
+      await acceptLaunches(accepted, body.accept ?? [], this.#parts);
       const started = await handOver(accepted, body.hold === true, this.#parts);
       return { stored: started, program: accepted.program };
     } catch (error) {

@@ -8,10 +8,14 @@ import { UnitReader } from "../../../api/unit-info.js";
 import { unitRoutes } from "../../../api/unit-routes.js";
 import { Registry } from "../../../state/writes/registry.js";
 import { applyAccess } from "../../backups/access/apply-access.js";
-import { closureController } from "../../ingress/closures.js";
+import { acceptLaunch, closureController } from "../../ingress/closures.js";
 import { ClusterRoutes } from "../../ingress/cluster-routes.js";
 import { savedProtection } from "../../ingress/later-protection.js";
 import { ingressResolver } from "../../ingress/resolver.js";
+import { Policies } from "../../scaling/policy.js";
+import { autoscalerRoutes } from "../../scaling/routes/autoscaler-routes.js";
+import { scaleRoutes } from "../../scaling/routes/scale-routes.js";
+import { Scaler } from "../../scaling/scaler.js";
 import { formatClusterKey, newClusterKey } from "../../secrets/cluster-key.js";
 
 function serving(name, { port = "", route = "", ...more } = {}) {
@@ -23,6 +27,7 @@ const closed = serving("app", { version: 2 });
 const guarded = (name) => serving(name, { route: "new.test 80 allow=::1" });
 const site = serving("site", { port: "8070:80", route: "site.test 81" });
 const update = { atOnce: 1, healthyMs: 0, deadlineMs: 60_000, revert: true };
+const APP = "shop-app@.service";
 const ROLLBACK = { action: "rollback" };
 const BYPASSES = ["unprotected-route:old.test", "unprotected-route:app:80"];
 const PROTECTED = [
@@ -38,10 +43,22 @@ async function deployed(...versions) {
   return world;
 }
 
+function scalingOf(world) {
+  const { view, models } = world;
+  const resolver = ingressResolver(view, new ClusterRoutes(view, models));
+  resolver.acceptLaunch = (files, accept) => acceptLaunch(world, files, accept);
+  const resolvers = [resolver];
+  const scaler = new Scaler({ ...world, resolvers, admit: async (_, content) => content });
+  return { ...world, resolvers, scaler, policies: new Policies(view, models) };
+}
+
 async function unitApi(world) {
   const { view, models } = world;
   const router = new Router();
-  const resolvers = [ingressResolver(view, new ClusterRoutes(view, models))];
+  const scaling = scalingOf(world);
+  const { resolvers } = scaling;
+  scaleRoutes(router, scaling);
+  autoscalerRoutes(router, scaling);
   const reader = new UnitReader(view, models, { reason: () => undefined });
   const options = { view, models, registry: new Registry(world), resolvers, reader };
   unitRoutes(router, options);
@@ -181,11 +198,58 @@ describe("a restored cluster", () => {
     await expect(world.deploy(ROLLBACK)).rejects.toMatchObject(refusal(BYPASSES));
   });
 
+  it("scales the backup's version only if that is accepted", async () => {
+    const world = await restored([guarded("app")]);
+    const api = await unitApi(world);
+    await expect(api.scaling.scale(APP, { count: 2 })).rejects.toMatchObject(refusal(BYPASSES));
+    await api.scaling.scale(APP, { count: 0 });
+    await expect(api.scaling.scale(APP, { count: 1 })).rejects.toMatchObject(refusal(BYPASSES));
+
+    await api.scaling.scale(APP, { count: 1, accept: BYPASSES });
+    expect(stateOf(world, "app")).toBe("launched");
+    expect(world.view.records.ingressClosure.size).toBe(0);
+  });
+
+  it("does not autoscale the backup's version", async () => {
+    const reserving = serving("app", { route: "old.test 80\nCPU=0.1" });
+    const world = await restore(await deployed([reserving]), await deployed([guarded("app")]));
+    const api = await unitApi(world);
+    const policy = { min: 1, max: 2, cpu: 50 };
+    await expect(api.scaling.setPolicy(APP, policy)).rejects.toMatchObject(refusal([BYPASSES[0]]));
+
+    // The controller's own decisions accept nothing.
+    await api.scaling.scale(APP, { count: 0 });
+    const plan = { start: ["shop-app@1.service"], remove: [] };
+    const decided = scalingOf(world).scaler.apply({
+      template: APP,
+      plan,
+      leadership: world.leadership(),
+    });
+    await expect(decided).rejects.toMatchObject({ code: "not-accepted" });
+    expect(world.view.units.has("shop-app@1.service")).toBe(false);
+  });
+
+  it("does not load the backup's version, which a dependency could then start", async () => {
+    const world = await restored([guarded("app")]);
+    const loading = (await unitApi(world)).put("shop-app@1.service", { desired: "loaded" });
+    await expect(loading).rejects.toMatchObject(refusal(BYPASSES));
+  });
+
+  it("takes no launch for an acceptance", async () => {
+    const world = await restored([guarded("app")]);
+    await new Registry(world).setDesired("shop-app@1.service", "launched");
+    await world.tick();
+    await world.deploy({ action: "stop" });
+    await expect(world.deploy({ action: "start" })).rejects.toMatchObject(refusal(BYPASSES));
+  });
+
   it("starts a single unit whose route has got a protection only if that is accepted", async () => {
     async function withRoute(rule) {
       const world = await startWorld();
       const content = `[Service]\nExecStart=/bin/true\n[X-Flotilla]\nIngress=${rule}\n`;
       await new Registry(world).putUnit("a.service", content, "loaded", { replace: false });
+      const timer = "[Timer]\nOnCalendar=daily\n";
+      await new Registry(world).putUnit("a.timer", timer, "launched", { replace: false });
       return world;
     }
     const world = await restore(
@@ -196,8 +260,11 @@ describe("a restored cluster", () => {
 
     const accept = ["unprotected-route:a.test"];
     const request = { desired: "launched" };
+    expect(world.view.desired.get("a.timer").value.state).toBe("inactive");
+    await expect(api.put("a.timer", request)).rejects.toMatchObject(refusal(accept));
     await expect(api.put("a.service", request)).rejects.toMatchObject(refusal(accept));
     await api.put("a.service", { ...request, accept });
     expect(world.view.desired.get("a.service").value.state).toBe("launched");
+    await api.put("a.timer", request);
   });
 });

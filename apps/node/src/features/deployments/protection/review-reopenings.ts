@@ -1,8 +1,10 @@
 /** Reviews the deployments that bring an earlier version back: a rollback, or a start after a cluster's restore. */
-import type { Consequence } from "@flotilla/client";
-import type { NamedFile } from "../../../state/units/unit-resolver.js";
+import type { Consequence, Warning } from "@flotilla/client";
+import { mayStart, type NamedFile } from "../../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
+import type { FeatureContext } from "../../feature.js";
 import {
+  acceptLaunch,
   type Claim,
   deployedExposures,
   type Exposure,
@@ -14,8 +16,18 @@ import {
   routeName,
 } from "../../ingress/index.js";
 import type { Declaration, StoredRevision } from "../../projects/index.js";
+import type { PlanRequest } from "../plan/index.js";
 import { fileFor } from "../plan/names.js";
 import type { Program } from "../plan/program.js";
+
+/** The field that `RouteGuard.keep` adds to a rollback's target. */
+export interface KeptProtection {
+  /** A message for each route that keeps its present protection. Absent with `--revert-protection`. */
+  readonly keptProtection?: readonly Warning[];
+}
+
+/** The codes of the consequences that `--revert-protection` names. */
+export const REVERTED: readonly string[] = ["unprotected-route", "reopened-port"];
 
 /** The facts that decide which of a project's ports and host names count as open. */
 export interface PresentAccess {
@@ -48,19 +60,42 @@ export function reviewRollback(files: readonly NamedFile[], access: PresentAcces
   ]);
 }
 
-/** Returns all that a program would open by deploying or launching units that the restore of a cluster has unloaded. */
-export function reviewLaunches({ tasks, files }: Program, view: ClusterView): Consequence[] {
+/** Returns all that a program would open by deploying or starting units that the restore of a cluster has unloaded. */
+export function reviewLaunches(program: Program, view: ClusterView): Consequence[] {
+  return launchConsequences(view, startingFiles(program, view));
+}
+
+/** Records which of those consequences a submitted request has accepted, so that no later start has them. */
+export function acceptLaunches(
+  { request, program }: { readonly request: PlanRequest; readonly program: Program },
+  accept: readonly string[],
+  context: Pick<FeatureContext, "store" | "keys" | "view">,
+): Promise<void> {
+  const named = revertsProtection(request) ? REVERTED : [];
+  return acceptLaunch(context, startingFiles(program, context.view), [...accept, ...named]);
+}
+
+/** Tells whether a request is a rollback with `--revert-protection`, which names all of {@link REVERTED}. */
+export function revertsProtection(request: PlanRequest): boolean {
+  return request.action === "rollback" && (request as KeptProtection).keptProtection === undefined;
+}
+
+function startingFiles({ tasks, files }: Program, view: ClusterView): NamedFile[] {
   if (view.records.ingressClosure.size === 0) return [];
-  const launched = tasks
+  const starting = tasks
     .flatMap(({ steps }) => steps)
     .flatMap((step) => (step.type === "data" ? (step.units ?? []) : step))
-    .flatMap((step) => (step.type === "put" && step.desired === "launched" ? step.units : []));
-  const stored = launched.flatMap((name) => {
+    .flatMap((step) =>
+      step.type === "put"
+        ? step.units.filter((unit) => mayStart(step.desired, view.desired.get(unit)?.value.state))
+        : [],
+    );
+  const stored = starting.flatMap((name) => {
     const content = view.units.get(name)?.value.content;
     return content === undefined || fileFor(files, name) !== undefined ? [] : { name, content };
   });
   const written = Object.entries(files).map(([name, content]) => ({ name, content }));
-  return launchConsequences(view, [...written, ...stored]);
+  return [...written, ...stored];
 }
 
 /** A service that is down counts with the version that it had last. */

@@ -28,18 +28,18 @@ import type { Planned } from "./candidate.js";
 import { activeHolds, activeNewRoutes } from "./holds.js";
 import { formerRoutes, keepProtection, keptRoutes, routesIn } from "./keep-protection.js";
 import { type RouteReservation, reservationFor } from "./reserve-routes.js";
-import { reviewLaunches, reviewRollback } from "./review-reopenings.js";
+import {
+  type KeptProtection,
+  REVERTED,
+  revertsProtection,
+  reviewLaunches,
+  reviewRollback,
+} from "./review-reopenings.js";
 import { claimsOfFiles, reviewRoutes } from "./review-routes.js";
 
 /** The parts of the daemon that {@link RouteGuard} uses. */
 type RouteGuardOptions = Pick<FeatureContext, "keys" | "view" | "models"> &
   Pick<Projects, "revisions" | "ownership"> & { readonly deployments: DeploymentLog };
-
-/** The field that {@link RouteGuard.keep} adds to a rollback's target. */
-interface KeptProtection {
-  /** A message for each route that keeps its present protection. Absent with `--revert-protection`. */
-  readonly keptProtection?: readonly Warning[];
-}
 
 const REVERT = "--revert-protection";
 
@@ -147,9 +147,7 @@ export class RouteGuard {
       ...reviewLaunches(program, this.#options.view),
     ];
     const isNamed = ({ code }: Consequence): boolean =>
-      isRollback &&
-      kept === undefined &&
-      (code === "unprotected-route" || code === "reopened-port");
+      revertsProtection(request) && REVERTED.includes(code);
     const named = new Set(harms.filter(isNamed).map(({ message }) => message));
     const warnings = [
       ...program.plan.warnings,
@@ -276,10 +274,9 @@ function statedRoutes(request: PlanRequest): string[] {
 function coversProject(request: PlanRequest): boolean {
   if (request.action === "up") return !request.partial && !request.update;
   if (request.action === "rollback") {
-    const revertsProtection = (request as KeptProtection).keptProtection === undefined;
     // The kept protections are in the restored files, so a service that is left alone needs its holds.
     const restoresAll = request.services.length > 0 && !request.unselected?.length;
-    return revertsProtection || (restoresAll && !request.isUnattended);
+    return revertsProtection(request) || (restoresAll && !request.isUnattended);
   }
   return request.action === "down" && !request.services;
 }

@@ -110,7 +110,8 @@ function setting(
   const plan = planCount(template, instances, to, (name) => worthOf(name, view));
   refuseUnaccepted(lostUploadWrites(withSidekicks(template, plan, view), view), acceptance);
   const reason = `the policy is now ${policyText(policy)}`;
-  return { template, plan, policy, accepted, decision: { kind: "policy", from, to, reason } };
+  const decision = { kind: "policy", from, to, reason };
+  return { template, plan, policy, accepted, decision, ...acceptance };
 }
 
 /**

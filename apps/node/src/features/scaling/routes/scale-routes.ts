@@ -40,7 +40,7 @@ export function scaleRoutes(router: Router, context: ScalingContext): void {
         refuseUnaccepted(consequences, acceptance);
         // Clients start the instances of a planned change themselves, so only the result has sidekicks.
         const plan = withSidekicks(template, change.plan, context.view);
-        return { ...change, plan, keepTemplate: keepTemplate && count === 0 };
+        return { ...change, ...acceptance, plan, keepTemplate: keepTemplate && count === 0 };
       });
       // An attempt that was overtaken may have written a part of its plan.
       const all = (list: "start" | "remove"): string[] => [
@@ -62,6 +62,7 @@ function manualChange(
   const consequences = [
     ...secondWriters(whole, context.view),
     ...lostUploadWrites(whole, context.view),
+    ...context.scaler.launchConsequences(whole),
   ];
 
   const policy = context.policies.of(template)?.policy;
