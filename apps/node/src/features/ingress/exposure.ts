@@ -1,5 +1,5 @@
 /** Describes how other computers reach the services of a project. */
-import { attachmentOf, type IngressRule, type PortMapping } from "@flotilla/units";
+import { attachmentOf, type IngressRule, type PortMapping, type UnitModel } from "@flotilla/units";
 import { instancesOf } from "../../state/units/instances.js";
 import { parseUnit } from "../../state/units/unit-models.js";
 import type { NamedFile } from "../../state/units/unit-resolver.js";
@@ -21,7 +21,13 @@ export interface Exposure {
 
 /** Returns the ports at which a file lets other computers in. */
 export function publicPortsOf(file: NamedFile): Pick<Exposure, "ports" | "usesHostNetwork"> {
-  const { model } = parseUnit(file.name, file.content);
+  return publicPortsIn(parseUnit(file.name, file.content).model);
+}
+
+/** Like {@link publicPortsOf}, for a parsed file. */
+export function publicPortsIn(
+  model: UnitModel | undefined,
+): Pick<Exposure, "ports" | "usesHostNetwork"> {
   const { network, publishedPorts = [] } = attachmentOf(model) ?? {};
   const ports = publishedPorts.filter(({ ip = "" }) => !LOOPBACK.test(ip));
   return { ports, usesHostNetwork: network === "host" };

@@ -36,6 +36,7 @@ import { keyStamps } from "./controller/key-stamps.js";
 import { loginController } from "./controller/login-controller.js";
 import { ProxyUnitController } from "./controller/proxy-unit-controller.js";
 import { revocationController } from "./controller/revocation-controller.js";
+import type { Exposure } from "./exposure.js";
 import { ingressFindings } from "./findings.js";
 import { INGRESS_FOLLOWERS, PROXY_TOPIC } from "./followers.js";
 import { type SavedProtection, savedProtection } from "./later-protection.js";
@@ -51,6 +52,7 @@ import { HostServers } from "./ports/host-servers.js";
 import { findHostServices } from "./ports/host-services.js";
 import { loginIdOf } from "./proxy/logins.js";
 import { MachineProxy } from "./proxy/machine-proxy.js";
+import { publishedPorts } from "./published-ports.js";
 import { INGRESS_KINDS } from "./records.js";
 import { ingressResolver } from "./resolver.js";
 import { unitFence } from "./route-fence.js";
@@ -68,6 +70,7 @@ export { closeRoutes, type SavedProtection } from "./later-protection.js";
 export type { PortObstacle } from "./ports/cluster-check.js";
 export { hostsOverlap, isProtected, protectionOf, stricter } from "./protection.js";
 export { proxyPaths } from "./proxy/caddy-unit.js";
+export { havePortsChanged } from "./published-ports.js";
 export { projectBypasses, reopenedPorts } from "./reopenings.js";
 export { openings } from "./resolver.js";
 export {
@@ -99,6 +102,8 @@ export interface Ingress extends Feature {
   findPortObstacle(): Promise<PortObstacle | undefined>;
   /** Returns the routes' present protection, for a restore of an older backup. Only a manager can. */
   protection(): SavedProtection;
+  /** Returns the public ports of all container services, for the same purpose. */
+  publishedPorts(): Promise<Exposure[]>;
 }
 
 interface Needs {
@@ -125,7 +130,7 @@ async function openIngress(
   const {
     secrets,
     network,
-    projects: { ownership, confinement },
+    projects: { ownership, confinement, revisions },
   } = needs;
   const { config, store, keys, view, models, planner, peers, machineId } = context;
   const log = context.log.child({ part: "ingress" });
@@ -199,6 +204,7 @@ async function openIngress(
   return {
     findPortObstacle: () => findObstacle({ needsTls: true }),
     protection: () => savedProtection(routes, { view, models, ownership }),
+    publishedPorts: () => publishedPorts({ view, models, ownership, revisions }),
     contributions: [
       proxySecrets,
       keepAcmeSecrets,

@@ -13,6 +13,7 @@ import { type Claim, claimsIn, ownersOf } from "./claims.js";
 import { type ClusterRoutes, holdsIn, inConflictOrder } from "./cluster-routes.js";
 import { deployedExposures, type Exposure } from "./exposure.js";
 import { hasOtherLogin, hostsOverlap, isProtected } from "./protection.js";
+import { closedSince, portsAround } from "./published-ports.js";
 import { projectBypasses } from "./reopenings.js";
 import { type Transition, transitionsOf } from "./route-changes.js";
 import {
@@ -34,6 +35,8 @@ export interface SavedProtection {
   readonly claims: readonly GuardedClaim[];
   /** Those of all services of the projects that have a protected route. */
   readonly exposures: readonly Exposure[];
+  /** The public ports of all container services: see published-ports.ts. */
+  readonly published?: readonly Exposure[];
 }
 
 /** The part of a later protection that a unit would bypass with the file from a backup. */
@@ -176,14 +179,20 @@ function closureOf(file: NamedFile, opened: readonly Opening[], later: SavedProt
       ({ owner, compose }) => owners.has(owner) || (project && compose?.project === project),
     ),
     exposures: later.exposures.filter((one) => one.project === project),
+    published: portsAround(file, later.published ?? []),
   };
 }
 
-function bypassesOf(file: NamedFile, { claims, exposures }: SavedProtection): Consequence[] {
-  return [
+function bypassesOf(file: NamedFile, later: SavedProtection): Consequence[] {
+  const { claims, exposures, published = [] } = later;
+  const bypasses = [
     ...newBypasses({ ...file, replaces: undefined, isRestored: true }, claims),
     ...projectBypasses(file, claims, exposures),
   ];
+  // Each port is named once, with its most specific cause.
+  const subjectOf = ({ name, code }: Consequence): string => name.slice(code.length);
+  const named = new Set(bypasses.map(subjectOf));
+  return [...bypasses, ...closedSince(file, published).filter((one) => !named.has(subjectOf(one)))];
 }
 
 function lostProtectionOf({ place }: Opening): Consequence {

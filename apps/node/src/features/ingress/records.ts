@@ -85,6 +85,7 @@ const schemas = {
     routes: v.array(fields({ rule })),
     claims: v.array(claim),
     exposures: v.array(fields({ project: v.string(), service: v.string(), rules: heldRules })),
+    published: v.exactOptional(v.array(fields({ project: v.string(), service: v.string() }))),
   }) as unknown as v.GenericSchema<Closure>,
   signer: fields({
     key: storedKey,

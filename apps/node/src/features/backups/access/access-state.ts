@@ -3,11 +3,12 @@
  * it alone. A restore applies the newest one, whichever backup has the data.
  */
 import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { NodeError } from "../../../errors.js";
 import type { Carried } from "../../../state/kinds/kind.js";
 import { joinTokenKey } from "../../../state/membership/member-table.js";
 import { type Records, textOf } from "../../../state/records.js";
-import type { SavedProtection } from "../../ingress/index.js";
+import { havePortsChanged, type SavedProtection } from "../../ingress/index.js";
 import { authorityBackupKey, nextAuthorityKey } from "../../membership/index.js";
 import { accessOfProjects, type ProjectAccess } from "../../projects/index.js";
 import { currentVersion, referenceOf, valueId } from "../../secrets/index.js";
@@ -55,7 +56,7 @@ export async function readAccessState(
   const { view, ingress } = context;
   await view.refresh({ signal });
   const { revision } = view;
-  const protection = ingress.protection();
+  const protection = { ...ingress.protection(), published: await ingress.publishedPorts() };
   const removed = [...view.records.member].flatMap(([id, { value }]) =>
     value.removed && !value.removedByRestore ? [[id, value] as const] : [],
   );
@@ -69,6 +70,18 @@ export async function readAccessState(
   };
   const digest = createHash("sha256").update(JSON.stringify(state)).digest("hex");
   return { state, mark: { revision, digest: digest.slice(0, DIGEST_DIGITS) } };
+}
+
+/** Tells whether a restore needs a newer state than `saved`. It does not if services have only come or gone. */
+export function needsSave(saved: AccessState, present: AccessState): boolean {
+  const withoutPorts = (state: AccessState): AccessState => ({
+    ...state,
+    protection: { ...state.protection, published: [] },
+  });
+  return (
+    !isDeepStrictEqual(withoutPorts(saved), withoutPorts(present)) ||
+    havePortsChanged(saved.protection.published ?? [], present.protection.published ?? [])
+  );
 }
 
 /** Returns the value of the tag `access`. */

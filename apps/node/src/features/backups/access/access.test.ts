@@ -5,6 +5,7 @@ import { joinTokenKey } from "../../../state/membership/member-table.js";
 import { unitHash } from "../../../state/writes/registry.js";
 import { ClusterRoutes } from "../../ingress/cluster-routes.js";
 import { savedProtection } from "../../ingress/later-protection.js";
+import { publishedPorts } from "../../ingress/published-ports.js";
 import { routeFor } from "../../ingress/route-table.js";
 import { authorityBackupKey } from "../../membership/index.js";
 import { Ownership } from "../../projects/ownership.js";
@@ -13,7 +14,7 @@ import { formatClusterKey, newClusterKey } from "../../secrets/cluster-key.js";
 import { sealWith, unsealWith } from "../../secrets/sealer.js";
 import { Vault } from "../../secrets/vault.js";
 import { expired } from "../retention.js";
-import { readAccessState } from "./access-state.js";
+import { needsSave, readAccessState } from "./access-state.js";
 import { applyAccess } from "./apply-access.js";
 import { laterAccess } from "./newest-access.js";
 
@@ -36,7 +37,11 @@ async function startCluster() {
   const vault = new Vault({ ...state, sealer });
   const routes = new ClusterRoutes(view, models);
   const ownership = new Ownership(state);
-  const ingress = { protection: () => savedProtection(routes, { view, models, ownership }) };
+  const source = { view, models, ownership, revisions: { stored: async () => [] } };
+  const ingress = {
+    protection: () => savedProtection(routes, source),
+    publishedPorts: () => publishedPorts(source),
+  };
   await put("project", "shop", newProject(1));
 
   async function unit(name, content) {
@@ -181,6 +186,16 @@ describe("a backup that gets a later access state", () => {
     expect(backup.view.desired.get("site.service").value.state).toBe("inactive");
   });
 
+  it("unloads a single container whose port has been closed", async () => {
+    const [backup, later] = await startBoth();
+    const file = (port) => `[Container]\nImage=db\nPublishPort=${port}\n`;
+    await backup.unit("db.service", file("5432:5432"));
+    await later.unit("db.service", file("127.0.0.1:5432:5432"));
+    await later.unit("other.service", file("5432:5432"));
+    expect(await backup.restoreWith(later)).toEqual([expect.stringContaining("port 5432")]);
+    expect(backup.view.desired.get("db.service").value.state).toBe("inactive");
+  });
+
   it("gives no project the passwords of another's users", async () => {
     const [backup, later] = await startBoth();
     await backup.web(["a.test 80"]);
@@ -202,6 +217,16 @@ it("needs no save for another version or replica of a protected service", async 
     cluster.view.units.get("shop-web@1.service").value.content,
   );
   expect((await cluster.read()).mark.digest).toBe(mark.digest);
+});
+
+it("needs a save for a closed port, and none for a new service", async () => {
+  const cluster = await startCluster();
+  await cluster.web([], "PublishPort=8080:80");
+  const { state } = await cluster.read();
+  await cluster.unit("db.service", "[Container]\nImage=db\nPublishPort=5432:5432\n");
+  expect(needsSave(state, (await cluster.read()).state)).toBe(false);
+  await cluster.web([], "PublishPort=127.0.0.1:8080:80");
+  expect(needsSave(state, (await cluster.read()).state)).toBe(true);
 });
 
 describe("the snapshots with an access state", () => {

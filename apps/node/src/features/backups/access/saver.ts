@@ -28,6 +28,7 @@ import {
   accessLineage,
   carriedKinds,
   formatMark,
+  needsSave,
   readAccessState,
 } from "./access-state.js";
 
@@ -57,6 +58,8 @@ export class AccessSaver implements AsyncDisposable {
   readonly #retry = new RetryDelay(RETRY_MS);
   /** The version of the records when the repository last had their state. */
   #settled: string | undefined;
+  /** The last state that the repository is known to have. */
+  #saved: { readonly state: AccessState; readonly digest: string } | undefined;
   #unexpired = 0;
 
   constructor(director: Director, isLeading: () => boolean) {
@@ -122,7 +125,11 @@ export class AccessSaver implements AsyncDisposable {
     await noteRestore(director);
     const { state, mark } = await readAccessState(director, signal);
     const settings = settingsOf(view);
-    const isSaved = view.records.backupResult.get(ACCESS)?.value.access?.digest === mark.digest;
+    const digest = view.records.backupResult.get(ACCESS)?.value.access?.digest;
+    if (digest === mark.digest) this.#saved = { state, digest };
+    // A backup or another leader may have saved a state that this one has not seen.
+    const saved = this.#saved?.digest === digest ? this.#saved?.state : undefined;
+    const isSaved = saved !== undefined && !needsSave(saved, state);
     if (settings === undefined || isSaved) {
       this.#settled = version;
       return PAUSE_MS.look;
@@ -130,6 +137,7 @@ export class AccessSaver implements AsyncDisposable {
 
     await saveSnapshot(director, settings, { state, mark }, signal);
     await recordSaved(director, settings, mark);
+    this.#saved = { state, digest: mark.digest };
     if (++this.#unexpired >= SNAPSHOTS_MAX) await this.#expire(settings);
     return PAUSE_MS.save;
   }

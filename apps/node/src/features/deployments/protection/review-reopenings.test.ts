@@ -11,6 +11,7 @@ import { applyAccess } from "../../backups/access/apply-access.js";
 import { acceptLaunch, closureController } from "../../ingress/closures.js";
 import { ClusterRoutes } from "../../ingress/cluster-routes.js";
 import { savedProtection } from "../../ingress/later-protection.js";
+import { publishedPorts } from "../../ingress/published-ports.js";
 import { ingressResolver } from "../../ingress/resolver.js";
 import { Policies } from "../../scaling/policy.js";
 import { autoscalerRoutes } from "../../scaling/routes/autoscaler-routes.js";
@@ -149,7 +150,11 @@ describe("the rollback of a published port", () => {
 
 describe("a restored cluster", () => {
   async function restore(backup, later) {
-    const protection = savedProtection(new ClusterRoutes(later.view, later.models), later);
+    const routes = new ClusterRoutes(later.view, later.models);
+    const protection = {
+      ...savedProtection(routes, later),
+      published: await publishedPorts(later),
+    };
     const nothing = { folders: [], removedMembers: {}, authorities: {}, users: [], projects: [] };
     const manifest = { keyPrefix: "/flotilla/", clusterKey: formatClusterKey(newClusterKey()) };
     await applyAccess(backup.store, manifest, { ...nothing, protection });
@@ -196,6 +201,21 @@ describe("a restored cluster", () => {
     await world.up([serving("app", { version: 2, act: "fail", update }), site]);
     expect(world.events).not.toContain("start app@1 v1");
     await expect(world.deploy(ROLLBACK)).rejects.toMatchObject(refusal(BYPASSES));
+  });
+
+  it.each([
+    ["removed", "", false],
+    ["limited to loopback before a down", "127.0.0.1:5555:80", true],
+  ])("keeps a port closed that was %s, without any route", async (_, port, isDown) => {
+    const before = [serving("app", { port: "5555:80" }), site];
+    const later = await deployed(before, [serving("app", { port }), site]);
+    if (isDown) await later.deploy({ action: "down" });
+    const world = await restore(await deployed(before), later);
+    expect([stateOf(world, "app"), stateOf(world, "site")]).toEqual(["inactive", "launched"]);
+
+    const expected = refusal(["reopened-port:app:80"]);
+    await expect(world.deploy({ action: "start" })).rejects.toMatchObject(expected);
+    expect((await world.up([serving("app", { port }), site])).phase).toBe("done");
   });
 
   it("scales the backup's version only if that is accepted", async () => {
