@@ -10,5 +10,6 @@ export { HIDDEN, HIDDEN_SECTION, hasHiddenValues } from "./hidden-values.js";
 export { withRetries } from "./outages.js";
 export { isOvertaken, QueueTicket } from "./queue-ticket.js";
 export { type MountingUnit, secondWriter } from "./second-writer.js";
+export { type SocketReader, socketReaders } from "./socket-readers.js";
 export { describeUndone, missedBy, missedRequests, unconfirmedStops } from "./undone.js";
 export { harmless, requested, reworded } from "./warnings.js";

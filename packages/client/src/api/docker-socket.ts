@@ -54,6 +54,13 @@ export interface DockerSocketInfo extends DockerSocketSettings {
   readonly users: readonly DockerSocketUser[];
   /** Older nodes leave it out. */
   readonly grants?: readonly DockerSocketGrant[];
+  /** For a limited caller: each kind of service of other projects that sees its containers, or has `variables` ahead of its deployment. */
+  readonly otherReaders?: readonly {
+    /** It has the right `variables`. */
+    readonly isGranted: boolean;
+    /** Its image is that of nginx-proxy or docker-gen. */
+    readonly isProxy: boolean;
+  }[];
 }
 
 /** Files that are about to be deployed. */

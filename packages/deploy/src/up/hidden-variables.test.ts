@@ -13,7 +13,7 @@ const GRANTED = { granted: ["variables"] };
 const INTERNAL = ["VIRTUAL_HOST", "NETWORK_ACCESS"];
 
 /** Plans a service whose variables all come from an env_file. */
-async function plan(names, users, { grants = [], changing = ["web"] } = {}) {
+async function plan(names, users, { grants = [], otherReaders = [], changing = ["web"] } = {}) {
   const environment = Object.fromEntries(names.map((name) => [name, "its-value"]));
   const files = [{ isEnvironment: true, value: Buffer.from(JSON.stringify(environment)) }];
   const content = "[Container]\nImage=docker.io/nginxproxy/nginx-proxy:1.6\n";
@@ -22,7 +22,7 @@ async function plan(names, users, { grants = [], changing = ["web"] } = {}) {
     services: [{ service: "web", files, facts: {} }],
   };
   const api = {
-    dockerSocket: { get: () => ({ users, grants }), plan: () => [] },
+    dockerSocket: { get: () => ({ users, grants, otherReaders }), plan: () => [] },
     unit: async (name) => ({ content: name === "edge-nginx@.service" ? content : "" }),
   };
   return hiddenSettings(await findHiddenVariables(api, read), changing);
@@ -50,6 +50,13 @@ it("needs the grant for nginx-proxy itself, and for no other reader", async () =
   expect(found.hint).toMatch(/: flotilla docker socket edge\/nginx --grant variables$/);
   expect(await plan(INTERNAL, [user("nginx", GRANTED), user("logs")])).toEqual([]);
   expect(await plan(INTERNAL, [user("custom", GRANTED), user("logs")])).toEqual([]);
+});
+
+it("lets a limited caller deploy once another project's proxy has the grant", async () => {
+  const proxy = (isGranted) => ({ otherReaders: [{ isGranted, isProxy: true }] });
+  const [found] = await plan(INTERNAL, [], proxy(false));
+  expect(found.hint).toMatch(/: flotilla docker socket PROJECT\/SERVICE --grant variables$/);
+  expect(await plan(INTERNAL, [], proxy(true))).toEqual([]);
 });
 
 it("is silent about an unchanged site, and about a service that is no site", async () => {

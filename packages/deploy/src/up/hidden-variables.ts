@@ -1,7 +1,7 @@
 // Values from env_file and variables are secrets, which Docker's socket shows only with a grant. But
 // nginx-proxy and acme-companion take a site's settings from there, among them its access rule.
-import type { Client, Consequence, DockerSocketUser } from "@flotilla/client";
-import { consequence } from "@flotilla/client/internal";
+import type { Client, Consequence } from "@flotilla/client";
+import { consequence, type SocketReader, socketReaders } from "@flotilla/client/internal";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { ifAbsent } from "../project/ownership.js";
 import type { ReadProject } from "./read-project.js";
@@ -18,17 +18,8 @@ const SITE_SETTINGS = [
   /^(NETWORK_ACCESS|HTTPS_METHOD|HSTS|SSL_POLICY|CERT_NAME|SERVER_TOKENS|ENABLE_HTTP_ON_MISSING_CERT)$/,
 ];
 
-/** The line of a unit file that names the image of such a proxy. */
-const PROXY_IMAGE = /^Image=(\S*\/)?(nginx-proxy|docker-gen)([:@]\S*)?$/m;
-
-/** A service that has Flotilla's socket, and sees the project. */
-export interface SocketReader {
-  /** `PROJECT/SERVICE`. */
-  readonly name: string;
-  readonly isGranted: boolean;
-  /** Its image is that of a known proxy. */
-  readonly isProxy: boolean;
-}
+/** Stands in a hint for a proxy whose name is not known. */
+const UNNAMED = "PROJECT/SERVICE";
 
 /** The variables that a project's sites hide from Docker's socket. */
 export interface HiddenVariables {
@@ -66,8 +57,10 @@ export function hiddenSettings(
   if (isShown) return [];
 
   const lacking = (proxies.length > 0 ? proxies : readers).filter(({ isGranted }) => !isGranted);
-  const grantees = lacking.length > 0 ? lacking.map(({ name }) => name) : ["PROJECT/SERVICE"];
-  const commands = grantees.map((name) => `flotilla docker socket ${name} --grant variables`);
+  const grantees = lacking.length > 0 ? lacking.map(({ name = UNNAMED }) => name) : [UNNAMED];
+  const commands = [...new Set(grantees)].map(
+    (name) => `flotilla docker socket ${name} --grant variables`,
+  );
   const hint = `write the values in the Compose file, or have an admin show all variables to the proxy: ${commands.join("; ")}`;
   return sites.flatMap(({ service, names }) => {
     const settings = names.filter((name) => SITE_SETTINGS.some((pattern) => pattern.test(name)));
@@ -90,7 +83,7 @@ async function findReaders(api: Client, { project, services }: Sources): Promise
   const units = services
     .filter(({ facts }) => facts.mountsDockerSocket)
     .map(({ unit: name, content }) => ({ name, content }));
-  const [{ users, grants = [] }, planned] = await Promise.all([
+  const [{ users, grants = [], otherReaders = [] }, planned] = await Promise.all([
     api.dockerSocket.get(),
     api.dockerSocket.plan({ units }),
   ]);
@@ -100,20 +93,6 @@ async function findReaders(api: Client, { project, services }: Sources): Promise
     (await api.unit(unit).catch(ifAbsent))?.content ??
     "";
 
-  const readers = new Map<string, SocketReader>();
-  for (const grant of grants.filter(({ rights }) => rights.includes("variables"))) {
-    const name = `${grant.project}/${grant.service}`;
-    readers.set(name, { name, isGranted: true, isProxy: false });
-  }
-  const seesProject = (user: DockerSocketUser): boolean =>
-    user.access !== "host" && (user.scope !== "project" || user.project === project.name);
-  for (const user of [...users, ...planned]) {
-    if (user.project === undefined) continue;
-    const name = `${user.project}/${user.service}`;
-    readers.delete(name);
-    if (!seesProject(user)) continue;
-    const isGranted = user.granted?.includes("variables") === true;
-    readers.set(name, { name, isGranted, isProxy: PROXY_IMAGE.test(await contentOf(user.unit)) });
-  }
-  return [...readers.values()];
+  const known = await socketReaders(project.name, [...users, ...planned], grants, contentOf);
+  return [...known, ...otherReaders];
 }

@@ -1,4 +1,10 @@
-import { type DockerSocketUser, splitPins, withPins } from "@flotilla/client";
+import {
+  type DockerSocketInfo,
+  type DockerSocketUser,
+  splitPins,
+  withPins,
+} from "@flotilla/client";
+import { socketReaders } from "@flotilla/client/internal";
 import type { Supervisor } from "@flotilla/supervisor";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
@@ -47,13 +53,17 @@ const UnitNames = v.pipe(v.array(v.string()), v.maxLength(10_000));
 export function socketRoutes(router: Router, parts: Parts): void {
   const { store, keys, view, models, supervisor, runsDocker } = parts;
   router
-    .on("GET /flotilla/v1/docker-socket", ({ response }) => {
+    .on("GET /flotilla/v1/docker-socket", async ({ response, caller: { project } }) => {
       const users = [...view.units].flatMap(([name, { value }]) => {
         const parsed =
           mayMountSocket(value.content) && !name.includes("@.") && models.get(name, value);
         return (parsed && userOf(parsed, value.content, parts)) || [];
       });
-      sendJson(response, 200, { use: settingOf(view), users, grants: listGrants(view) });
+      const info = { use: settingOf(view), users, grants: listGrants(view) };
+      const others = project !== undefined && {
+        otherReaders: await otherReaders(project, info, parts),
+      };
+      sendJson(response, 200, { ...info, ...others });
     })
     .on("PUT /flotilla/v1/docker-socket", async ({ request, response }) => {
       const settings = checked(Settings, await readJson(request));
@@ -82,6 +92,30 @@ export function socketRoutes(router: Router, parts: Parts): void {
       },
       { workers: true },
     );
+}
+
+/** Describes the other projects' services that see a project. It gives neither their names nor their number. */
+async function otherReaders(
+  project: string,
+  { users, grants = [] }: DockerSocketInfo,
+  { view }: Parts,
+): Promise<NonNullable<DockerSocketInfo["otherReaders"]>> {
+  const isOther = (one: { readonly project?: string }): boolean => one.project !== project;
+  const contentOf = (unit: string): string => view.units.get(unit)?.value.content ?? "";
+  const readers = await socketReaders(
+    project,
+    users.filter(isOther),
+    grants.filter(isOther),
+    contentOf,
+  );
+  const kinds = [false, true].flatMap((isGranted) =>
+    [false, true].map((isProxy) => ({ isGranted, isProxy })),
+  );
+  return kinds.filter((kind) =>
+    readers.some(
+      ({ isGranted, isProxy }) => isGranted === kind.isGranted && isProxy === kind.isProxy,
+    ),
+  );
 }
 
 /** Returns the access that a file would get. That of a revision has pins, and a rollback keeps them. */
