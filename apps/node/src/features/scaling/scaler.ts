@@ -27,6 +27,7 @@ import {
   destroyOps,
   type Fence,
   isThere,
+  keepVersionOps,
   noneUnder,
   putOp,
   unchanged,
@@ -241,7 +242,8 @@ export class Scaler {
   #removal(name: string): GuardedWrite {
     const { keys, view } = this.#options;
     const revision = view.units.get(name)?.modRevision ?? 0;
-    return { compare: [unchanged(keys.unit(name), revision)], success: destroyOps(keys, name) };
+    const success = [...keepVersionOps(keys, view, name), ...destroyOps(keys, name)];
+    return { compare: [unchanged(keys.unit(name), revision)], success };
   }
 
   #putFile(name: string, content: string): RequestOp {

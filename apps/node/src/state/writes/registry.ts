@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
+import { parseUnitName } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import { deletionsMax } from "../../store/txn-limit.js";
 import type { RegistryKeys } from "../keys.js";
@@ -11,6 +12,7 @@ import {
   type RolloutRecord,
   type TokenRecord,
 } from "../records.js";
+import { unitWithKeptVersion } from "../rollouts/kept-version.js";
 import { runOf, startsAgain } from "../runs/run.js";
 import { nextFile } from "../units/next-file.js";
 import { checkPodChange, newRequest, refusePodContainer } from "../units/pods.js";
@@ -18,6 +20,7 @@ import { refuseDashboardUnit } from "../units/reserved-units.js";
 import { unitHash } from "../units/unit-hash.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import { refuseUnreadable, unreadableOfMachine, unreadableOfUnit } from "../view/unreadable.js";
+import { nested } from "./guarded-writes.js";
 
 /** Attempts for a unit change that may conflict with concurrent ones. */
 const ATTEMPTS = 5;
@@ -280,7 +283,11 @@ export class Registry {
     if (this.#view.isAbsent("unit", name)) throw unknownUnit(name);
     refuseDashboardUnit("destroy", name);
     refusePodContainer(name, this.#view);
-    const result = await this.#store.txn({ compare: [], success: destroyOps(this.#keys, name) });
+    const success = [
+      ...keepVersionOps(this.#keys, this.#view, name),
+      ...destroyOps(this.#keys, name),
+    ];
+    const result = await this.#store.txn({ compare: [], success });
     await this.#view.reaches(result.revision);
   }
 }
@@ -319,6 +326,24 @@ export function destroyOps(keys: RegistryKeys, name: string): RequestOp[] {
     deleteOp(keys.of("departure", name)),
     ...owned.map(({ folder }) => deleteOp(`${keys.prefix}${folder}/${name}`)),
   ];
+}
+
+/**
+ * Returns the write that goes with the removal of an instance whose failed version was kept. Its template gets
+ * that version, or the next instance would start the earlier one.
+ */
+export function keepVersionOps(keys: RegistryKeys, view: ClusterView, name: string): RequestOp[] {
+  const template = name.includes("@") ? parseUnitName(name).template : undefined;
+  if (template === undefined || template === name) return [];
+  const [own, kept] = [view.units.get(template), view.units.get(name)?.value];
+  if (!own || !kept || unitWithKeptVersion(template, view) !== name) return [];
+  // A file that was submitted since the rollout began is newer still.
+  if (own.value.hash !== view.rollouts.get(template)?.value.before[template]) return [];
+
+  const key = keys.unit(template);
+  const file = nextFile(view, template, { content: kept.content, hash: kept.hash });
+  const success = [putOp(key, encodeRecord("unit", file))];
+  return nested([{ compare: [unchanged(key, own.modRevision)], success }]);
 }
 
 /** Builds the error for restarting a unit that is not launched. */

@@ -13,6 +13,7 @@ import { refuseUnreadable, unreadableOfUnit } from "../../../state/view/unreadab
 import {
   deleteOp,
   destroyOps,
+  keepVersionOps,
   putOp,
   unchanged,
   unitHash,
@@ -97,8 +98,13 @@ function destroy({ units, keepsHomes }: StepOf<"destroy">, run: StepRun): Outcom
     // A folder's instance may have a file of its own, and is destroyed only by name.
     .filter((name) => !isFromFolder(view.units.get(name)?.value.content ?? ""));
   const all = new Set([...sources, ...units, ...instances]);
+  // A program that has files states the versions itself.
+  const keepsVersions = Object.keys(run.files).length === 0;
   const writes = [...all].map((name) => [
     ...(keepsHomes ? [] : homeToContainers(name, run)),
+    ...(keepsVersions && !all.has(parseUnitName(name).template ?? name)
+      ? keepVersionOps(keys, view, name)
+      : []),
     ...destroyOps(keys, name),
   ]);
   return { type: "next", writes };

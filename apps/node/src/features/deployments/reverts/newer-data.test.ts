@@ -9,9 +9,11 @@ import { UnitReader } from "../../../api/unit-info.js";
 import { unitRoutes } from "../../../api/unit-routes.js";
 import { Registry } from "../../../state/writes/registry.js";
 import { fileOf } from "../../scaling/instances.js";
+import { Scaler } from "../../scaling/scaler.js";
 import { DEFAULT_UPDATE } from "../plan/project-state.js";
 
 const DATA = "Volume=shop_data:/data";
+const APP = "shop-app@.service";
 const NEW_IMAGE = digestOf("2");
 const FORCED = { ...DEFAULT_UPDATE, forceRevert: true };
 const BROKEN = { version: 2, act: "fail" };
@@ -100,6 +102,38 @@ describe("a failed update with a new image", () => {
     expect(units[0].after.hash).toBe(view.units.get("shop-app@1.service").value.hash);
     await api.put(name, { desired: "inactive" });
     expect(world.files()[name]).toContain(NEW_IMAGE);
+  });
+
+  it.each([
+    ["destroy", (world, name) => new Registry(world).destroy(name)],
+    [
+      "scale",
+      (world, name) =>
+        new Scaler(world).apply({ template: APP, plan: { start: [], remove: [name] } }),
+    ],
+  ])("outlasts its last instance after %s, until a rollback", async (_, remove) => {
+    const world = await rebuilt(service("app", { lines: DATA }));
+    await world.up([service("app", { ...BROKEN, lines: DATA })]);
+    await remove(world, "shop-app@1.service");
+    expect(fileOf(APP, world.view).unit.content).toContain(NEW_IMAGE);
+
+    expect((await world.deploy({ action: "rollback" })).phase).toBe("done");
+    expect(world.files()["shop-app@1.service"]).not.toContain(NEW_IMAGE);
+    await remove(world, "shop-app@1.service");
+    expect(fileOf(APP, world.view).unit.content).not.toContain(NEW_IMAGE);
+  });
+
+  it("outlasts the rm of its instance beside an earlier replica", async () => {
+    const app = (more = {}) => service("app", { lines: DATA, replicas: 2, ...more });
+    const world = await rebuilt(app());
+    await world.up([app(BROKEN)]);
+    const units = Object.keys(world.files()).filter((name) =>
+      world.files()[name].includes(NEW_IMAGE),
+    );
+    await world.deploy({ action: "stop" });
+    await world.deploy({ action: "rm", units });
+    expect(world.view.units.has(units[0])).toBe(false);
+    expect(fileOf(APP, world.view).unit.content).toContain(NEW_IMAGE);
   });
 
   it("is judged for each container of a pod", async () => {
