@@ -4,6 +4,7 @@ import { harmless } from "@flotilla/client/internal";
 import { type LoadOptions, loadProject } from "@flotilla/compose";
 import type { DeployContext } from "./context.js";
 import { reportFailure } from "./deployment/report-failure.js";
+import { requireDone } from "./deployment/require-done.js";
 import { DeployError } from "./errors.js";
 import { observe } from "./observe.js";
 import type { DeployOptions } from "./options.js";
@@ -11,6 +12,7 @@ import { rememberedOptions } from "./project/remembered-options.js";
 import { type LoadProject, selectServices } from "./project/selection.js";
 import type { ProjectPlan } from "./up/project-plan.js";
 import { runUp, type Up, type UpOutcome } from "./up/run-up.js";
+import { findUnservedRoutes } from "./up/served-routes.js";
 import type { UpSettings } from "./up/settings.js";
 
 /** The result of {@link deployProject}. */
@@ -24,7 +26,7 @@ export interface DeployResult {
 /**
  * Deploys a Compose project, as `flotilla compose up` does. It loads the files, waits for the project's
  * other deployments, builds and pulls images, uploads secrets and local paths, and follows the deployment
- * until the containers are healthy.
+ * until the containers are healthy and ingress has their routes.
  *
  * Rejects with a {@link DeployError}, with a `ComposeError` for a faulty file, or with a `ClientError` for
  * a failed request or build.
@@ -61,8 +63,25 @@ function loadAndRun(
   const { environment = {} } = options;
   return observe(api, options, async (context) => {
     const up = await parse(context, options, mode);
-    return runUp({ ...context, environment }, up);
+    const outcome = await runUp({ ...context, environment }, up);
+    return mode.dryRun ? outcome : requireServed(context, outcome, up.settings);
   });
+}
+
+/** Adds the routes that are not served to the deployment's undone work. Throws unless they are accepted. */
+async function requireServed(
+  context: DeployContext,
+  outcome: UpOutcome,
+  { wait }: UpSettings,
+): Promise<UpOutcome> {
+  const { planned, plan, deployment: done } = outcome;
+  const { read, isLimited } = planned;
+  const unserved = await findUnservedRoutes(context, plan, read.services, { isLimited, wait });
+  if (unserved.length === 0) return outcome;
+
+  const deployment = done && { ...done, undone: [...(done.undone ?? []), ...unserved] };
+  requireDone(context, unserved, deployment);
+  return { ...outcome, ...(deployment && { deployment }) };
 }
 
 /** Checks the options, loads the files and reports their warnings. */

@@ -1,4 +1,4 @@
-import type { DeploymentInfo } from "@flotilla/client";
+import type { Consequence, DeploymentInfo } from "@flotilla/client";
 
 /** The kinds of failure that `@flotilla/deploy` reports. Later releases may add to them. */
 export type DeployErrorCode =
@@ -37,6 +37,8 @@ export interface DeployErrorOptions extends ErrorOptions {
   readonly details?: readonly string[] | undefined;
   /** The last state of the deployment. */
   readonly deployment?: DeploymentInfo | undefined;
+  /** See {@link DeployError.undone}. */
+  readonly undone?: readonly Consequence[] | undefined;
 }
 
 const BRAND = Symbol.for("@flotilla/deploy.DeployError");
@@ -59,6 +61,8 @@ export class DeployError extends Error {
   readonly details: readonly string[];
   /** The last state of a deployment that was followed to its end, with each service's failure. */
   readonly deployment: DeploymentInfo | undefined;
+  /** With the code `left-undone`: the work that `accept` does not name. */
+  readonly undone: readonly Consequence[];
 
   constructor(code: DeployErrorCode, message: string, options: DeployErrorOptions = {}) {
     super(message, options);
@@ -68,6 +72,7 @@ export class DeployError extends Error {
     this.hint = options.hint;
     this.details = options.details ?? [];
     this.deployment = options.deployment;
+    this.undone = options.undone ?? [];
   }
 
   /** Returns true for a DeployError from any copy of this package. */

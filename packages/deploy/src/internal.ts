@@ -67,5 +67,16 @@ export { type CheckpointChanges, type ProjectPlan, withEstimate } from "./up/pro
 export { type ReadProject, readProject } from "./up/read-project.js";
 export { upRequest } from "./up/request.js";
 export { runUp, type Up, type UpObserver, type UpOutcome } from "./up/run-up.js";
+export {
+  changesServices,
+  closedByUsers,
+  type IngressState,
+  type IngressVerdict,
+  isWorthWaiting,
+  judgeIngress,
+  ownRoutes,
+  readIngressState,
+  undoneRoutes,
+} from "./up/served-routes.js";
 export { goalOf, type UpSettings } from "./up/settings.js";
 export { submitUp } from "./up/submit.js";

@@ -16,5 +16,5 @@ export function requireDone(
   if (missing.length === 0) return;
 
   const { message, details, hint } = describeUndone(missing);
-  throw new DeployError("left-undone", message, { details, hint, deployment });
+  throw new DeployError("left-undone", message, { details, hint, deployment, undone: missing });
 }

@@ -1,15 +1,17 @@
-import {
-  type Client,
-  type ContainerProgress,
-  INGRESS_UNIT,
-  type IngressInfo,
-  type MachineInfo,
-  type UnitStateInfo,
-} from "@flotilla/client";
-import { consequence, harmless } from "@flotilla/client/internal";
+import type { Client, ContainerProgress } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import type { ProjectPlan } from "@flotilla/deploy/internal";
-import { hasCapability } from "@flotilla/internal";
+import {
+  changesServices,
+  closedByUsers,
+  type IngressState,
+  isWorthWaiting,
+  judgeIngress,
+  ownRoutes,
+  type ProjectPlan,
+  readIngressState,
+  undoneRoutes,
+} from "@flotilla/deploy/internal";
 import type { Context } from "../../../command-context.js";
 import { printable } from "../../../output/printable.js";
 import { ClusterPoller } from "../../../projects/cluster-poller.js";
@@ -17,31 +19,10 @@ import { shownName } from "../../../projects/deployed.js";
 import { publishedPorts } from "../../../projects/endpoints.js";
 import { failIfUndone } from "../../../projects/undone.js";
 import { ingressUrls } from "../unit-details.js";
-import { closedByUsers } from "./closed-routes.js";
 
 /** The cluster's state, as far as it decides where a project can be reached. */
-export interface Endpoints {
+export interface Endpoints extends IngressState {
   readonly portsOf: Awaited<ReturnType<typeof publishedPorts>>;
-  readonly states: readonly UnitStateInfo[];
-  /** Read only if a service has a route. */
-  readonly machines: readonly MachineInfo[];
-  readonly ingress: IngressInfo | undefined;
-}
-
-/** How long to wait for the proxies and first certificates, in milliseconds. */
-const INGRESS_MS = 60_000;
-/** How long a proxy may still report a port as taken after it was freed, in milliseconds. */
-const PORT_RETRY_MS = 4_000;
-const OUTDATED = "its proxy does not serve the current routes";
-
-/** How far the proxies are with a project's routes. */
-interface IngressVerdict {
-  readonly isPending: boolean;
-  /** No machine can run ingress, or something else has one of its ports on each that can. */
-  readonly isBlocked: boolean;
-  /** It is blocked by a port, which this deployment may just have freed. */
-  readonly isPortTaken: boolean;
-  readonly problems: string[];
 }
 
 /** Reads everything that the summary needs, in one round trip. */
@@ -49,14 +30,11 @@ export async function readEndpoints(
   api: Client,
   services: readonly ConvertedService[],
 ): Promise<Endpoints> {
-  const isServed = services.some(({ unit, content }) => ingressUrls(unit, content).length > 0);
-  const [portsOf, states, machines, ingress] = await Promise.all([
+  const [portsOf, state] = await Promise.all([
     publishedPorts(api),
-    api.states(),
-    isServed ? api.machines() : [],
-    isServed ? api.ingress.info() : undefined,
+    readIngressState(api, services),
   ]);
-  return { portsOf, states, machines, ingress };
+  return { portsOf, ...state };
 }
 
 /** Prints the result of an `up`, with the project's addresses. Throws if nothing can serve its routes. */
@@ -74,25 +52,20 @@ export async function printSummary(
   },
 ): Promise<void> {
   const { api, output, note, warn } = context;
-  const isChanged =
-    plan.services.some(({ action }) => action !== "none") ||
-    plan.orphans.some(({ remove }) => remove);
+  const isChanged = changesServices(plan);
   const waits = known.wait !== false;
   const began = performance.now();
-  const isWorthWaiting = ({ isPending, isPortTaken }: IngressVerdict): boolean => {
-    const waitedMs = performance.now() - began;
-    return (isPending && waitedMs < INGRESS_MS) || (isPortTaken && waitedMs < PORT_RETRY_MS);
-  };
   let endpoints = await (known.endpoints ?? readEndpoints(api, services));
   using poller = new ClusterPoller(api);
   let ingress = judgeIngress(endpoints, services, known.isLimited);
-  while (waits && isChanged && isWorthWaiting(ingress)) {
+  while (waits && isChanged && isWorthWaiting(ingress, performance.now() - began)) {
     const { states } = await poller.next();
     endpoints = { ...endpoints, states, ingress: await api.ingress.info() };
     ingress = judgeIngress(endpoints, services, known.isLimited);
   }
+  const routes = ownRoutes(endpoints.ingress, services);
   // These are no errors: a certificate may need DNS records that are not set yet.
-  const unserved = ownRoutes(endpoints.ingress, services).flatMap((route) =>
+  const unserved = routes.flatMap((route) =>
     route.closed && closedByUsers(route).length === 0
       ? `${route.host}${route.path} refuses all requests: ${route.closed}`
       : [],
@@ -102,10 +75,11 @@ export async function printSummary(
   for (const problem of new Set([...problems, ...unserved])) {
     warn(harmless(`warning: ${printable(problem)}; see flotilla ingress ls`));
   }
-  failIfUndone(context, ownRoutes(endpoints.ingress, services).flatMap(closedByUsers));
-  const untrusted = ownRoutes(endpoints.ingress, services).filter(
-    ({ certificate }) => certificate?.needsAcme,
-  );
+  const undone = undoneRoutes(plan.project, routes, ingress);
+  // The summary would list a closed route's address as if it worked.
+  const isClosed = undone.some(({ code }) => code === "route-closed");
+  if (isClosed) failIfUndone(context, undone);
+  const untrusted = routes.filter(({ certificate }) => certificate?.needsAcme);
   if (untrusted.length > 0) {
     const hosts = printable([...new Set(untrusted.map(({ host }) => host))].join(", "));
     warn(
@@ -141,56 +115,5 @@ export async function printSummary(
       ? `Project ${plan.project} was started, but ${[...new Set(failed)].join(", ")} failed.\n`
       : `Project ${plan.project} is ${isChanged ? reached : "up to date"}.\n`;
   await output.show(plan, () => result + lines.join(""));
-  if (!ingress.isBlocked) return;
-
-  const message = `nothing serves the routes of ${plan.project}: ${printable(ingress.problems.join("; "))}`;
-  const hint = "flotilla doctor names the fix";
-  failIfUndone(context, [consequence("unserved-route", plan.project, message, hint)]);
-}
-
-function ownRoutes(
-  ingress: IngressInfo | undefined,
-  services: readonly ConvertedService[],
-): IngressInfo["routes"] {
-  const { routes = [] } = ingress ?? {};
-  return routes.filter(({ owners }) => services.some(({ unit }) => owners.includes(unit)));
-}
-
-function judgeIngress(
-  { ingress, machines, states }: Endpoints,
-  services: readonly ConvertedService[],
-  isLimited: boolean,
-): IngressVerdict {
-  if (ingress === undefined)
-    return { isPending: false, isBlocked: false, isPortTaken: false, problems: [] };
-  const { proxies } = ingress;
-  const able = machines.filter((machine) => hasCapability(machine, "ingress")).length;
-  const own = ownRoutes(ingress, services);
-  const broken = proxies.filter(({ error, errorCode }) => (error ?? errorCode) !== undefined);
-  const running = proxies.filter((proxy) => {
-    const state = states.find((one) => one.name === INGRESS_UNIT && one.machine === proxy.machine);
-    // A caller that is limited to a project sees the proxies, but not the states of their unit.
-    return !broken.includes(proxy) && (isLimited || state?.active === "active");
-  });
-  const loading = running.filter((proxy) => proxy.loading);
-  const problems = [
-    ...[...broken, ...loading].map(({ machine, error = OUTDATED }) => {
-      return `${machines.find(({ id }) => id === machine)?.name ?? machine}: ${error}`;
-    }),
-    ...own.flatMap(({ host, certificate: { state = "valid", error } = {} }) =>
-      state === "valid" ? [] : `the certificate of ${host} is ${state}${error ? `: ${error}` : ""}`,
-    ),
-  ];
-  if (running.length + broken.length === 0) {
-    problems.push("no machine runs Caddy");
-  }
-  // Waiting does not free a port that another program has.
-  const blocked = broken.filter(({ errorCode }) => errorCode === "ingress-port-taken").length;
-  const hopeful = able - blocked;
-  const lacksCertificate = own.some(({ certificate }) => certificate?.state === "pending");
-  const lacksUsers = own.some(({ users, closed }) => users?.checked === false && !closed);
-  const serving = running.length - loading.length;
-  const isPending = hopeful > 0 && (lacksCertificate || lacksUsers || serving < hopeful);
-  const isBlocked = hopeful <= 0 && serving === 0;
-  return { isPending, isBlocked, isPortTaken: isBlocked && blocked > 0, problems };
+  if (!isClosed) failIfUndone(context, undone);
 }

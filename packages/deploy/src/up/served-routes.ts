@@ -1,0 +1,187 @@
+// Decides whether ingress serves the routes of a deployed project. The command and the library share this.
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  type Client,
+  type Consequence,
+  INGRESS_UNIT,
+  type IngressInfo,
+  type IngressRoute,
+  type MachineInfo,
+  type UnitStateInfo,
+} from "@flotilla/client";
+import { consequence } from "@flotilla/client/internal";
+import { abortable, hasCapability, printable } from "@flotilla/internal";
+import { loadUnit, parseUnitFile } from "@flotilla/units";
+import { callOptions, type DeployContext } from "../context.js";
+import type { ProjectPlan } from "./project-plan.js";
+
+/** A service's unit and its file. */
+interface ServiceFile {
+  readonly unit: string;
+  readonly content: string;
+}
+
+/** The cluster's state, as far as it decides whether routes are served. */
+export interface IngressState {
+  readonly states: readonly UnitStateInfo[];
+  /** Read only if a service has a route. */
+  readonly machines: readonly MachineInfo[];
+  readonly ingress: IngressInfo | undefined;
+}
+
+/** How far the proxies are with a project's routes. */
+export interface IngressVerdict {
+  /** A proxy has yet to load the routes, or the leader to check their users. */
+  readonly isLoading: boolean;
+  /** It is loading, or waits for a first certificate. */
+  readonly isPending: boolean;
+  /** No machine can run ingress, or something else has one of its ports on each that can. */
+  readonly isBlocked: boolean;
+  /** It is blocked by a port, which this deployment may just have freed. */
+  readonly isPortTaken: boolean;
+  readonly problems: string[];
+}
+
+/** How long to wait for the proxies and first certificates, in milliseconds. */
+const INGRESS_MS = 60_000;
+/** How long a proxy may still report a port as taken after it was freed, in milliseconds. */
+const PORT_RETRY_MS = 4_000;
+const POLL_MS = 200;
+const OUTDATED = "its proxy does not serve the current routes";
+
+/** Returns the work that an `up` has left undone on its routes. It waits for the proxies, but for no certificate. */
+export async function findUnservedRoutes(
+  context: Pick<DeployContext, "api" | "signal">,
+  plan: ProjectPlan,
+  services: readonly ServiceFile[],
+  { isLimited, wait }: { readonly isLimited: boolean; readonly wait?: boolean | undefined },
+): Promise<Consequence[]> {
+  if (!services.some(hasRoute)) return [];
+  const waits = wait !== false && changesServices(plan);
+  const began = performance.now();
+  for (;;) {
+    const state = await abortable(readIngressState(context.api, services), context.signal);
+    const verdict = judgeIngress(state, services, isLimited);
+    const withoutCertificates = { ...verdict, isPending: verdict.isLoading };
+    if (!waits || !isWorthWaiting(withoutCertificates, performance.now() - began)) {
+      return undoneRoutes(plan.project, ownRoutes(state.ingress, services), verdict);
+    }
+    await sleep(POLL_MS, undefined, callOptions(context));
+  }
+}
+
+/** Reads the state for {@link judgeIngress}, in one round trip. */
+export async function readIngressState(
+  api: Client,
+  services: readonly ServiceFile[],
+): Promise<IngressState> {
+  const isServed = services.some(hasRoute);
+  const [states, machines, ingress] = await Promise.all([
+    api.states(),
+    isServed ? api.machines() : [],
+    isServed ? api.ingress.info() : undefined,
+  ]);
+  return { states, machines, ingress };
+}
+
+/** Tells whether a plan changes or removes a service. */
+export function changesServices({ services, orphans }: ProjectPlan): boolean {
+  return services.some(({ action }) => action !== "none") || orphans.some(({ remove }) => remove);
+}
+
+/** Tells whether a verdict may still improve, this long after the deployment. */
+export function isWorthWaiting(
+  { isPending, isPortTaken }: IngressVerdict,
+  waitedMs: number,
+): boolean {
+  return (isPending && waitedMs < INGRESS_MS) || (isPortTaken && waitedMs < PORT_RETRY_MS);
+}
+
+/** Returns the work that is undone because a project's routes are closed, or nothing can serve them. */
+export function undoneRoutes(
+  project: string,
+  routes: readonly IngressRoute[],
+  { isBlocked, problems }: IngressVerdict,
+): Consequence[] {
+  const closed = routes.flatMap(closedByUsers);
+  if (!isBlocked) return closed;
+  const message = `nothing serves the routes of ${project}: ${printable(problems.join("; "))}`;
+  return [
+    ...closed,
+    consequence("unserved-route", project, message, "flotilla doctor names the fix"),
+  ];
+}
+
+/** Returns the work that is undone if a route refuses all requests because of its `basic-auth` secret. */
+export function closedByUsers({ host, path, closed, users }: IngressRoute): Consequence[] {
+  // Until the leader has checked the present value, the reason may be that of an earlier one.
+  if (!users?.checked || !closed?.startsWith(`secret ${users.secret} `)) return [];
+  const address = printable(`${host}${path}`);
+  const message = `${address} refuses all requests: ${printable(closed)}`;
+  const fix = users.secret.startsWith("compose.")
+    ? "put them in the secret's file, and run flotilla compose up"
+    : `flotilla secret set ${printable(users.secret)} FILE`;
+  const hint = `store the lines that htpasswd -nB USER prints: ${fix}`;
+  return [consequence("route-closed", address, message, hint)];
+}
+
+/** Returns the routes of these services. */
+export function ownRoutes(
+  ingress: IngressInfo | undefined,
+  services: readonly ServiceFile[],
+): IngressInfo["routes"] {
+  const { routes = [] } = ingress ?? {};
+  return routes.filter(({ owners }) => services.some(({ unit }) => owners.includes(unit)));
+}
+
+/** Tells how far the proxies are with the routes of these services. */
+export function judgeIngress(
+  { ingress, machines, states }: IngressState,
+  services: readonly ServiceFile[],
+  isLimited: boolean,
+): IngressVerdict {
+  if (ingress === undefined)
+    return {
+      isLoading: false,
+      isPending: false,
+      isBlocked: false,
+      isPortTaken: false,
+      problems: [],
+    };
+  const { proxies } = ingress;
+  const able = machines.filter((machine) => hasCapability(machine, "ingress")).length;
+  const own = ownRoutes(ingress, services);
+  const broken = proxies.filter(({ error, errorCode }) => (error ?? errorCode) !== undefined);
+  const running = proxies.filter((proxy) => {
+    const state = states.find((one) => one.name === INGRESS_UNIT && one.machine === proxy.machine);
+    // A caller that is limited to a project sees the proxies, but not the states of their unit.
+    return !broken.includes(proxy) && (isLimited || state?.active === "active");
+  });
+  const loading = running.filter((proxy) => proxy.loading);
+  const problems = [
+    ...[...broken, ...loading].map(({ machine, error = OUTDATED }) => {
+      return `${machines.find(({ id }) => id === machine)?.name ?? machine}: ${error}`;
+    }),
+    ...own.flatMap(({ host, certificate: { state = "valid", error } = {} }) =>
+      state === "valid" ? [] : `the certificate of ${host} is ${state}${error ? `: ${error}` : ""}`,
+    ),
+  ];
+  if (running.length + broken.length === 0) {
+    problems.push("no machine runs Caddy");
+  }
+  // Waiting does not free a port that another program has.
+  const blocked = broken.filter(({ errorCode }) => errorCode === "ingress-port-taken").length;
+  const hopeful = able - blocked;
+  const lacksCertificate = own.some(({ certificate }) => certificate?.state === "pending");
+  const lacksUsers = own.some(({ users, closed }) => users?.checked === false && !closed);
+  const serving = running.length - loading.length;
+  const isLoading = hopeful > 0 && (lacksUsers || serving < hopeful);
+  const isPending = isLoading || (hopeful > 0 && lacksCertificate);
+  const isBlocked = hopeful <= 0 && serving === 0;
+  return { isLoading, isPending, isBlocked, isPortTaken: isBlocked && blocked > 0, problems };
+}
+
+function hasRoute({ unit, content }: ServiceFile): boolean {
+  if (!content.includes("Ingress")) return false;
+  return (loadUnit(unit, parseUnitFile(content)).unit?.flotilla.ingress ?? []).length > 0;
+}
