@@ -171,6 +171,7 @@ describe.skipIf(!canRunNetworkCluster)("the addresses of a cluster's only machin
     const ci = shellProject(cluster, "clinic", { services }, {}, { isLimited: true });
     await ci.ok("flotilla compose up -d");
     await ci.ok("flotilla compose exec -T quiet sh -c 'until [ -e /printed ]; do sleep 0.1; done'");
+    expect(await ci.ok("flotilla compose logs 2>&1")).toContain("does not support reading");
     expect(await ci.ok("flotilla compose run -T --rm quiet echo diagnosis")).toBe("diagnosis\n");
     await ci.ok("flotilla compose down");
     expect((await n1.exec("grep", "-r", "diagnosis", n1.data, "--include=*.journal")).stdout).toBe(

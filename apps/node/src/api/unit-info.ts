@@ -78,6 +78,7 @@ export class UnitReader {
       ...(containerName && { containerName }),
       ...(oneOff && { oneOff }),
       ...(model?.container?.image && { image: model.container.image }),
+      ...(model?.container?.discardsOutput && { discardsOutput: true }),
       ...(sites && { sites }),
       ...(model?.container?.pod && { pod: model.container.pod.unit }),
     };

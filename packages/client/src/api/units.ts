@@ -71,6 +71,8 @@ export interface UnitInfo {
   readonly containerName?: string;
   /** The image of a container unit, as its file names it. Absent on older nodes. */
   readonly image?: string;
+  /** Its container has the logging driver `none`, so the journal keeps none of its output. */
+  readonly discardsOutput?: boolean;
   /** The URLs that its labels or variables declare for Traefik, caddy-docker-proxy or nginx-proxy. Absent for the role `read`, and on older nodes. */
   readonly sites?: readonly string[];
   /** The pod that the unit is a container of, such as `web-pod@1.service`. */

@@ -29,7 +29,7 @@ export {
   type LifecycleOptions,
   refusalOf,
 } from "./lifecycle.js";
-export { logTime, logTimeText, ownLinesOf } from "./logs.js";
+export { logTime, logTimeText, ownLinesOf, UNREADABLE_LOG } from "./logs.js";
 export {
   type DockerContainer,
   dockerContainers,

@@ -44,3 +44,6 @@ export function logTimeText({ timestamp, cursor }: Timed): string {
   const digits = `${cursor % NANOSECONDS_PER_MS}`.padStart(6, "0");
   return new Date(timestamp).toISOString().replace("Z", `${digits}Z`);
 }
+
+/** Docker's error for the log of a container whose logging driver is `none`. */
+export const UNREADABLE_LOG = "configured logging driver does not support reading";

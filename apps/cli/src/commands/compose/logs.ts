@@ -1,4 +1,6 @@
 import { batchesInOrder, type JournalLine, PlainLog } from "@flotilla/client";
+import { UNREADABLE_LOG } from "@flotilla/client/docker";
+import { requested } from "@flotilla/client/internal";
 import { serviceOfFolderUnit, serviceOfUnitName } from "@flotilla/internal/compose";
 import { Selection } from "../../cluster-units/selection.js";
 import { CliError } from "../../errors.js";
@@ -42,6 +44,10 @@ export async function logs(
   );
   const nameOf = (unit: string): string =>
     givenNames.get(unit) ?? shortNameOf(serviceOfUnitName(project, unit), unit);
+  // As in Docker, the other containers' logs follow, and the command succeeds.
+  for (const { name } of instances.filter(({ discardsOutput }) => discardsOutput)) {
+    context.warn(requested(`warning: cannot read the logs of ${nameOf(name)}: ${UNREADABLE_LOG}`));
+  }
   const width = Math.max(...instances.map(({ name }) => nameOf(name).length));
   const prefixes = new Map<string, string>();
   function textOf({ unit, timestamp, source, message }: JournalLine): string {

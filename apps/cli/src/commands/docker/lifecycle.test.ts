@@ -1,6 +1,7 @@
 import { ClientError } from "@flotilla/client";
 import { expect, it, vi } from "vitest";
 import { contextOf } from "../../../test/context.js";
+import { logs as composeLogs } from "../compose/logs.js";
 import { wait } from "../compose/wait.js";
 import { restart, rm, start, stop } from "./lifecycle.js";
 import { logs } from "./logs.js";
@@ -129,6 +130,18 @@ it("prints an empty log for a container without a machine, unless it has had one
   await expect(logs(invocation, ["shop-web-1"], {})).resolves.toBeUndefined();
   departures.push({ machine: "m2", cause: "machine-down" });
   await expect(logs(invocation, ["shop-web-1"], {})).rejects.toThrow("not scheduled");
+});
+
+it("fails docker logs for the logging driver none, and warns in compose logs", async () => {
+  const units = [replica("web", { discardsOutput: true })];
+  const { invocation, printed } = cluster(units, undefined, {
+    async *journalBatches() {},
+    async *journal() {},
+  });
+  const message = "configured logging driver does not support reading";
+  await expect(logs(invocation, ["shop-web-1"], {})).rejects.toThrow(message);
+  await composeLogs(invocation, [], { tail: "all", logPrefix: true });
+  expect(printed).toEqual([`warning: cannot read the logs of web-1: ${message}`]);
 });
 
 it("does not take a stopped container without a machine for one that has succeeded", async () => {

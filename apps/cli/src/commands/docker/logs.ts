@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { type Client, ClientError, type JournalLine, type JournalQuery } from "@flotilla/client";
-import { logTimeText, ownLinesOf } from "@flotilla/client/docker";
+import { logTimeText, ownLinesOf, UNREADABLE_LOG } from "@flotilla/client/docker";
 import { getContainer, listContainers } from "../../containers/names.js";
+import { CliError } from "../../errors.js";
 import { queryOf } from "../../journal/journal.js";
 import { printableOutput } from "../../output/printable.js";
 import { isStopped, machineOf } from "../../projects/containers.js";
@@ -16,6 +17,11 @@ const ENDING = /^(completed|terminated|crashed|stopped|failed)$/;
 export const logs: Verb<LogsOptions> = async ({ context: { api } }, [name = ""], options) => {
   const { lines, since } = queryOf({ tail: "all", ...options, follow: false, output: "cat" });
   const container = getContainer(await listContainers(api), name);
+  if (container.unit.discardsOutput) {
+    throw new CliError(`cannot read the logs of ${container.name}: ${UNREADABLE_LOG}`, {
+      hint: "its logging driver is none; recreate it without that to keep its output",
+    });
+  }
   const machine = container.unit.global ? machineOf(container) : {};
   let last: JournalLine | undefined;
   let hasEnded = false;

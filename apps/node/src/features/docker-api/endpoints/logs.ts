@@ -1,5 +1,5 @@
 import { ClientError, type JournalLine, type JournalQuery } from "@flotilla/client";
-import { logTime, logTimeText, ownLinesOf } from "@flotilla/client/docker";
+import { logTime, logTimeText, ownLinesOf, UNREADABLE_LOG } from "@flotilla/client/docker";
 import { anySignal } from "@flotilla/internal";
 import { limited } from "../../../limited.js";
 import { departuresOf } from "../../../state/placement/departures.js";
@@ -31,6 +31,7 @@ export const logs: Endpoint = async (call) => {
     throw new DockerError(400, "Bad parameters: you must choose at least one stream");
   }
   const entry = findContainer(call);
+  if (entry.details.section.discardsOutput) throw new DockerError(501, UNREADABLE_LOG);
   const { id, startedAt, dockerState } = entry.details;
   const isTerminal = entry.hasTerminal;
   const earliest = timeOf(call, "since") ?? 0n;
