@@ -1,7 +1,7 @@
 import type { DockerSocketGrant, DockerSocketUser } from "./api/docker-socket.js";
 
-/** The line of a unit file that names the image of nginx-proxy. */
-const PROXY_IMAGE = /^Image=(\S*\/)?(nginx-proxy|docker-gen)([:@]\S*)?$/m;
+/** The images of nginx-proxy. */
+const PROXY_IMAGE = /^(\S*\/)?(nginx-proxy|docker-gen)([:@]\S*)?$/;
 
 /** A service that has Flotilla's socket, and sees a project. */
 export interface SocketReader {
@@ -18,7 +18,7 @@ export async function socketReaders(
   project: string,
   users: readonly DockerSocketUser[],
   grants: readonly DockerSocketGrant[],
-  contentOf: (unit: string) => string | Promise<string>,
+  imageOf: (user: DockerSocketUser) => string | Promise<string>,
 ): Promise<SocketReader[]> {
   const readers = new Map<string, SocketReader>();
   for (const grant of grants.filter(({ rights }) => rights.includes("variables"))) {
@@ -33,7 +33,7 @@ export async function socketReaders(
     readers.delete(name);
     if (!seesProject(user)) continue;
     const isGranted = user.granted?.includes("variables") === true;
-    readers.set(name, { name, isGranted, isProxy: PROXY_IMAGE.test(await contentOf(user.unit)) });
+    readers.set(name, { name, isGranted, isProxy: PROXY_IMAGE.test(await imageOf(user)) });
   }
   return [...readers.values()];
 }

@@ -16,14 +16,14 @@ const INTERNAL = ["VIRTUAL_HOST", "NETWORK_ACCESS"];
 async function plan(names, users, { grants = [], otherReaders = [], changing = ["web"] } = {}) {
   const environment = Object.fromEntries(names.map((name) => [name, "its-value"]));
   const files = [{ isEnvironment: true, value: Buffer.from(JSON.stringify(environment)) }];
-  const content = "[Container]\nImage=docker.io/nginxproxy/nginx-proxy:1.6\n";
+  const image = "docker.io/nginxproxy/nginx-proxy:1.6";
   const read = {
     project: { name: "site", services: { web: { environment } } },
     services: [{ service: "web", files, facts: {} }],
   };
   const api = {
     dockerSocket: { get: () => ({ users, grants, otherReaders }), plan: () => [] },
-    unit: async (name) => ({ content: name === "edge-nginx@.service" ? content : "" }),
+    unit: async (name) => ({ image: name === "edge-nginx@.service" ? image : "" }),
   };
   return hiddenSettings(await findHiddenVariables(api, read), changing);
 }

@@ -1,6 +1,6 @@
 // Values from env_file and variables are secrets, which Docker's socket shows only with a grant. But
 // nginx-proxy and acme-companion take a site's settings from there, among them its access rule.
-import type { Client, Consequence } from "@flotilla/client";
+import type { Client, Consequence, DockerSocketUser } from "@flotilla/client";
 import { consequence, type SocketReader, socketReaders } from "@flotilla/client/internal";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { ifAbsent } from "../project/ownership.js";
@@ -87,12 +87,12 @@ async function findReaders(api: Client, { project, services }: Sources): Promise
     api.dockerSocket.get(),
     api.dockerSocket.plan({ units }),
   ]);
-  const contentOf = async (unit: string): Promise<string> =>
-    units.find(({ name }) => name === unit)?.content ??
+  async function imageOf(user: DockerSocketUser): Promise<string> {
+    if (planned.includes(user)) return project.services[user.service ?? ""]?.image ?? "";
     // The unit may have been removed since the listing.
-    (await api.unit(unit).catch(ifAbsent))?.content ??
-    "";
+    return (await api.unit(user.unit).catch(ifAbsent))?.image ?? "";
+  }
 
-  const known = await socketReaders(project.name, [...users, ...planned], grants, contentOf);
+  const known = await socketReaders(project.name, [...users, ...planned], grants, imageOf);
   return [...known, ...otherReaders];
 }

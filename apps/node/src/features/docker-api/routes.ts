@@ -98,15 +98,18 @@ export function socketRoutes(router: Router, parts: Parts): void {
 async function otherReaders(
   project: string,
   { users, grants = [] }: DockerSocketInfo,
-  { view }: Parts,
+  { view, models }: Parts,
 ): Promise<NonNullable<DockerSocketInfo["otherReaders"]>> {
   const isOther = (one: { readonly project?: string }): boolean => one.project !== project;
-  const contentOf = (unit: string): string => view.units.get(unit)?.value.content ?? "";
+  function imageOf({ unit }: DockerSocketUser): string {
+    const file = view.units.get(unit)?.value;
+    return (file && models.get(unit, file).model?.container?.image) ?? "";
+  }
   const readers = await socketReaders(
     project,
     users.filter(isOther),
     grants.filter(isOther),
-    contentOf,
+    imageOf,
   );
   const kinds = [false, true].flatMap((isGranted) =>
     [false, true].map((isProxy) => ({ isGranted, isProxy })),

@@ -33,7 +33,6 @@ const READINGS = [
 
 /** All other code reads fields, and takes names from `@flotilla/internal/compose`. */
 const EXCEPTIONS = {
-  "../packages/deploy/src/up/hidden-variables.ts": "finds the image of another project's proxy",
   "cli/src/folder-plan/placement-query.ts": "writes a unit to ask where it may run",
   "cli/src/migrate/plan/host-jobs/job-files.ts": "reads the services of the server's own systemd",
   "node/src/api/auth/readers/shown-keys.ts": "lists the keys that a reader sees",
