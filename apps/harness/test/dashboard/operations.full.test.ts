@@ -226,7 +226,7 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
     await page.getByRole("link", { name: /^Revision 2 by .*: db, web$/ }).click();
     await page
       .getByRole("region", { name: "Difference" })
-      .getByText("+ 8", { exact: true })
+      .getByText("environment.WORKERS")
       .waitFor();
   });
 
