@@ -42,7 +42,8 @@ describe.runIf(canRunNetworkCluster).concurrent("the everyday verbs of flotilla 
       return state.restarts >= 2 && state.active === "active";
     }
 
-    await run("flotilla compose up -d");
+    // An `up` that waits, and sees the first crash, would wait for a recovery until its time limit.
+    await ok("flotilla compose up -d --no-wait");
     await waitFor("the third run", runsAfterTwoCrashes);
     expect(await errors()).toEqual([
       "error home-dead-1 unit-failed",
