@@ -28,7 +28,8 @@ async function rootFlagsOf(pid: number) {
 }
 
 describe.each(IMAGE_RUNTIMES)("the root of a container on %s", (oci) => {
-  const hooks = [{ stage: "createRuntime", path: "/bin/true" }];
+  // A hook gets the container's state as input. crun 1.8 fails if the hook ends before that is written.
+  const hooks = [{ stage: "createRuntime", path: "/bin/cat" }];
 
   test.each([
     [{ userNamespace: "host", network: "host" }, ["nodev"]],
