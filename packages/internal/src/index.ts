@@ -9,6 +9,7 @@ export {
 export { withoutColours } from "./colours.js";
 export { concurrently } from "./concurrently.js";
 export { isDataPath, isTemporaryPath } from "./data-paths.js";
+export { decodeText } from "./decode-text.js";
 export { isWithin } from "./is-within.js";
 export { MASKED_KERNEL_PATHS, READONLY_KERNEL_PATHS } from "./kernel-paths.js";
 export { printable } from "./printable.js";
