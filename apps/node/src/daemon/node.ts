@@ -3,6 +3,7 @@ import type { MachineUnits } from "../agent/machine-units.js";
 import { LastStateWriter } from "../agent/offline/last-state.js";
 import { offlineFindings } from "../agent/offline/offline-findings.js";
 import { adaptiveTtl } from "../agent/presence/adaptive-ttl.js";
+import { withConstantCapabilities } from "../agent/presence/constant-capabilities.js";
 import { MachinePresence } from "../agent/presence/machine-presence.js";
 import { machineRecord } from "../agent/presence/machine-record.js";
 import { startMachineUnits } from "../agent/start-machine-units.js";
@@ -71,7 +72,8 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
 
   // Describe the machine, and serve the cluster's names.
   const version = features.find((feature) => feature.version)?.version ?? VERSION;
-  const capabilities = features.flatMap((feature) => feature.capabilities ?? []);
+  const ofFeatures = features.flatMap((feature) => feature.capabilities ?? []);
+  const capabilities = withConstantCapabilities(ofFeatures, context.member);
   const record = machineRecord(config, context.directory, api, capabilities, version);
   const containerHost = features.find((feature) => feature.containerHost)?.containerHost;
   const presence = createPresence(core, { ...record, ...(containerHost && { containerHost }) });

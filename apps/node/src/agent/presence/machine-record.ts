@@ -34,7 +34,6 @@ export function machineRecord(
     bootId: randomUUID(),
     schedulable: true,
     architecture: ARCHITECTURES[process.arch] ?? process.arch,
-    // Every agent of this version honours WaitFor=.
-    capabilities: [...capabilities, "wait-for", "host-pid"].sort(),
+    capabilities: [...capabilities],
   };
 }
