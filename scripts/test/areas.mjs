@@ -223,7 +223,7 @@ export const AREAS = {
   "the build and the packages": {
     sources: [
       ["package.json", "package-lock.json", ".npmrc", "turbo.json", "tsconfig", "tsup"],
-      ["bin", "install.sh", "raw-imports.d.ts"],
+      ["bin", "install.sh", "node-additions.d.ts", "raw-imports.d.ts"],
       scripts("package/"),
     ],
     tests: [harnessTests("demo install node- npm-versions package readme updates/one-machine")],
