@@ -47,7 +47,7 @@ listed() {
 
 suggest_npm() {
   package=$(listed '\.tgz')
-  fail "$1" "with Node 26 or later, run: npm install -g --allow-remote=all $release/${package:-flotilla-VERSION.tgz}"
+  fail "$1" "with Node 26.15 or later, run: npm install -g --allow-remote=all $release/${package:-flotilla-VERSION.tgz}"
 }
 
 download_archive() {

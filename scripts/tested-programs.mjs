@@ -14,19 +14,8 @@ const fromNpm = (version) => ({ version, source: "npm", tier: "full" });
 const IN_SET_UP = "The newest runs on the server of the tests of the set-up over SSH.";
 const COMPARED = "Only tests use it.";
 
-/** By name, which is the default of `command` and `packageName`. `builds` are ordered oldest first. `folder` defaults to `bin`. */
+/** By name, which is the command and the default of `packageName`. `builds` are ordered oldest first. `folder` defaults to `bin`. */
 export const PROGRAMS = {
-  node: {
-    packageName: "nodejs",
-    builds: [conda("26.1.0", "full"), conda("26.10.0", "full")],
-    note: "Each runs a join, a deployment, an exec, a backup and a restore. CI runs its tests on the latest 26.",
-  },
-  node24: {
-    command: "node",
-    packageName: "nodejs",
-    builds: [conda("24.16.0", "middle")],
-    note: "The tests of updates run the daemons of earlier releases on it.",
-  },
   npm: {
     builds: [fromNpm("11.21.3"), fromNpm("12.2.3")],
     note: "Each runs the documented commands that install Flotilla.",
@@ -85,8 +74,8 @@ export const PROGRAMS = {
  * Returns a program's builds, oldest first. `path` is where its command or library is once it is installed. It is
  * undefined for a build that runs only inside a system of its own.
  */
-export function buildsOf(name) {
-  const { command = name, packageName = name, folder = "bin", builds, isLibrary } = PROGRAMS[name];
+export function buildsOf(command) {
+  const { packageName = command, folder = "bin", builds, isLibrary } = PROGRAMS[command];
   return builds.map((build) => {
     const prefix = build.tier && join(root, ".cache", `${packageName}-${build.version}`);
     const directory = prefix ? join(prefix, folder) : build.source === "Debian 12" && "/usr/bin";

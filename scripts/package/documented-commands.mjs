@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { root } from "../run.mjs";
-import { buildsOf, newestPath } from "../tested-programs.mjs";
+import { buildsOf } from "../tested-programs.mjs";
 
 /** Returns the arguments of each `npm install -g` in a file of the repository, with `url` for its last one. */
 export function installCommands(file, url) {
@@ -10,7 +10,7 @@ export function installCommands(file, url) {
   return [...lines].map(([, words]) => [...words.split(" "), url]);
 }
 
-/** Returns the PATH that selects a tested npm, such as `12`. The newest needs the newest Node. */
+/** Returns the PATH that selects a tested npm, such as `12`. */
 export function pathWithNpm(major) {
   const builds = buildsOf("npm");
   const npm = builds.find(({ version }) => version.startsWith(`${major}.`));
@@ -18,6 +18,5 @@ export function pathWithNpm(major) {
     const versions = builds.map(({ version }) => version).join(" and ");
     throw new Error(`npm ${major} is not tested; scripts/tested-programs.mjs has ${versions}`);
   }
-  const programs = npm === builds.at(-1) ? [npm.path, newestPath("node")] : [npm.path];
-  return [...programs.map((path) => dirname(path)), process.env.PATH].join(delimiter);
+  return [dirname(npm.path), process.env.PATH].join(delimiter);
 }

@@ -22,6 +22,7 @@ export const AREAS = {
     sources: [features("backups"), commands("backups")],
     tests: [
       harnessTests("backups applications simulation operator projects/staging standby/restored"),
+      harnessTests("compatibility/backups"),
       daemonTests("claims"),
     ],
   },
@@ -64,7 +65,7 @@ export const AREAS = {
       harnessTests("compatibility/paths-upgrade folders/paths"),
       harnessTests("migrate compatibility/moved-server-upgrade"),
       harnessTests(
-        "simulation windows compatibility/compose-upgrade ingress/compose packages/deploy",
+        "simulation windows compatibility/up compatibility/data ingress/compose packages/deploy",
       ),
     ],
   },
@@ -72,7 +73,7 @@ export const AREAS = {
     sources: [packages("units"), cli("folder- unit- cluster-units"), commands("units")],
     tests: [
       harnessTests("folders units fleet comparison/quadlet compatibility/timers"),
-      harnessTests("compatibility/folders-upgrade simulation"),
+      harnessTests("compatibility/data simulation"),
       harnessTests("compatibility/paths-upgrade compose/local-paths"),
     ],
   },
@@ -190,7 +191,7 @@ export const AREAS = {
     sources: [daemon("api"), packages("client")],
     tests: [
       harnessTests("api access auth bad-input ci-client connect-timeout exec ssh-setup/tunnel"),
-      harnessTests("compatibility/surface failover/isolated-manager membership/worker-feed"),
+      harnessTests("failover/isolated-manager membership/worker-feed"),
     ],
   },
   "the rest of the CLI": {
@@ -205,7 +206,7 @@ export const AREAS = {
   "the rest of the daemon, and shared code": {
     sources: ["apps/node", daemon("config daemon"), packages("internal")],
     tests: [
-      harnessTests("demo operations membership simulation node-versions disk/ageing"),
+      harnessTests("demo operations membership simulation disk/ageing"),
       harnessTests("compatibility/upgrade compose/application fleet/adoption"),
     ],
   },
@@ -232,14 +233,14 @@ export const AREAS = {
     sources: ["apps/node/tsup", daemon("daemon/launch"), packages("internal/src/code-cache")],
     tests: [harnessTests("demo node- package updates images"), cli("load-main")],
   },
-  "earlier releases": {
+  "the last release": {
     sources: [scripts("releases")],
-    tests: [harnessTests("compatibility comparison/release.reference.full.test.ts")],
+    tests: [harnessTests("compatibility access/old-guide packages")],
   },
   "the comparisons with Docker": {
     sources: [harness("comparison"), scripts("application-images unpack-docker")],
     tests: [
-      harnessTests("comparison applications comparison/release.reference.full.test.ts"),
+      harnessTests("comparison applications"),
       harnessTests("applications/docker.reference.full.test.ts migrate/round-trip.cluster"),
       harnessTests("compose/versus-docker/docker.reference.full.test.ts"),
     ],

@@ -2,7 +2,7 @@
 // turbo runs and caches the quick tier, one task for each workspace. The other tiers depend on the machine's programs,
 // which no cache key covers. They run in one vitest, as does a selection of files. Every tier adds to the record.
 import { join } from "node:path";
-import { hasHistory, RELEASES, releasedBuild } from "../releases.mjs";
+import { hasHistory, releasedBuild } from "../releases.mjs";
 import { root } from "../run.mjs";
 import { failedSteps, step, turbo } from "../steps.mjs";
 import { cleanUpWhenInterrupted } from "./interruption.mjs";
@@ -18,8 +18,6 @@ import { readSource } from "./source.mjs";
 import { printSummary } from "./summary.mjs";
 
 const TURBO_OPTION = /^(--filter|-F|--affected|--force)(=|$)/;
-/** The releases that the tests of each mode run. */
-const RELEASES_OF = { cluster: RELEASES.slice(0, 1), full: RELEASES };
 
 const [command, ...allArgs] = process.argv.slice(2);
 const { options, others: args, problems: optionProblems } = takeOptions(allArgs, command);
@@ -81,11 +79,11 @@ async function runPlan() {
   if (plan.isEmpty) return;
   const paths = plan.paths.map((path) => join(root, path));
   const isWide = files.length === 0;
-  const needsReleases = isWide && plan.paths.some((path) => path.includes("/compatibility/"));
-  await runInVitest([...paths, ...plan.others], needsReleases);
+  const needsRelease = isWide && plan.paths.some((path) => path.includes("/compatibility/"));
+  await runInVitest([...paths, ...plan.others], needsRelease);
 }
 
-async function runInVitest(vitestArgs, needsReleases) {
+async function runInVitest(vitestArgs, needsRelease) {
   // Of the quick tests, only the harness's run built programs. Only the full tier reads declarations.
   const needsBuild = !isQuick || files.length === 0 || files.some((f) => f.includes("/harness/"));
   const builds = isFull ? ["build:js", "build:types"] : ["build:js"];
@@ -94,11 +92,9 @@ async function runInVitest(vitestArgs, needsReleases) {
     const installer = ["/bin/sh", "scripts/install-test-tools.sh"];
     await step("test programs", isFull ? [...installer, "--full"] : installer);
   }
-  // A test builds a missing release itself, but beside other tests that can use up its time limit.
-  if (hasHistory && mode in RELEASES_OF && needsReleases) {
-    await step("earlier releases", () =>
-      Promise.all(RELEASES_OF[mode].map((release) => releasedBuild(release))),
-    );
+  // A test builds the release itself if it is missing, but beside other tests that can use up its time limit.
+  if (hasHistory && ["cluster", "full"].includes(mode) && needsRelease) {
+    await step("the last release", () => releasedBuild());
   }
   const reporter = `./scripts/test/${isRecorded ? "recorder" : "reporter"}.mjs`;
   const reporters = ["--reporter=default", `--reporter=${reporter}`];

@@ -30,7 +30,7 @@ export function planRun(mode, args, options, run) {
 function fullScope(all, depth) {
   const goal = depth === "full" ? all : all.filter((path) => !isReference(path));
   const leftOut = all.length - goal.length;
-  const note = `--depth=full adds ${leftOut} files that test only Docker or an earlier release`;
+  const note = `--depth=full adds ${leftOut} files that test only Docker`;
   return { goal, notes: leftOut === 0 ? [] : [note] };
 }
 

@@ -24,7 +24,7 @@ export function tierOf(path) {
   return Object.keys(SUFFIXES).find((tier) => path.endsWith(SUFFIXES[tier])) ?? "quick";
 }
 
-/** Tells whether a file tests only Docker or an earlier release, with which other tests compare Flotilla. */
+/** Tells whether a file tests only Docker, with which other tests compare Flotilla. */
 export function isReference(path) {
   return path.endsWith(`.reference${SUFFIXES.full}`);
 }

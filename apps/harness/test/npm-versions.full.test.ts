@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { installCommands, pathWithNpm } from "../../../scripts/package/documented-commands.mjs";
-import { buildsOf, installedBuilds, newestPath } from "../../../scripts/tested-programs.mjs";
-import { has, temporaryDirectory } from "./support.js";
+import { installedBuilds } from "../../../scripts/tested-programs.mjs";
+import { temporaryDirectory } from "./support.js";
 
 const run = promisify(execFile);
 const PAGES = ["README.md", "docs/start/install.md"];
@@ -22,10 +22,10 @@ if [ -z "$_PACOTE_NO_PREPARE_" ] && [ -L "$own" ]; then rm "$own" && mkdir "$own
 
 const NPMS = [
   { version: "of this machine", PATH: process.env["PATH"] },
-  ...installedBuilds("npm")
-    .map(({ version }) => ({ version, PATH: pathWithNpm(version.split(".")[0]) }))
-    // The newest npm needs the newest Node.
-    .filter(({ version }) => version !== buildsOf("npm").at(-1).version || has(newestPath("node"))),
+  ...installedBuilds("npm").map(({ version }) => ({
+    version,
+    PATH: pathWithNpm(version.split(".")[0]),
+  })),
 ];
 
 /** Returns the package as a git repository, and as a file on a web server. */

@@ -1,12 +1,11 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { allocatorAssignments } from "@flotilla/internal/allocator";
 import { REPOSITORY } from "../cluster/executables.js";
 
 /** The exports of scripts/releases.mjs. */
 interface Releases {
-  readonly RELEASES: readonly string[];
+  readonly LAST_RELEASE: string;
   readonly hasHistory: boolean;
   releasedBuild(commit: string, options: { optimized: boolean }): Promise<string>;
 }
@@ -17,7 +16,7 @@ interface Releases {
  */
 export async function findRelease(release: string): Promise<string> {
   const script = pathToFileURL(join(REPOSITORY, "scripts/releases.mjs")).href;
-  const { RELEASES, hasHistory, releasedBuild } = (await import(script)) as Releases;
+  const { LAST_RELEASE, hasHistory, releasedBuild } = (await import(script)) as Releases;
   if (/^[\da-f]{8,40}$/.test(release)) {
     if (!hasHistory) {
       throw new Error(`cannot build ${release}: this clone lacks it\nhint: git fetch --unshallow`);
@@ -32,16 +31,6 @@ export async function findRelease(release: string): Promise<string> {
   }
   throw new Error(
     `cannot use RELEASE=${release}: it is not a commit, and ${root} is not a built checkout\n` +
-      `hint: give a commit such as ${RELEASES.join(", ")}, or run npm run build in that directory`,
+      `hint: give a commit such as ${LAST_RELEASE}, or run npm run build in that directory`,
   );
-}
-
-/**
- * Returns the variables, as `NAME=VALUE`, that a build's daemon has once it is installed. They change its memory and
- * CPU time, so a benchmark that starts the daemon itself must set them. Releases before 0.6.0 have none.
- */
-export function serviceVariables(root: string): string[] {
-  if (existsSync(join(root, "packages/internal/src/allocator.ts"))) return allocatorAssignments();
-  const isRelease060 = existsSync(join(root, "apps/node/src/daemon/allocator.ts"));
-  return isRelease060 ? ["MALLOC_MMAP_THRESHOLD_=131072"] : [];
 }

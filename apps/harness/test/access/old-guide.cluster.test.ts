@@ -7,7 +7,7 @@ import { hasRelease, releasedBuild } from "../compatibility/release.js";
 import { run } from "../run.js";
 import { LONG_LEASES, temporaryDirectory } from "../support.js";
 
-it.skipIf(!hasRelease)("a cluster from the first release's guide upgrades in place", async () => {
+it.skipIf(!hasRelease)("a cluster with certificates of its own is updated in place", async () => {
   const directory = temporaryDirectory();
   const release = await releasedBuild();
   const names = ["n1", "n2", "w1"];

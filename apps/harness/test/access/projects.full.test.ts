@@ -4,8 +4,7 @@ import { join } from "node:path";
 import { createClient } from "@flotilla/client";
 import { connect } from "@flotilla/kv/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { freePorts, waitFor } from "../../src/index.js";
-import { hasRelease, releasedBuild } from "../compatibility/release.js";
+import { waitFor } from "../../src/index.js";
 import { canRunImages, startRegistry, writeFiles } from "../images/support.js";
 import { type Machine, Site } from "../membership/machines.js";
 import { expectStoreRights } from "./matrix.js";
@@ -281,36 +280,4 @@ describe.runIf(canRunImages)("a credential that is limited to a project", () => 
       return (await ask(brief, "GET /flotilla/v1/units")).outcome === "unauthenticated";
     });
   });
-
-  it.runIf(hasRelease)(
-    "is refused by a daemon of release 0a7e35ad",
-    async () => {
-      const bin = join(await releasedBuild("0a7e35ad"), "bin");
-      const ports = await freePorts(3);
-      const flags = ["api", "peer", "client"].map(
-        (to, i) => `--listen-${to}=127.0.0.1:${ports[i]}`,
-      );
-      flags.push("--name=old", "--machine-ttl=30", "--network=false");
-      const old = site.add("old", { bin, flags });
-      const limited = [await token("shop", "deploy"), await certificate("shop", "deploy")];
-      const { token: unlimited } = await manager.api.createToken({ name: "all", role: "deploy" });
-      await old.join((await manager.api.membership.createJoinToken({ role: "manager" })).token);
-      const { api, clientUrl } = old.addresses;
-      const control = await known({ ...limited[0]!, api, token: unlimited });
-      await waitFor("its API", () => ok(control, "GET /flotilla/v1/units", {}));
-      for (const caller of limited) {
-        const { outcome } = await ask({ ...caller, api }, "GET /flotilla/v1/units");
-        expect(outcome).toBe("unauthenticated");
-      }
-      const range = (caller: object) =>
-        send(caller, "POST", `${clientUrl}/v3/kv/range`, { key: btoa("/app") });
-      const { caFile: ca, certFile: cert, keyFile: key } = manager.tls;
-      await waitFor(
-        "its store",
-        async () => (await range({ ca, files: { cert, key } })).status === 200,
-      );
-      expect((await range(limited[1]!)).status).toBe(0);
-    },
-    600_000,
-  );
 });

@@ -17,7 +17,7 @@ async function advertisedBy(executable: string): Promise<string[]> {
 }
 
 it.runIf(hasRelease)("advertises the capabilities of 0.7.0", { timeout: 600_000 }, async () => {
-  const released = await advertisedBy(join(await releasedBuild("35d780831"), "bin/flotillad"));
+  const released = await advertisedBy(join(await releasedBuild(), "bin/flotillad"));
   const current = await advertisedBy(FLOTILLAD);
 
   expect(released).toContain("deployments");

@@ -11,7 +11,6 @@ import { READ_ONLY } from "../docker-api/socket.js";
 import { settled } from "../standby/support.js";
 import { COMPOSE, canRunShop, LIMIT_MS, ShopSite } from "./shop-site.js";
 
-const RELEASE = "4d61a1c0";
 /** The only replica of `notes` is behind ingress, and the two of `blog` are behind Traefik. */
 const NOTES = "http://notes.test/page";
 const BLOG = "http://blog.test:8080/page";
@@ -99,11 +98,11 @@ const canRun = canRunShop && existsSync(TRAEFIK);
 
 // The cases build on each other.
 describe.runIf(canRun)(
-  `two projects on three machines of ${RELEASE}`,
+  "two projects on three machines of the last release",
   { timeout: LIMIT_MS },
   () => {
     beforeAll(async () => {
-      await shop.start(RELEASE);
+      await shop.start();
       const { cluster, installed } = shop;
       await cluster.buildBusybox(join(installed, "bin"));
       traefikMounts = installTraefik(join(cluster.root, "traefik"));
@@ -186,6 +185,13 @@ describe.runIf(canRun)(
       expect(await inNotes("cat /notes.conf /www/new")).toBe("edited\nadded\n");
       await inNotes("echo written | tee /data/rows /state.db");
       expect([home.read("data/rows"), home.read("state.db")]).toEqual(["written\n", "written\n"]);
+    });
+
+    it("are restored from a new backup", async () => {
+      await shop.flotilla("backup", "run");
+      await shop.query("TRUNCATE orders");
+      await shop.flotilla("backup", "restore", "--project", "shop");
+      await shop.expectRows(shop.orders);
     });
 
     it("are restored from the release's backup", async () => {

@@ -39,9 +39,9 @@ Ingress=board.test 80 tls=off
 `,
 };
 
-/** Starts three machines with 0.6.0. The first has Docker, and that release's `flotilla`. */
+/** Starts three machines with the last release. The first has Docker, and that release's `flotilla`. */
 async function startReleasedServer() {
-  const release = await releasedBuild("fdec1d889");
+  const release = await releasedBuild();
   const site = untilFinished(new UpdateSite(release));
   const server = untilFinished(await LightServer.start({ machines: 3, bin: site.launcherBin() }));
   // From now on, the launcher starts flotillad.
@@ -64,7 +64,7 @@ function writeThroughIngress(server: LightServer): Writers {
 }
 
 it.runIf(hasRelease && canRunLightServer && canRunIngress && canRunStandby && canBackUp)(
-  "updates three machines of 0.6.0 without a restart or a failed request, and can then go back to Docker",
+  "updates three machines of the last release without a restart or a failed request, and can then go back to Docker",
   LONG,
   async () => {
     const { server, archive } = await startReleasedServer();

@@ -31,10 +31,10 @@ const model = (version: number) => ({
 });
 
 it.runIf(hasRelease && canBackUp)(
-  "keeps a running deployment, a checkpoint, a backup and a standby of 05786415 through the update",
+  "keeps a running deployment, a checkpoint, a backup and a standby of the last release through the update",
   { timeout: 1_200_000 },
   async () => {
-    const release = join(await releasedBuild("05786415"), "bin");
+    const release = join(await releasedBuild(), "bin");
     const directory = mkdtempSync(join(tmpdir(), "flotilla-upgrade-"));
     onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
     const bin = join(directory, "bin");
@@ -57,13 +57,6 @@ it.runIf(hasRelease && canBackUp)(
       (await api.volumes.list()).find(
         ({ name, state }) => name === "old_copied" && state === "ready",
       ).standby;
-    const update = async (index: number) => {
-      await cluster.machines[index].restartDaemon("SIGUSR2");
-      await waitFor("the new flotillad", async () => {
-        const machine = (await api.machines()).find(({ name }) => name === `n${index + 1}`);
-        return machine.capabilities.includes("data-layer");
-      });
-    };
 
     await app.ok(`${old} compose up -d`);
     await write("backed-up");
@@ -85,11 +78,7 @@ it.runIf(hasRelease && canBackUp)(
 
     rmSync(bin);
     symlinkSync(join(REPOSITORY, "bin"), bin);
-    await update(0);
-    const early = await cluster.flotilla("backup", "restore", "old_data");
-    expect(early.stderr).toContain("n2 still runs a release before 0.5.0");
-    await update(1);
-    // The deployment has a claim, although its record knows of none.
+    for (const machine of cluster.machines) await machine.restartDaemon();
     const refused = await cluster.flotilla("backup", "restore", "old_data");
     expect(refused.stderr).toContain("in use by the up of project old");
     const saved = cluster.flotilla("backup", "run");

@@ -1,19 +1,27 @@
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
-import { expect, it } from "vitest";
-import { RELEASED_NODE } from "../../../../scripts/releases.mjs";
+import { describe, expect, it } from "vitest";
 import { ETCD, FLOTILLA, FLOTILLAD } from "../../src/cluster/executables.js";
 
-it.runIf(existsSync(RELEASED_NODE)).each([
-  ["flotilla", FLOTILLA],
-  ["flotillad", FLOTILLAD],
-  ["etcd", ETCD],
-])("%s refuses the Node of earlier releases, and names the fix", (name, program) => {
-  expect(spawnSync(RELEASED_NODE, [program, "--version"], { encoding: "utf8" })).toMatchObject({
-    status: 1,
-    stdout: "",
-    stderr: expect.stringMatching(
-      `^error: ${name} needs Node 26 or later, but .*/node is v24.*\n  hint: update that Node`,
-    ),
+/** Returns the option that makes Node report another version. */
+function pretending(version: string): string {
+  const code = `Object.defineProperty(process.versions, "node", { value: "${version}" });
+    Object.defineProperty(process, "version", { value: "v${version}" });`;
+  return `--import=data:text/javascript,${encodeURIComponent(code)}`;
+}
+
+describe.each(["24.16.0", "26.14.0"])("on Node %s", (version) => {
+  it.each([
+    ["flotilla", FLOTILLA],
+    ["flotillad", FLOTILLAD],
+    ["etcd", ETCD],
+  ])("%s refuses to start, and names the fix", (name, program) => {
+    const args = [pretending(version), program, "--version"];
+    expect(spawnSync(process.execPath, args, { encoding: "utf8" })).toMatchObject({
+      status: 1,
+      stdout: "",
+      stderr: expect.stringMatching(
+        `^error: ${name} needs Node 26.15 or later, but .* is v${version}\n  hint: update that Node`,
+      ),
+    });
   });
 });

@@ -46,10 +46,10 @@ function unitFiles(name: string, hostPath: string): Record<string, string> {
 }
 
 it.runIf(hasRelease && canRunNetworkCluster)(
-  "replaces nothing when the projects and folders of 0.6.0 are deployed again unchanged",
+  "replaces nothing when the projects and folders of the last release are deployed again unchanged",
   { timeout: 900_000 * PATIENCE },
   async () => {
-    const release = join(await releasedBuild("fdec1d889"), "bin");
+    const release = join(await releasedBuild(), "bin");
     const released = `"${process.execPath}" "${release}/flotilla"`;
     const directory = mkdtempSync(join(tmpdir(), "flotilla-upgrade-"));
     onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
@@ -97,16 +97,7 @@ it.runIf(hasRelease && canRunNetworkCluster)(
       return true;
     });
 
-    await waitFor("a lasting address for an adopted container", async () => {
-      const { services } = await cluster.api.network();
-      return services.find(({ name }) => name === "unit:localapp.service")?.backends.length === 1;
-    });
-
-    const printedNow = await deployAll("flotilla");
-    const unchangedPlan = /Plan for folder \w+:\n( +keep .*\n)+/;
-    // The releases explain a treatment in other words.
-    const treatments = (text: string) => text.replace(unchangedPlan, "").replaceAll(/; .*/g, "");
-    expect(printedNow.map(treatments)).toEqual(printed.map(treatments));
+    expect(await deployAll("flotilla")).toEqual(printed);
     expect(await deployed()).toEqual(before);
   },
 );

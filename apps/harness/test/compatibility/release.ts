@@ -1,1 +1,1 @@
-export { hasRelease, RELEASES, releasedBuild } from "../../../../scripts/releases.mjs";
+export { hasHistory as hasRelease, releasedBuild } from "../../../../scripts/releases.mjs";

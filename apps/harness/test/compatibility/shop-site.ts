@@ -1,4 +1,4 @@
-// Three machines of an earlier release that serve the application in shop/.
+// Three machines of the last release that serve the application in shop/.
 import { join } from "node:path";
 import { PATIENCE, waitFor } from "@flotilla/test-support";
 import { expect } from "vitest";
@@ -35,9 +35,9 @@ export class ShopSite implements AsyncDisposable {
   #pebble: Pebble;
   readonly #registries: RealProcess[] = [];
 
-  /** Sets up the machines and deploys the shop, both with the programs of a release. */
-  async start(release: string): Promise<void> {
-    this.installed = await releasedBuild(release);
+  /** Sets up the machines and deploys the shop, both with the programs of the release. */
+  async start(): Promise<void> {
+    this.installed = await releasedBuild();
     this.#updates = new UpdateSite(this.installed);
     const flags = [`--machine-ttl=${10 * PATIENCE}`];
     this.cluster = await startNetworkCluster({ bin: this.#updates.launcherBin(), flags });

@@ -3,18 +3,18 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { FLOTILLAD, FlotillaCluster, waitFor } from "../../src/index.js";
 import { LONG_LEASES, temporaryDirectory, untilFinished } from "../support.js";
-import { hasRelease, RELEASES, releasedBuild } from "./release.js";
+import { hasRelease, releasedBuild } from "./release.js";
 
-it.runIf(hasRelease).each(RELEASES)(
-  "a timer of release %s keeps its times through an update, which runs no job",
+it.runIf(hasRelease)(
+  "a timer of the last release keeps its times through an update, which runs no job",
   { timeout: 400_000 },
-  async (release) => {
+  async () => {
     const directory = temporaryDirectory();
     const cluster = untilFinished(
       await FlotillaCluster.create({ directory, members: 1, flags: [LONG_LEASES] }),
     );
     const [member] = cluster.members;
-    const released = join(await releasedBuild(release), "bin/flotillad");
+    const released = join(await releasedBuild(), "bin/flotillad");
     member.executable = released;
     await cluster.startAll();
     const file = join(directory, "runs");

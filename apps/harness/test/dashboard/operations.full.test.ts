@@ -230,7 +230,7 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
       .waitFor();
   });
 
-  it("keeps the links of earlier releases", async () => {
+  it("opens each link that a user may have saved", async () => {
     const { name, id } = (await cluster.api.machines())[0];
     const tabs = (path, title, labels) =>
       labels.map((label) => [`${path}/${label.toLowerCase()}`, title, label]);

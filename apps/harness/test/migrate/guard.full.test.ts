@@ -70,7 +70,7 @@ it.runIf(canRunLightServer)(
     expect(attached.output()).toMatch(/shop-web-1.*(exited with|is not running)/);
     await server.sh("cd shop; docker compose start");
 
-    // 0.6.0 has printed this command for deleting Docker's old copy.
+    // This command could mean Docker's old copy, or the project that has moved.
     expect(await server.fails("docker compose -p shop down --volumes --rmi all")).toMatch(/either/);
 
     // The engine refuses the callers that bypass the plug-in.
@@ -82,7 +82,7 @@ it.runIf(canRunLightServer)(
     await server.fails(`cd lan; ${REAL} up -d`);
     expect(await runningInDocker(server)).toEqual(["other-web-1"]);
 
-    // This is the state that 0.6.0 leaves, after a script has made the network again.
+    // The guard is missing, and a script has made the network again.
     await server.sh(`install own ${PLUGINS}/docker-compose; docker network rm shop_default
     cd shop; docker compose create`);
     const { hint } = await guardFinding(server);

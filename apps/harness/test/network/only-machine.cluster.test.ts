@@ -104,7 +104,7 @@ describe.skipIf(!canRunNetworkCluster)("the addresses of a cluster's only machin
     ]);
   });
 
-  it("are ignored for a limited credential that needs none, as in earlier releases", async () => {
+  it("are ignored for a limited credential that needs none", async () => {
     const services = { web: { ...server, command: "sleep 600" } };
     const model = { services, networks: subnet("172.22.0.0/24") };
     const ci = shellProject(cluster, "plain", model, {}, { isLimited: true });

@@ -1,4 +1,4 @@
-// Fixed scenarios for situations that seeds reach rarely. Most broke a promise in release 05786415.
+// Fixed scenarios for situations that seeds reach rarely.
 import type { Service } from "./project.js";
 import type { Scenario, Step } from "./scenario.js";
 

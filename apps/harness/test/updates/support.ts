@@ -21,7 +21,7 @@ export const LIMITS = { rejoinMs: 150_000, healthyMs: 0 };
  * Makes a directory with the layout of the self-contained archive. It runs the programs of `checkout`
  * with this Node, after the shell commands in `before`.
  */
-function cheapTree(parent: string, before = "", checkout = REPOSITORY): string {
+export function cheapTree(parent: string, before = "", checkout = REPOSITORY): string {
   const top = mkdtempSync(join(parent, "tree-"));
   mkdirSync(join(top, "bin"));
   mkdirSync(join(top, "lib/flotilla/bin"), { recursive: true });

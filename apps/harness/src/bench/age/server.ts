@@ -2,10 +2,10 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, createClient } from "@flotilla/client";
+import { allocatorAssignments } from "@flotilla/internal/allocator";
 import { REPOSITORY } from "../../cluster/executables.js";
 import type { Machine } from "../docker/machine.js";
 import { secondsOf } from "../docker/trial.js";
-import { serviceVariables } from "../release.js";
 import { editSite, FIRST_PORT, SITES, writeSites } from "./sites.js";
 
 /** Measured values, by their label. */
@@ -130,7 +130,7 @@ export class Server {
 
   #startDaemon(...args: string[]): void {
     const variables = [
-      ...serviceVariables(REPOSITORY),
+      ...allocatorAssignments(),
       `NODE_OPTIONS=--import=${join(PROGRAMS, "bench-age-preload.js")}`,
       `SKIPPED_TIME_FILE=${join(this.#directory, "skipped")}`,
     ];

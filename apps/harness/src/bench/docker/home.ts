@@ -130,7 +130,7 @@ function deploy(trial: Trial, name: string, version: number, mode?: "no-wait"): 
   return up(trial, name, mode);
 }
 
-/** Docker and earlier releases ignore the setting, whereas they would refuse `--no-wait`. */
+/** Docker ignores the setting, whereas it would refuse `--no-wait`. */
 function up(trial: Trial, name: string, mode?: "no-wait"): Promise<string> {
   const setting = mode === "no-wait" ? ["env", "FLOTILLA_WAIT=false"] : [];
   const argv = [...setting, ...trial.side.cli, ...asDocker(trial), "compose", "up", "-d"];

@@ -22,7 +22,6 @@ export const TIMINGS = {
   /** Docker's defaults: the first check runs after 30 s. */
   defaults: {},
   everySecond: { interval: "1s", retries: 60 },
-  /** Releases before 0.4.0 ignore `start_interval`, and check about this often 2 s after a start. */
   eager: { interval: "1s", retries: 60, start_period: "1m", start_interval: "250ms" },
 } as const;
 

@@ -71,8 +71,8 @@ export function titleOf(row: Row): string {
 }
 
 /**
- * The rows in which a health check on new data waits as long as Docker's does. Releases before 0.4.0
- * did not wait. The rows with `start_interval` have the same work without that wait.
+ * The rows in which a health check on new data waits as long as Docker's does.
+ * The rows with `start_interval` have the same work without that wait.
  */
 export const WAITING_ROWS: readonly Row[] = [
   "firstUp",

@@ -1,10 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { allocatorAssignments } from "@flotilla/internal/allocator";
 import { DOCKER_ROOT, waitFor } from "@flotilla/test-support";
 import { type Certificates, makeCertificates } from "../../cluster/certificates.js";
 import type { RealProcess } from "../../process/real-process.js";
-import { serviceVariables } from "../release.js";
 import { type Machine, SLEEPER } from "./machine.js";
 import { HOST_NAME, type OwnKeys, WEB_IMAGE } from "./projects.js";
 import { REGISTRY } from "./registry.js";
@@ -50,7 +50,8 @@ export function flotilla({ name, root, node, profiles }: FlotillaOptions): Side 
     const kept = profiles && resolve(profiles, machine.host.name);
     const profiling = kept ? ["--cpu-prof", `--cpu-prof-dir=${kept}`] : [];
     const program = [node, ...profiling, join(root, "bin/flotillad")];
-    const env = ["env", trust, ...serviceVariables(root)];
+    // An installed daemon has these variables, which change its memory and CPU time.
+    const env = ["env", trust, ...allocatorAssignments()];
     return machine.start([...env, ...program, ...args, `--data-dir=${dataOf(machine)}`]);
   }
   return {
