@@ -12,6 +12,7 @@ export { isDataPath, isTemporaryPath } from "./data-paths.js";
 export { decodeText } from "./decode-text.js";
 export { isWithin } from "./is-within.js";
 export { MASKED_KERNEL_PATHS, READONLY_KERNEL_PATHS } from "./kernel-paths.js";
+export { findOutdatedMachines, isOutdated, OLDEST_RELEASE } from "./oldest-release.js";
 export { printable } from "./printable.js";
 export { readAhead } from "./read-ahead.js";
 export { shellWord } from "./shell-word.js";

@@ -1,4 +1,5 @@
 import type { ClusterInfo, Finding, Health } from "@flotilla/client";
+import { OLDEST_RELEASE } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { MachineUnits } from "../agent/machine-units.js";
 import type { MisspeltVariable } from "../config/misspelt-variables.js";
@@ -6,6 +7,7 @@ import type { Config } from "../config/options.js";
 import type { Engine } from "../engine/engine.js";
 import { UnplacedReasons } from "../engine/placement/unplaced-reasons.js";
 import { NodeError } from "../errors.js";
+import { OLDEST_PEER_HEADER } from "../probe-machine.js";
 import type { RegistryKeys } from "../state/keys.js";
 import type { ClusterPlanner } from "../state/placement/cluster-planner.js";
 import type { UnitModels } from "../state/units/unit-models.js";
@@ -96,6 +98,7 @@ export class NodeRoutes {
     });
     for (const prefix of FLEET_PREFIXES) this.router.mount(prefix, fleet);
     this.router.on("GET /health", ({ response }) => {
+      response.setHeader(OLDEST_PEER_HEADER, OLDEST_RELEASE);
       const now = health();
       sendJson(response, now.status === "ok" ? 200 : 503, now);
     });

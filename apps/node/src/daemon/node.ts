@@ -85,7 +85,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const storeAnswers = (): Promise<boolean> => probeStore(context);
   closers.push({ what: "node", close: () => closeAll(leaveSteps, log, storeAnswers) });
   leaveSteps.push({ what: "presence", close: () => presence.leave(), needsStore: true });
-  const registration = new Registration(core, options, presence, closers);
+  const registration = new Registration(core, options, { presence, features }, closers);
   const { isOffline } = await registration.waitForStore(record);
 
   // Run the units and the engine. In a shutdown, the units stop before the engine resigns.

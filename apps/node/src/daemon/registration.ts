@@ -5,7 +5,7 @@ import type { MachinePresence } from "../agent/presence/machine-presence.js";
 import { newPeerKey, PeerKey } from "../api/auth/peer-key.js";
 import { backgroundTask } from "../background-task.js";
 import type { Closer } from "../closers.js";
-import type { RunningParts } from "../features/feature.js";
+import type { Feature, RunningParts } from "../features/feature.js";
 import { claimCluster, firstValue } from "../state/membership/claim-cluster.js";
 import type { MachineRecord } from "../state/records.js";
 import { startsOffline } from "./offline-start.js";
@@ -14,6 +14,12 @@ import { markRecovery } from "./recovery-mark.js";
 import { startRollCall } from "./roll-call.js";
 
 const RETRY_MS = 1_000;
+
+/** The parts of the daemon that take part in the registration. */
+interface Joining {
+  readonly presence: MachinePresence;
+  readonly features: readonly Feature[];
+}
 
 /**
  * Registers this machine in the cluster. Normally the daemon's start waits for that. If the store stays
@@ -31,7 +37,12 @@ export class Registration {
   readonly #registered: Promise<void>;
 
   /** Begins to register. */
-  constructor(core: Core, options: NodeOptions, presence: MachinePresence, closers: Closer[]) {
+  constructor(
+    core: Core,
+    options: NodeOptions,
+    { presence, features }: Joining,
+    closers: Closer[],
+  ) {
     this.#core = core;
     this.#options = options;
     this.#closers = closers;
@@ -39,7 +50,7 @@ export class Registration {
     closers.push({ what: "join", close: async () => this.cancel() });
 
     this.#contacted = this.#contactStore();
-    this.#registered = this.#contacted.then(() => this.#register(presence));
+    this.#registered = this.#contacted.then(() => this.#register(presence, features));
     // `waitForStore` or `completeLate` reports the failure.
     this.#registered.catch(() => undefined);
   }
@@ -123,9 +134,10 @@ export class Registration {
     await claimCluster(store, keys, config["cluster-id"], this.#retryOptions());
   }
 
-  async #register(presence: MachinePresence): Promise<void> {
-    const { context, authenticator, isWorker } = this.#core;
+  async #register(presence: MachinePresence, features: readonly Feature[]): Promise<void> {
+    const { context, authenticator, certificate, isWorker } = this.#core;
     const { directory, store, keys, view } = context;
+    for (const feature of features) await feature.beforeRegister?.(certificate.tls, this.#signal);
     directory.keepCluster();
     if (!isWorker) {
       const peerKey = await firstValue(store, keys.peerKey, newPeerKey(), this.#retryOptions());

@@ -1,4 +1,4 @@
-import type { Finding } from "@flotilla/client";
+import type { Finding, TlsOptions } from "@flotilla/client";
 import type { Capability } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { PreparationHook } from "@flotilla/supervisor";
@@ -99,6 +99,8 @@ export interface Feature {
   readonly contributions?: readonly Contribution[];
   /** Makes a unit wait, before it stops, until a proxy has dropped it, or until it has drained as a proxy. */
   readonly proxyDrain?: ProxyDrain;
+  /** Runs once the store answers, before the machine registers. If it rejects, the daemon exits. */
+  beforeRegister?(tls: TlsOptions | undefined, signal: AbortSignal): Promise<void>;
   /** Runs before a planned stop of a unit, to write records that its placement depends on. It never rejects. */
   beforeUnitStop?(unit: string): Promise<void>;
   /** Runs on the leader before each plan, to write records that the plan depends on. */

@@ -71,3 +71,10 @@ export function withConstantCapabilities(
   ]);
   return [...all].sort();
 }
+
+/** Tells whether a capability is one of these, which no supported release lacks. */
+export function isConstantCapability(name: string): boolean {
+  return [OF_EVERY_MACHINE, OF_EVERY_MANAGER, WITH_CONTAINERS].some((names) =>
+    names.includes(name),
+  );
+}

@@ -1,5 +1,5 @@
 import { composeServiceOf, MACHINE_FACT_PREFIX } from "@flotilla/client";
-import { CAPABILITIES, type Capability, hasCapability, isOneOf } from "@flotilla/internal";
+import { CAPABILITIES, type Capability, isOneOf } from "@flotilla/internal";
 import { cdiCapability } from "@flotilla/units";
 import { parseUnit } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -28,10 +28,8 @@ export function usersOf(
 }
 
 function unitsThatNeed(capability: string, machine: KnownMachine, view: ClusterView): string[] {
-  const { record } = machine;
-  // A manager may lead, and a proxy serves the routes of all machines.
-  const concernsAll =
-    !record?.worker || (capability === "ingress-options" && hasCapability(record, "ingress"));
+  // A manager may lead.
+  const concernsAll = !machine.record?.worker;
   const requirement = `${MACHINE_FACT_PREFIX}${capability}=yes`;
   return [...view.units].flatMap(([name, { value }]) => {
     const isHere = concernsAll || view.states.get(name)?.has(machine.id);

@@ -15,6 +15,7 @@ import {
   type UpdateContext,
 } from "./context.js";
 import { refuseLostCapabilities } from "./lost-capabilities.js";
+import { refuseOutdatedTarget } from "./outdated-target.js";
 import {
   isBusy,
   type KnownMachine,
@@ -66,6 +67,7 @@ export function start(
     throw new NodeError("not-found", `release ${version} is not published`, { hint });
   }
   const update: Update = { ...request, ...fresh(now), earlier: completed(latest, version) };
+  refuseOutdatedTarget(view, update);
   const machines = knownMachines(view).map((machine) => ({
     ...machine,
     ...progressOf(machine, update, view),
@@ -179,6 +181,7 @@ export function rollback(
     allowDowngrade: true,
     policy,
   };
+  refuseOutdatedTarget(view, next);
   refuseLostCapabilities(view, next, others, force);
   return next;
 }

@@ -1,14 +1,21 @@
 import { type FindingCode, failedUpdateHint, type KnownFinding } from "@flotilla/client";
+import { findOutdatedMachines } from "@flotilla/internal";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { updateStatus } from "./progress.js";
 
-/** Problems with the latest update and with the channels. */
+/** Problems with the machines' releases, the latest update and the channels. */
 export function updateFindings(view: ClusterView): KnownFinding[] {
   const { update, machines, channels } = updateStatus(view);
   const findings: KnownFinding[] = [];
   const warn = (code: FindingCode, where: string, what: string, hint: string): void => {
     findings.push({ severity: "warning", code, where, what, hint });
   };
+  const outdated = findOutdatedMachines([...view.machines.values()].map(({ value }) => value));
+  if (outdated !== undefined) {
+    const what = `${outdated.reason}, which cannot share a cluster with this release`;
+    const hint = "stop flotillad there, unless flotilla update status shows that an update follows";
+    findings.push({ severity: "error", code: "mixed-versions", where: "cluster", what, hint });
+  }
   const name = `the ${update?.isRollback ? "rollback of" : "update to"} ${update?.version}`;
   if (update?.phase === "failed") {
     const hint = failedUpdateHint({ update, machines });

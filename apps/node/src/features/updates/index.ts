@@ -15,6 +15,7 @@ import { UpdateController } from "./controller/update-controller.js";
 import { updateFindings } from "./findings.js";
 import { redirectInstalledCommands } from "./installed-commands.js";
 import { launchedSlots, launcherPath } from "./launcher.js";
+import { refuseOutdatedCluster } from "./outdated-cluster.js";
 import { predecessorOf } from "./previous-release.js";
 import { UPDATE_KINDS } from "./records.js";
 import { ReleaseStore } from "./release-store.js";
@@ -59,6 +60,8 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
       cluster: () => updateFindings(view),
       machine: () => (slots ? [] : bypassFindings(given)),
     },
+    beforeRegister: (tls, signal) =>
+      refuseOutdatedCluster({ ...context, dataDirectory: directory.path, slots, tls, signal }),
     start({ router, engine, presence, units, capabilityUsers }) {
       updateRoutes(router, context, releases, capabilityUsers);
       const pass = (): Promise<void> => releases.collect();

@@ -1,3 +1,4 @@
+import { isConstantCapability } from "../../agent/presence/constant-capabilities.js";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { CapabilityUsers } from "../feature.js";
@@ -8,22 +9,18 @@ import { type KnownMachine, knownMachines, progressOf } from "./progress.js";
 /** The most users of one capability that a refusal names. */
 const USERS_MAX = 10;
 
-/** Release 0a7e35ad, the first that could update itself, had these. So has every rollback's target. */
+/** Every rollback's target has these, wherever the running release has them. */
 const IN_EVERY_RELEASE = [
   "aci",
   "containers",
   "docker-engine",
-  "images",
   "ingress",
   "manager",
   "network",
   "pods",
   "pools",
   "secrets",
-  "trust",
   "updates",
-  "volumes",
-  "wait-for",
 ];
 
 /** The capabilities of a machine that another release lacks, and those that it may lack. */
@@ -49,6 +46,7 @@ export function refuseLostCapabilities(
     if (progress !== "pending" || target === undefined || !update.restore?.[machine.id]) continue;
     const { certain, possible } = lossOf(machine, target.id, view);
     for (const capability of [...certain, ...possible]) {
+      if (isConstantCapability(capability)) continue;
       const users = usersOf(capability, machine, view, others);
       if (users?.length === 0) continue;
       const isCertain = certain.includes(capability);

@@ -6,7 +6,7 @@ type Capabilities = Pick<Records["machine"], "capabilities"> | undefined;
 
 /**
  * Returns the release that has just handed the machine over, from its last report and its record.
- * Releases up to 05786415 do not report their capabilities themselves.
+ * The record is preferred to the report's own `previous`, which an unsupported release may not have written.
  */
 export function predecessorOf(report: Report | undefined, machine: Capabilities): Previous {
   if (report?.step !== "restarting" || machine === undefined) return undefined;

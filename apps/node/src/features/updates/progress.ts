@@ -165,7 +165,7 @@ export function updateStatus(view: ClusterView): UpdateStatus {
   };
 }
 
-/** The daemons of release 0a7e35ad have their package's version in their record, not the release's. */
+/** The report comes first, because a machine that is down has no record. */
 function versionOf({ report, record }: KnownMachine): string {
   const running = report?.step === "verifying" ? report.passive : report?.current;
   return running?.version ?? record?.version ?? "";

@@ -1,0 +1,24 @@
+import { isOutdated, OLDEST_RELEASE } from "@flotilla/internal";
+import { compareVersions } from "@flotilla/update";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { conflict, type Update } from "./context.js";
+import { knownMachines, progressOf } from "./progress.js";
+
+/** Throws `update-conflict` if an update or a rollback would give a machine an unsupported release. */
+export function refuseOutdatedTarget(view: ClusterView, update: Update): void {
+  for (const machine of knownMachines(view)) {
+    const { progress, target } = progressOf(machine, update, view);
+    if (progress === "done" || target === undefined) continue;
+
+    // The signer chooses the version, so the capabilities count too if the machine has run the release.
+    const previous = machine.report?.previous;
+    const wasOutdated = previous?.id === target.id && isOutdated(previous);
+    if (!wasOutdated && compareVersions(target.version, OLDEST_RELEASE) >= 0) continue;
+
+    const operation = update.restore ? "roll back" : "update";
+    throw conflict(
+      `cannot ${operation} ${machine.name} to ${target.version}: releases before ${OLDEST_RELEASE} are not supported`,
+      `publish ${OLDEST_RELEASE} or a later release, and run flotilla update start VERSION --allow-downgrade`,
+    );
+  }
+}
