@@ -6,6 +6,7 @@ export type NodeErrorCode =
   | "data-directory-in-use"
   | "corrupt-store"
   | "wrong-cluster"
+  | "data-too-new"
   | "duplicate-machine"
   | "machine-removed"
   | "membership-conflict"

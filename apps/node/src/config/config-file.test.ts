@@ -17,19 +17,19 @@ describe.each([
   ["config.json", '// rack 7\n{\n"metadata": "town=Köln"\n}\n'],
   ["fleet.conf", "# rack 7\nmetadata=town=Köln\n"],
 ])("%s", (name, text) => {
-  const utf16 = () => Buffer.from(`\ufeff${text}`, "utf16le");
   it.each([
     ["CRLF", text.replaceAll("\n", "\r\n")],
     ["CR", text.replaceAll("\n", "\r")],
     ["a byte order mark", `\ufeff${text}`],
-    ["UTF-16LE", utf16()],
-    ["UTF-16BE", utf16().swap16()],
   ])("may be saved with %s", (_, content) => {
     expect(load(name, content).metadata).toEqual({ town: "Köln" });
   });
 
-  it("is refused if a value is not UTF-8, or the file is too large", () => {
-    expect(() => load(name, Buffer.from(text, "latin1"))).toThrow("metadata is not UTF-8");
+  it("is refused if it is not UTF-8, or is too large", () => {
+    expect(() => load(name, Buffer.from(`\ufeff${text}`, "utf16le"))).toThrow(
+      `${name}: the file is not UTF-8 text (line 1); save the file as UTF-8`,
+    );
+    expect(() => load(name, Buffer.from(text, "latin1"))).toThrow("is not UTF-8 text");
     expect(() => load(name, text + " ".repeat(2 ** 20))).toThrow("larger than 1 MiB");
   });
 });

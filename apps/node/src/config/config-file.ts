@@ -69,10 +69,6 @@ function readJson(text: string, path: string): Settings {
       );
     }
     settings[name] = items.join(",");
-    if (settings[name].includes("\ufffd")) {
-      const hint = "save the file as UTF-8";
-      throw new NodeError("bad-option", `${path}: the value of ${name} is not UTF-8`, { hint });
-    }
   }
   return settings;
 }

@@ -100,7 +100,6 @@ function plainValue(key: string, raw: string, place: string): string {
     throw refuse("has an ambiguous # or ;", "put a space before a comment, or quote the value");
   }
   if (/^[“”„‘’]/.test(value) && !isQuoted) throw refuse("has typographic quotes", 'use plain "');
-  if (value.includes("\ufffd")) throw refuse("is not UTF-8", "save the file as UTF-8");
   return value;
 }
 

@@ -16,6 +16,7 @@ import { imagesFeature } from "../features/images/index.js";
 import { ingressFeature } from "../features/ingress/index.js";
 import { localPathsFeature } from "../features/local-paths/index.js";
 import { membershipFeature } from "../features/membership/index.js";
+import { MIGRATIONS, migrationsFeature, withUpgrades } from "../features/migrations/index.js";
 import { namesFeature } from "../features/names/index.js";
 import { networkFeature } from "../features/network/index.js";
 import { operationsFeature } from "../features/operations/index.js";
@@ -64,11 +65,13 @@ export const FEATURES: readonly FeatureDefinition[] = [
   historyFeature,
   dockerApiFeature,
   dashboardFeature,
+  migrationsFeature,
 ];
 
 /** The kinds of records that the features add. */
-export const FEATURE_KINDS: Readonly<Record<string, RecordKind>> = Object.fromEntries(
-  FEATURES.flatMap(({ kinds = {} }) => Object.entries(kinds)),
+export const FEATURE_KINDS: Readonly<Record<string, RecordKind>> = withUpgrades(
+  Object.fromEntries(FEATURES.flatMap(({ kinds = {} }) => Object.entries(kinds))),
+  MIGRATIONS,
 );
 
 /** The features' additions to what workers follow. */

@@ -126,12 +126,11 @@ async function restore(
   { enrollment }: ConfigSource,
   from: string,
 ): Promise<number> {
-  const { restoreStore } = await import("../store/restore-store.js");
-  const { restoreManager } = await import("./setup/restore.js");
+  const { restoreManager, restoreMember } = await import("./setup/restore.js");
   try {
     const store = await (enrollment
       ? restoreManager(config, enrollment, from)
-      : restoreStore(config, from));
+      : restoreMember(config, from));
     process.stdout.write(`restored ${from} in ${store}\n`);
     return 0;
   } catch (error) {

@@ -15,6 +15,7 @@ import type { Engine } from "../engine/engine.js";
 import { NO_PULL_AHEAD, type PullAhead } from "../engine/pull-ahead.js";
 import { startEngine } from "../engine/start-engine.js";
 import type { Feature, FeatureContext, RunningParts } from "../features/feature.js";
+import { MIGRATIONS } from "../features/migrations/index.js";
 import type { MachineRecord } from "../state/records.js";
 import { hasAdaptiveTtl } from "../store/lease-ttl.js";
 import { TaskFailures } from "../task-failures.js";
@@ -76,7 +77,11 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const capabilities = withConstantCapabilities(ofFeatures, context.member);
   const record = machineRecord(config, context.directory, api, capabilities, version);
   const containerHost = features.find((feature) => feature.containerHost)?.containerHost;
-  const presence = createPresence(core, { ...record, ...(containerHost && { containerHost }) });
+  const presence = createPresence(core, {
+    ...record,
+    dataVersion: MIGRATIONS.length,
+    ...(containerHost && { containerHost }),
+  });
   const dns = await startDns(config, store, closers);
   closers.push({ what: "view", close: () => view[Symbol.asyncDispose]() });
 

@@ -5,7 +5,9 @@ import type { MachinePresence } from "../agent/presence/machine-presence.js";
 import { newPeerKey, PeerKey } from "../api/auth/peer-key.js";
 import { backgroundTask } from "../background-task.js";
 import type { Closer } from "../closers.js";
+import { NodeError } from "../errors.js";
 import type { Feature, RunningParts } from "../features/feature.js";
+import { refuseNewerCluster } from "../state/data-version.js";
 import { claimCluster, firstValue } from "../state/membership/claim-cluster.js";
 import type { MachineRecord } from "../state/records.js";
 import { startsOffline } from "./offline-start.js";
@@ -105,7 +107,8 @@ export class Registration {
     } catch (error) {
       if (signal.aborted || this.#cancel.signal.aborted) return;
       // The cluster refuses this machine, for example as a copy of another.
-      running.units.abandon();
+      // If only its release is too old, the units stay for the next one to adopt.
+      if (!NodeError.is(error) || error.code !== "data-too-new") running.units.abandon();
       throw error;
     }
 
@@ -132,6 +135,7 @@ export class Registration {
     const { config, adapted, store, keys } = this.#core.context;
     await adapted.prepare(this.#signal);
     await claimCluster(store, keys, config["cluster-id"], this.#retryOptions());
+    await refuseNewerCluster(store, keys, this.#retryOptions());
   }
 
   async #register(presence: MachinePresence, features: readonly Feature[]): Promise<void> {

@@ -7,6 +7,7 @@ import { type ApiTls, readApiTls } from "../config/api-access.js";
 import type { Config } from "../config/options.js";
 import { fixedChanges } from "../config/reload.js";
 import type { Feature, FeatureContext, RunningParts } from "../features/feature.js";
+import { untilDataIsTooNew } from "../state/data-version.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
 
 /** Timeout for writing a reloaded configuration to the store, in milliseconds. */
@@ -75,7 +76,12 @@ export class RunningNode implements FlotillaNode {
     this.dns = parts.dns?.address;
 
     const joinFailed = new Promise<never>((_resolve, reject) => parts.joined.catch(reject));
-    this.failed = Promise.race([context.member.failed, running.presence.failed, joinFailed]);
+    this.failed = Promise.race([
+      context.member.failed,
+      running.presence.failed,
+      joinFailed,
+      untilDataIsTooNew(context.view),
+    ]);
   }
 
   /** The cluster's records as this node has them. */

@@ -1,6 +1,7 @@
 import * as v from "valibot";
 import { withFacts, withoutFacts } from "./capabilities/machine-facts.js";
 import { CORE_KINDS } from "./kinds/core.js";
+import { DATA_VERSION_KINDS } from "./kinds/data-version.js";
 import { HISTORY_KINDS } from "./kinds/history.js";
 import { IDENTITY_KINDS } from "./kinds/identities.js";
 import type { RecordKind } from "./kinds/kind.js";
@@ -13,6 +14,7 @@ export type { Availability, Desired } from "./kinds/core.js";
 /** The kinds that exist without any feature. Authentication reads those of members and clients. */
 export const BASE_KINDS = {
   ...CORE_KINDS,
+  ...DATA_VERSION_KINDS,
   ...HISTORY_KINDS,
   ...IDENTITY_KINDS,
   ...MEMBERSHIP_KINDS,
@@ -44,7 +46,7 @@ export type StateRecord = Records["state"];
 /**
  * The record format that this version reads and writes. A record without a `format` field has format
  * 1. Adding an optional field needs no new format; a change that older readers would misread does.
- * Write a newer format only once `storedFormat` in features/updates/context.ts allows it.
+ * A migration introduces a new format: see features/migrations/README.md.
  */
 export const RECORD_FORMAT = 1;
 

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { messageOf } from "@flotilla/internal";
 import { restoreSnapshot } from "@flotilla/kv";
-import { openDataDirectory } from "../config/data-directory.js";
+import { type DataDirectory, openDataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
 import { NodeError } from "../errors.js";
 import { firstMembers } from "./first-members.js";
@@ -15,11 +15,15 @@ export const BUMP_REVISION = 1_000_000_000;
 /**
  * Restores this machine's store from a snapshot, for a start with the same settings. Run it on
  * every initial member with the same file. Returns the store's directory. An existing store is
- * never changed.
+ * never changed. `check` may refuse the snapshot before anything is written.
  *
  * @throws NodeError `data-directory-in-use`, `wrong-cluster`, `bad-option`, `failed`
  */
-export async function restoreStore(config: Config, from: string): Promise<string> {
+export async function restoreStore(
+  config: Config,
+  from: string,
+  check?: (directory: DataDirectory) => Promise<void>,
+): Promise<string> {
   if (config.store !== "embedded" || config.join.length > 0) {
     throw new NodeError(
       "bad-option",
@@ -47,6 +51,7 @@ export async function restoreStore(config: Config, from: string): Promise<string
       },
     );
   }
+  await check?.(data);
   try {
     await restoreSnapshot({
       from,

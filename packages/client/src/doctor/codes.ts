@@ -163,6 +163,9 @@ export const FINDING_CODES = {
     "update-skipped": "An update leaves a machine out.",
     "update-channel": "A channel cannot be followed.",
     "launcher-bypassed": "A machine's daemon was started without the launcher that updates need.",
+    "migration-waiting":
+      "A migration of the stored data waits for a machine that is down or has an older release.",
+    "migration-failed": "The leader cannot back up the store, or cannot migrate its data.",
   },
   "Machine pools": {
     "pool-boot": "A server has failed, or did not join in time.",

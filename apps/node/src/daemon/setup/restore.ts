@@ -11,6 +11,7 @@ import type { Authority } from "../../pki/authority.js";
 import type { Enrollment } from "../../pki/enrollment.js";
 import { keyFingerprint } from "../../pki/fingerprint.js";
 import { addPendingRecords } from "../../pki/pending-records.js";
+import { refuseNewerBackup } from "../../state/data-version.js";
 import { type RegistryKeys, registryKeys } from "../../state/keys.js";
 import { type Members, MemberTable } from "../../state/membership/member-table.js";
 import { encodeRecord } from "../../state/records.js";
@@ -54,7 +55,9 @@ export async function restoreManager(
   }
   using directory = openDataDirectory(config["data-dir"], config["cluster-id"]);
   const keys = registryKeys(config["key-prefix"]);
-  const clusterId = await inBackup(from, directory, (member) => clusterIdOf(member, keys, from));
+  const clusterId = await inBackup(from, keys, directory, (member) =>
+    clusterIdOf(member, keys, from),
+  );
   if (clusterId !== config["cluster-id"]) {
     const message = `--restore: ${from} is a backup of cluster ${clusterId}, not of ${config["cluster-id"]}`;
     throw new NodeError("wrong-cluster", message, {
@@ -70,6 +73,12 @@ export async function restoreManager(
   return directory.store;
 }
 
+/** Restores a backup on a machine without `init` or `join`. Returns the store's directory. */
+export function restoreMember(config: Config, from: string): Promise<string> {
+  const keys = registryKeys(config["key-prefix"]);
+  return restoreStore(config, from, (directory) => inBackup(from, keys, directory, async () => {}));
+}
+
 /** Reads a backup, and decrypts its CA with the key in `keyFile`. */
 export async function readBackup(
   file: string,
@@ -81,7 +90,7 @@ export async function readBackup(
   if (keyFile !== undefined && key === undefined) {
     throw new NodeError("bad-option", `--cluster-key: ${keyFile} does not exist`);
   }
-  return await inBackup(file, directory, async (member) => {
+  return await inBackup(file, keys, directory, async (member) => {
     const clusterId = await clusterIdOf(member, keys, file);
     const members = await new MemberTable(member.local, keys).list(new AbortController().signal);
     const authority =
@@ -114,9 +123,13 @@ async function clusterIdOf(
   });
 }
 
-/** Opens a backup as a temporary store. It listens only inside a directory that others cannot enter. */
+/**
+ * Opens a backup as a temporary store, and refuses one that is too new. The store listens only inside a
+ * directory that others cannot enter.
+ */
 async function inBackup<T>(
   from: string,
+  keys: RegistryKeys,
   directory: DataDirectory,
   read: (member: StoreMember) => Promise<T>,
 ): Promise<T> {
@@ -128,11 +141,12 @@ async function inBackup<T>(
       listenPeerUrls: [`unix://${peer}`],
     }).catch((cause: unknown) => {
       throw new NodeError("failed", `--restore: ${messageOf(cause)}`, {
-        hint: "nothing was restored; give a file from `flotilla kv save`",
+        hint: "nothing was restored. Give a file from `flotilla kv save` or `etcdctl snapshot save`",
         cause,
       });
     });
     await member.ready();
+    await refuseNewerBackup(member.local, keys);
     return await read(member);
   } finally {
     for (const socket of [client, peer]) rmSync(socket, { force: true });

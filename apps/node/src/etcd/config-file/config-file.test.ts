@@ -39,7 +39,6 @@ describe("YAML as etcd reads it", () => {
     ['{\n\t"name": "m1",\n\t"debug": true\n}', { name: "m1", debug: "true" }],
     ["\ufeffname: m1\r\ndebug: true\r\n", { name: "m1", debug: "true" }],
     ["name: m1\rdebug: true\r", { name: "m1", debug: "true" }],
-    [Buffer.from("\ufeffname: m1\r\n", "utf16le"), { name: "m1" }],
     ["# nothing\n", {}],
     ["---\n", {}],
   ])("%j", async (text, flags) => {

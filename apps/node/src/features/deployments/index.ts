@@ -57,6 +57,7 @@ export { isJob } from "./plan/is-job.js";
 export type { ProjectUnit } from "./plan/project-reader.js";
 export { groupWithPod } from "./plan/project-state.js";
 export { updateStopOf } from "./plan/update-stop.js";
+export { isChange, servicesOfTasks } from "./queue/open-failures.js";
 export { historyOf, lastWorkedOf } from "./rollback/failed-images.js";
 export { groupsOf, isOfFolder, type Member, membersOf } from "./update/members.js";
 export { servicesToUpdate } from "./update/services.js";

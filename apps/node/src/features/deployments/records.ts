@@ -152,7 +152,7 @@ const DeploymentSchema = fields({
   lastWorked: v.exactOptional(
     fields({ revision: v.number(), checkpointAt: v.exactOptional(v.number()) }),
   ),
-  /** The request of an `up`. Absent until it is submitted, and in the records of earlier releases. */
+  /** The request of an `up`. Absent until it is submitted. */
   intent: v.exactOptional(IntentSchema),
   /** The services that its client was working on before the submission, if it has named them. */
   prepares: v.exactOptional(v.array(v.string())),
@@ -179,7 +179,7 @@ const DeploymentSchema = fields({
   revision: v.exactOptional(v.number()),
   /** The revision whose checkpoint it takes. */
   checkpointOf: v.exactOptional(v.number()),
-  /** Absent until it is submitted, and in the records of earlier releases. */
+  /** Absent until it is submitted. */
   claims: v.exactOptional(ClaimsSchema),
   /** The routes that it adds or changes. See protection/reserve-routes.ts. */
   routes: v.exactOptional(v.array(RouteSchema)),

@@ -24,6 +24,8 @@ function hashProblem(hash: string): string {
 
 /** Reads htpasswd lines. Its errors quote nothing, because a wrong line may be a password. */
 export function readHtpasswd(value: Uint8Array): Account[] {
+  // Releases up to 0.7.0 have stored secrets in UTF-16. No migration converts them, because a version's
+  // bytes never change, and containers may get the same secret.
   const isUtf16 = value[0] === 0xff && value[1] === 0xfe;
   const text = new TextDecoder(isUtf16 ? "utf-16le" : "utf-8").decode(value);
   const accounts = new Map<string, Account>();

@@ -47,7 +47,7 @@ const project = fields({
   copy: v.exactOptional(copy),
   /** It was created for the folder of its name. No other project gets that folder's units or volumes. */
   isFolder: v.exactOptional(v.boolean()),
-  /** These two are for earlier releases. See declaration/older-records.ts. */
+  /** These two stand in for a declaration that cannot be stored. See declaration/record-settings.ts. */
   checkpointPolicy: v.exactOptional(PolicySchema),
   services: v.exactOptional(v.record(v.string(), ServiceSettingsSchema)),
   /** The number of the newest revision. */

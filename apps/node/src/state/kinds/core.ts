@@ -72,6 +72,8 @@ const schemas = {
     metadata: v.record(v.string(), v.string()),
     api: v.string(),
     version: v.string(),
+    /** The number of the last migration that its release knows. Release 0.7.0 knows none. */
+    dataVersion: v.exactOptional(v.number()),
     /** The present TTL of the machine's lease. Releases up to 0.5.0 do not record it. */
     ttlSeconds: v.exactOptional(v.number()),
     /**

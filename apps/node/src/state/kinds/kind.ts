@@ -15,6 +15,8 @@ export interface RecordKind {
   readonly writer: "manager" | "machine" | "host";
   /** The workers whose view has a record. Code that runs on a worker sees only these. */
   readonly followers: Followers;
+  /** Gives a record that a view reads its newest shape. Only features/migrations sets it. */
+  upgrade?(record: unknown, name: string): unknown;
   /** A further condition on a worker's write of a record whose key is `UNIT/MACHINE`. */
   mayWrite?(write: WorkerWrite<never>): boolean;
   /**

@@ -6,7 +6,8 @@ import { limited } from "../../limited.js";
 import type { RegistryKeys } from "../keys.js";
 import { putOp, unchanged } from "../writes/registry.js";
 
-interface RetryOptions {
+/** How a daemon that starts waits for the store. */
+export interface RetryOptions {
   readonly log: Logger;
   readonly signal: AbortSignal;
   /** Returns why the store does not answer, if known. */
@@ -33,24 +34,30 @@ export async function claimCluster(
 }
 
 /** Writes `value` if the key does not exist, and returns the key's value. */
-export async function firstValue(
+export function firstValue(
   store: KeyValue,
   key: string,
   value: string,
-  { log, signal, whySilent }: RetryOptions,
+  retry: RetryOptions,
 ): Promise<string> {
+  return untilAnswered(async (signal) => {
+    // Read first: a worker may not write the key.
+    const known = await store.get(key, { signal });
+    if (known !== null) return Buffer.from(known.value).toString("utf8");
+    await store.txn({ compare: [unchanged(key, 0)], success: [putOp(key, value)] }, { signal });
+    const record = await store.get(key, { signal });
+    return record === null ? "" : Buffer.from(record.value).toString("utf8");
+  }, retry);
+}
+
+/** Repeats requests to the store until they succeed. Each attempt has 5 s. */
+export async function untilAnswered<T>(
+  attempt: (signal: AbortSignal) => Promise<T>,
+  { log, signal, whySilent }: RetryOptions,
+): Promise<T> {
   for (;;) {
     try {
-      const attempt = limited(signal, 5_000);
-      // Read first: a worker may not write the key.
-      const known = await store.get(key, { signal: attempt });
-      if (known !== null) return Buffer.from(known.value).toString("utf8");
-      await store.txn(
-        { compare: [unchanged(key, 0)], success: [putOp(key, value)] },
-        { signal: attempt },
-      );
-      const record = await store.get(key, { signal: attempt });
-      return record === null ? "" : Buffer.from(record.value).toString("utf8");
+      return await attempt(limited(signal, 5_000));
     } catch (error) {
       signal.throwIfAborted();
       log.info({ reason: whySilent() ?? messageOf(error) }, "waiting for the store");

@@ -176,8 +176,9 @@ export class RecordCache {
     for (const follower of this.#followers) follower.changed(this.#keys.kinds[kind], name);
     this.#changeCounts.set(kind, (this.#changeCounts.get(kind) ?? 0) + 1);
     concerned.note(this, kind, name, machine);
-    const record = versioned(kv && this.#decoder.decode(kind, kv.value));
     const id = rest.join("/");
+    const stored = kv && this.#decoder.decode(kind, kv.value);
+    const record = versioned(stored && (this.#keys.kinds[kind].upgrade?.(stored, id) ?? stored));
     const path = this.#pathOf(kind, id);
     if (kv === undefined || record !== undefined) this.#unreadable.delete(path);
     else {

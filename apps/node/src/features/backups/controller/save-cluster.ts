@@ -2,7 +2,7 @@ import { mkdtemp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
-import { NodeError } from "../../../errors.js";
+import { saveStore } from "../../../store/save-store.js";
 import { ACCESS_FILE, formatMark, readAccessState } from "../access/access-state.js";
 import { recordSaved } from "../access/saver.js";
 import { formatFor, STORE_FILE, sealState } from "../cluster-state.js";
@@ -46,7 +46,7 @@ export async function saveCluster(
   // A restore takes the store as it is, so that must not be older than the access state.
   const access = await readAccessState(context, signal);
   await writeFile(join(directory, ACCESS_FILE), JSON.stringify(access.state), { mode: 0o600 });
-  await saveStore(context, join(directory, STORE_FILE), signal);
+  await saveStore(context.member, join(directory, STORE_FILE), signal);
   const digests = images.withoutRegistry();
   const items = listItems(context);
   const manifest = {
@@ -91,21 +91,4 @@ export async function saveCluster(
   await recordSaved(context, settings, access.mark);
   await report({ type: "status", text: "saved the cluster's state and key" });
   return { ...saved, ...(problem !== undefined && { problem }) };
-}
-
-async function saveStore(context: BackupContext, file: string, signal: AbortSignal): Promise<void> {
-  const { member, client } = context.member;
-  // A connection to the own member would need a user while etcd's authentication is on.
-  if (member !== undefined) return writeFile(file, member.snapshot(), { mode: 0o600, signal });
-
-  let cause: unknown;
-  for (const endpoint of client?.endpoints ?? []) {
-    try {
-      await client?.maintenance.saveSnapshot(endpoint, file, { signal });
-      return;
-    } catch (error) {
-      cause = error;
-    }
-  }
-  throw new NodeError("failed", `cannot save the store: ${messageOf(cause)}`, { cause });
 }

@@ -2,6 +2,8 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { refuseUnaccepted } from "../../../api/acceptance.js";
 import { NodeError } from "../../../errors.js";
+import { refuseNewerBackup } from "../../../state/data-version.js";
+import { registryKeys } from "../../../state/keys.js";
 import { loadImageArchive } from "../../images/index.js";
 import { applyAccess } from "../access/apply-access.js";
 import { laterAccess, readNewestAccess } from "../access/newest-access.js";
@@ -80,10 +82,11 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     const texts = [...notices.warnings, ...notices.consequences.map(({ message }) => message)];
     const notes = texts.map((text) => `${text}.`);
     const losses = new Losses(options, notes);
-    const images = await restoreImages(restic, manifest, all, options, notes, losses);
 
     const store = join(directory, "restored.db");
     await editSnapshot(join(directory, STORE_FILE), store, dataDirectory, async (savedStore) => {
+      await refuseNewerBackup(savedStore, registryKeys(manifest.keyPrefix));
+      const images = await restoreImages(restic, manifest, all, options, notes, losses);
       await forgetLinks(savedStore, manifest, staleLinks);
       const workers = await listWorkers(savedStore, manifest);
       const machines = await describeMachines(savedStore, manifest, state.time);

@@ -41,11 +41,9 @@ function referencesOf(name: string, record: DeploymentRecord): ReferenceClaim[] 
   return [{ type: "pending", ...describe(name, record), resources }];
 }
 
-/**
- * Tells whether a deployment's tasks may run. An earlier release starts tasks without any claims.
- */
+/** Tells whether a deployment's tasks may run. */
 export function isGranted({ claims, tasks = [] }: DeploymentRecord): boolean {
-  return claims === undefined || !!claims.granted || tasks.some(({ state }) => state !== "waiting");
+  return claims?.granted === true || tasks.some(({ state }) => state !== "waiting");
 }
 
 /** Returns an operation that keeps the tasks of the deployment `PROJECT/ID` from beginning, if any does. */
@@ -74,14 +72,7 @@ export function waitingFor(
 
 /** Returns the operations that the deployment `PROJECT/ID` performs, or waits to perform. */
 function operationsOf(name: string, record: DeploymentRecord): OperationClaim[] {
-  const [project] = name.split("/");
-  // An earlier release has left only the tasks to go by.
-  const units = (record.tasks ?? []).flatMap(({ unit }) => unit ?? []);
-  const assumed = {
-    type: "deployment",
-    resources: [`project:${project}`, ...resourcesOf("unit", units)],
-  };
-  return (record.claims?.operations ?? [assumed])
+  return (record.claims?.operations ?? [])
     .filter(({ type }) => type !== "project-copy" || !hasReadData(record))
     .map(({ type, resources }) => ({
       type: "operation",

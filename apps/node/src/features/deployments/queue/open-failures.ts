@@ -52,7 +52,8 @@ export function isChange({ action }: Pick<TaskRecord, "action">): boolean {
 }
 
 function afterSuccessfulUp(before: OpenFailures, record: DeploymentRecord): OpenFailures {
-  const intent = intentIn(record);
+  const { intent } = record;
+  if (intent === undefined) return before;
   const failures = new Map(before);
   for (const [service, kind] of before) {
     // An automatic update must not change what the user's next rollback means.
@@ -94,17 +95,6 @@ function afterFailedUp(before: OpenFailures, record: DeploymentRecord): OpenFail
 function failureKindOf(record: DeploymentRecord): FailureKind {
   if (record.isUnattended) return "auto-update";
   if (record.tasks === undefined) return "unsubmitted";
-  const isRepetition = intentIn(record).change === "none";
+  const isRepetition = record.intent?.change === "none";
   return isRepetition && record.phase === "failed" ? "broken" : "failed";
-}
-
-/** Returns the intent of an `up`. For a record of an earlier release, it follows from the tasks. */
-function intentIn({ intent, tasks = [] }: DeploymentRecord): Intent {
-  if (intent !== undefined) return intent;
-  return {
-    change: tasks.some(isChange) ? "versions" : "none",
-    services: servicesOfTasks(tasks),
-    isWholeProject: false,
-    unawaited: [],
-  };
 }

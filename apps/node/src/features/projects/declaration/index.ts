@@ -18,6 +18,7 @@ export {
   type Reading,
   storedDeclaration,
 } from "./read.js";
+export { withoutRecordSettings } from "./record-settings.js";
 export {
   type DataEntry,
   type Declaration,
@@ -29,7 +30,7 @@ export {
   shareName,
 } from "./records.js";
 export { type RouteEntry, routesOf } from "./routes.js";
-export { isOnDemand, type ProjectSettings, settingsOf } from "./settings.js";
+export { isOnDemand, isSamePolicy, type ProjectSettings, settingsOf } from "./settings.js";
 export { concluded } from "./transitions.js";
 export { inPlaceByData, treatedMounts } from "./treatments.js";
 export { ownerOfUnit } from "./unit-owner.js";

@@ -4,9 +4,9 @@ import type { CheckpointPolicy } from "@flotilla/client";
 import type { StateSource } from "../revisions/deployed-state.js";
 import { listData } from "./data.js";
 import { type ImportedService, importServices, type NamedFile } from "./from-units.js";
-import { isSamePolicy } from "./older-records.js";
 import type { Reading } from "./read.js";
 import type { Declaration, Pending } from "./records.js";
+import { isSamePolicy } from "./settings.js";
 import { concluded, withDeployed } from "./transitions.js";
 
 /** The facts that a request states. It belongs to no deployment yet. */

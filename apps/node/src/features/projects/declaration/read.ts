@@ -10,7 +10,7 @@ import { inNamespace } from "../resources.js";
 import { deployedGroups, type StateSource, type UnitGroup } from "../revisions/deployed-state.js";
 import type { RevisionLog } from "../revisions/revision-log.js";
 import { importServices } from "./from-units.js";
-import { importOlderSettings } from "./older-records.js";
+import { importRecordSettings } from "./record-settings.js";
 import {
   type Declaration,
   type DeclarationRecord,
@@ -129,7 +129,7 @@ function withUnits(project: string, known: Declaration, source: StateSource): Re
   const record = ownership.project(project);
   const stored = storedDeclaration(project, source) ?? NOTHING_DECLARED;
   return {
-    declaration: record ? importOlderSettings(placed, record, stored) : placed,
+    declaration: record ? importRecordSettings(placed, record, stored) : placed,
     deployed: new Set([...groups, ...files.map(({ spec }) => spec)].map(({ service }) => service)),
   };
 }

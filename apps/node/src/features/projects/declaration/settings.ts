@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { CheckpointPolicy } from "@flotilla/client";
 import { deployedUnit, type ProjectSpec, type ServiceSettings } from "./records.js";
 
@@ -20,4 +21,13 @@ export function settingsOf({ services, checkpoints }: ProjectSpec): ProjectSetti
 export function isOnDemand(service: string, settings: ServiceSettings = {}): boolean {
   const { onDemand = false, onDemandMembers = [] } = settings;
   return onDemand || onDemandMembers.includes(service);
+}
+
+/** Tells whether two policies have the same effect. */
+export function isSamePolicy(a: CheckpointPolicy = {}, b: CheckpointPolicy = {}): boolean {
+  return (
+    a.keep === b.keep &&
+    isDeepStrictEqual(new Set(a.exclude), new Set(b.exclude)) &&
+    isDeepStrictEqual(new Set(a.include), new Set(b.include))
+  );
 }

@@ -1,12 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
-import { liveManagers } from "../../../api/auth/managers.js";
-import { isUpWith } from "../../../state/capabilities/queries.js";
 import { encodeRecord } from "../../../state/records.js";
 import type { GuardedWrite } from "../../../state/writes/guarded-writes.js";
 import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
-import { withOlderSettings } from "./older-records.js";
 import { type ImportSource, loadDeclaration, type Reading } from "./read.js";
+import { withoutRecordSettings, withRecordSettings } from "./record-settings.js";
 import type { Declaration } from "./records.js";
 
 /** The parts of the daemon that {@link declarationWrite} uses. */
@@ -16,11 +14,10 @@ export interface WriteSource extends ImportSource, Pick<FeatureContext, "keys"> 
 const BYTES_MAX = 2 ** 20;
 
 /**
- * Returns the conditions and writes that store the result of `change`, and what earlier releases read of
- * it. There are no writes if nothing differs.
+ * Returns the conditions and writes that store the result of `change`. There are no writes if nothing differs.
  *
  * A record that this release cannot read is left alone, and one that is too large is dropped. Readers
- * then import the project each time.
+ * then import the project each time, with the settings that the project's own record keeps.
  */
 export async function declarationWrite(
   project: string,
@@ -39,9 +36,10 @@ export async function declarationWrite(
   const value = encodeRecord("declaration", { ...next, createdAt, revision });
   const isUnreadable = view.isUnreadable("declaration", project);
   const isStored = !isUnreadable && Buffer.byteLength(value) <= BYTES_MAX;
-  const canWait = isStored && allManagersDeclare(source);
-  const record = withOlderSettings(owner.value, next, canWait ? undefined : next.pending);
   const isSame = isDeepStrictEqual(JSON.parse(value), stored?.value);
+  let record = owner.value;
+  if (!isStored) record = withRecordSettings(record, next);
+  else if (!isSame) record = withoutRecordSettings(record);
   return {
     compare: [
       unchanged(projectKey, owner.modRevision),
@@ -53,9 +51,4 @@ export async function declarationWrite(
       ...(record === owner.value ? [] : [putOp(projectKey, encodeRecord("project", record))]),
     ],
   };
-}
-
-/** A leader of an earlier release would run a deployment without applying its settings. */
-function allManagersDeclare({ view }: WriteSource): boolean {
-  return liveManagers(view).every(({ id }) => isUpWith(view, id, "declarations"));
 }

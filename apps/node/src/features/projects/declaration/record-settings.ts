@@ -1,25 +1,26 @@
 /**
- * Earlier releases keep a project's settings in its own record. They are still written there, and a value
- * that differs from the declaration's shows that such a release has deployed since.
+ * The settings in a project's own record, `services` and `checkpointPolicy`. They are written only for a
+ * project whose declaration cannot be stored.
+ *
+ * Releases before declarations kept all settings there, and 0.7.0 keeps a copy. So a value that differs
+ * from the stored declaration's is newer, and every write of the declaration must delete the copy.
  */
 import { isDeepStrictEqual } from "node:util";
-import type { CheckpointPolicy } from "@flotilla/client";
 import type { ProjectRecord } from "../records.js";
-import { type Declaration, deployedUnit, type Pending } from "./records.js";
-import { settingsOf } from "./settings.js";
+import { type Declaration, deployedUnit } from "./records.js";
+import { isSamePolicy, settingsOf } from "./settings.js";
 
 /**
  * Returns a project's record with the settings of a declaration, or the same record if it has them.
- * `early` is a deployment whose settings cannot wait for its success.
+ * Those of a pending deployment apply at once, because nothing else keeps them until its success.
  */
-export function withOlderSettings(
+export function withRecordSettings(
   record: ProjectRecord,
-  { applied }: Declaration,
-  early?: Pending,
+  { applied, pending }: Declaration,
 ): ProjectRecord {
   const settings = settingsOf(applied);
-  const services = { ...settings.services, ...early?.settings };
-  const { keep, exclude = [], include } = early?.checkpoints ?? settings.checkpoints;
+  const services = { ...settings.services, ...pending?.settings };
+  const { keep, exclude = [], include } = pending?.checkpoints ?? settings.checkpoints;
   const checkpointPolicy = { ...(keep && { keep }), exclude, ...(include && { include }) };
   const isSame =
     isSamePolicy(record.checkpointPolicy, checkpointPolicy) &&
@@ -28,7 +29,7 @@ export function withOlderSettings(
 }
 
 /** Takes over the settings in a project's record that were not written for the `stored` declaration. */
-export function importOlderSettings(
+export function importRecordSettings(
   known: Declaration,
   { services: theirs = {}, checkpointPolicy }: ProjectRecord,
   stored: Declaration,
@@ -46,11 +47,8 @@ export function importOlderSettings(
   return { ...known, applied: { ...known.applied, services, checkpoints } };
 }
 
-/** Tells whether two policies have the same effect. */
-export function isSamePolicy(a: CheckpointPolicy = {}, b: CheckpointPolicy = {}): boolean {
-  return (
-    a.keep === b.keep &&
-    isDeepStrictEqual(new Set(a.exclude), new Set(b.exclude)) &&
-    isDeepStrictEqual(new Set(a.include), new Set(b.include))
-  );
+/** Returns a project's record without settings, or the same record if it has none. */
+export function withoutRecordSettings(record: ProjectRecord): ProjectRecord {
+  const { services, checkpointPolicy, ...rest } = record;
+  return services === undefined && checkpointPolicy === undefined ? record : rest;
 }
