@@ -18,7 +18,6 @@ import { EditTracker } from "./edits.js";
 import { hiddenWriteFindings, tieFindings } from "./findings.js";
 import { localPathsHook } from "./hook.js";
 import { leftOverrideFindings, missingOverrideFindings } from "./old-uploads.js";
-import { overrideRoutes } from "./override-routes.js";
 import { LOCAL_PATH_KINDS } from "./records.js";
 import { projectPathRoutes } from "./routes.js";
 import { leftWriteFindings, replacedFileFindings } from "./uploads/findings.js";
@@ -40,12 +39,10 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
   kinds: LOCAL_PATH_KINDS,
   needs: { projects: projectsFeature, volumes: volumesFeature },
   async open(context, { projects }) {
-    const { store, keys, view, models } = context;
     const tracker = new EditTracker(join(context.directory.path, "mounted-paths"));
     const watch = new UploadWatch(context);
     return {
       contributions: [PROJECT_LEFTOVERS.contribute(leftoversOf(context))],
-      capabilities: ["local-paths", "path-treatments", "docker-volumes", "docker-writers"],
       hooks: [localPathsHook(context, tracker), uploadsHook({ log: context.log, watch })],
       beforeUnitStop: (unit) => watch.beforeStop(unit),
       checks: {
@@ -64,7 +61,6 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
       },
       start({ router }) {
         projectPathRoutes(router, context, projects.ownership, tracker);
-        overrideRoutes(router, { store, keys, view, models, ownership: projects.ownership });
         dockerVolumeRoutes(router, context);
         dockerWriterRoutes(router, context);
         uploadWriteRoutes(router, context);
