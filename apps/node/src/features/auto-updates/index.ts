@@ -41,18 +41,11 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
     images: imagesFeature,
     projects: projectsFeature,
   },
-  capabilityUsers: {
-    "auto-update-settings": (view) =>
-      clusterSetting(view)
-        ? ["the cluster's automatic updates, until flotilla image auto-update off"]
-        : [],
-  },
   async open(context, { deployments, images, projects }) {
     const { tags, configOf } = images;
     const { ownership, revisions } = projects;
     const closing = new AbortController();
     return {
-      capabilities: context.member.isWorker ? [] : ["auto-update-settings"],
       resolver: async (request) => {
         warnOfIdleSelection(request, context.view);
         return autoUpdateResolver(request);

@@ -2,12 +2,10 @@
 
 import { type AutoUpdate, readAutoUpdate } from "@flotilla/units";
 import * as v from "valibot";
-import { liveManagers } from "../../api/auth/managers.js";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
-import { isUpWith } from "../../state/capabilities/queries.js";
 import { encodeRecord } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { FeatureContext } from "../feature.js";
@@ -38,26 +36,10 @@ export function settingsRoutes(
     .on("PUT /flotilla/v1/auto-update", async ({ request, response }) => {
       const { schedule } = checked(SettingsSchema, await readJson(request));
       const settings = schedule === undefined ? {} : { schedule: normalized(schedule) };
-      if (schedule !== undefined) {
-        await view.refresh();
-        refuseOlderManagers(view);
-      }
       const record = encodeRecord("autoUpdateSettings", settings);
       await store.put(keys.of("autoUpdateSettings", NAME), record);
       response.writeHead(204).end();
     });
-}
-
-/** Throws NodeError if a manager would ignore the setting while it leads. */
-function refuseOlderManagers(view: ClusterView): void {
-  const older = liveManagers(view).filter(({ id }) => !isUpWith(view, id, "auto-update-settings"));
-  if (older.length === 0) return;
-
-  const names = older.map(({ name }) => name).join(", ");
-  const message = `cannot turn on automatic updates: the flotillad of ${names} is too old`;
-  throw new NodeError("update-conflict", message, {
-    hint: "update all managers first; an earlier release would check no image while it leads",
-  });
 }
 
 /** Returns a schedule as it is stored. Throws NodeError if it is invalid. */

@@ -17,9 +17,6 @@ async function start({ content = DATABASE, isInPlace = false, options = "" }) {
   const world = await startCheckpointWorld();
   const root = realpathSync(mkdtempSync(join(tmpdir(), "flotilla-database-files-")));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  const capabilities = ["checkpoints", "freezer", "live-capture", "data-map", "project-copies"];
-  for (const [id, { value }] of [...world.view.machines])
-    await world.put("machine", id, { ...value, capabilities });
   const name = "shop.bind.app.db";
   const volume = join(root, name);
   const path = join(root, "app.db");

@@ -56,7 +56,6 @@ import { type Images, imagesFeature } from "../images/index.js";
 import { localPathsFeature } from "../local-paths/index.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
 import { VOLUME_WAITS, type Volumes, volumesFeature } from "../volumes/index.js";
-import { DATA_CAPABILITY_USERS } from "./capability-users.js";
 import { dataConstraint } from "./constraint.js";
 import { Coordinator } from "./controller/coordinator.js";
 import { type Replacement, replaceData } from "./controller/replace-data.js";
@@ -161,7 +160,6 @@ export const dataFeature: FeatureDefinition<Data, Needs> = {
     projects: projectsFeature,
     volumes: volumesFeature,
   },
-  capabilityUsers: DATA_CAPABILITY_USERS,
   open: openData,
 };
 
@@ -206,7 +204,7 @@ async function openData(
   const now = (): number => performance.now();
   const coordinator = new Coordinator({ store, keys, view, models, log, ask, now });
 
-  const capabilities: Capability[] = ["checkpoints", "data-layer", "data-map", "live-capture"];
+  const capabilities: Capability[] = [];
   if (hasFreezer()) capabilities.push("freezer");
   if (hasSystemHome()) capabilities.push("system-directories");
 

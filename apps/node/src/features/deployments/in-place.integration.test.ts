@@ -1,7 +1,6 @@
 import { splitPins } from "@flotilla/client";
 import { expect, it } from "vitest";
 import { IMAGE, pod, service, startWorld, TENANT } from "../../../test/support/deployment-world.js";
-import { rosterChanges } from "../../engine/roster/roster-controller.js";
 import { newRollback } from "../../state/rollouts/rollback.js";
 import { revisionsOf } from "../../state/rollouts/rollout-history.js";
 import { unitHash } from "../../state/units/unit-hash.js";
@@ -101,21 +100,6 @@ it("never takes an unconfined container for a confined one", async () => {
   await world.put("owner", "unit/shop-web", { project: "shop" });
   const { services } = await world.plan({ action: "up", services: [web(ROUTE)] }, TENANT);
   expect(services[0].recreateReason).toBe("an unlimited credential has deployed it");
-});
-
-it.each([
-  [[], "machine m2 is not updated yet"],
-  [["in-place-changes"], undefined],
-])("considers a machine with the capabilities %j, up or down", async (capabilities, reason) => {
-  const world = await startWorld();
-  await world.up([web()]);
-  const { value: m1 } = world.view.machines.get("m1");
-  await world.put("machine", "m2", { ...m1, id: "m2", name: "m2", capabilities });
-  expect((await rowOf(world, web(ROUTE))).recreateReason).toBe(reason);
-
-  for (const [id, record] of rosterChanges(world.view, 0)) await world.put("roster", id, record);
-  await world.remove("machine", "m2");
-  expect((await rowOf(world, web(ROUTE))).recreateReason).toBe(reason);
 });
 
 it("fails if a replica gets another file after the plan", async () => {

@@ -1,7 +1,6 @@
-import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
+import type { DeploymentInfo } from "@flotilla/client";
 import type { Engine } from "../../engine/engine.js";
 import { withOriginPin } from "../../state/units/origin-pin.js";
-import { hasInheritedHash } from "../../state/units/unit-hash.js";
 import type { UnitResolver } from "../../state/units/unit-resolver.js";
 import { backupsFeature } from "../backups/index.js";
 import { containerStoreFeature } from "../container-store/index.js";
@@ -40,7 +39,6 @@ import { ManualRunController } from "./controller/manual-runs.js";
 import { copyGrants } from "./copies/plan-copy.js";
 import { copyResolver } from "./copies/rules.js";
 import { deploymentFindings } from "./findings.js";
-import { templateOf } from "./plan/names.js";
 import { ProjectReader } from "./plan/project-reader.js";
 import { holdController } from "./protection/holds.js";
 import { reservedRoutes } from "./protection/reserve-routes.js";
@@ -99,26 +97,6 @@ export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
     scaling: scalingFeature,
     secrets: secretsFeature,
     volumes: volumesFeature,
-  },
-  capabilityUsers: {
-    "in-place-changes": ({ units }) =>
-      [...units]
-        .filter(([name, { value }]) => templateOf(name) === name && hasInheritedHash(value.content))
-        .map(([name]) => `${name}, until flotilla compose up --force-recreate recreates it`),
-    deployments: ({ records }) =>
-      [...records.deployment].flatMap(([key, { value }]) =>
-        isActiveDeployment(value) ? `a deployment of project ${key.split("/")[0]}` : [],
-      ),
-    "deployment-queue": ({ records }) =>
-      [...records.deployment].flatMap(([key, { value }]) =>
-        isActiveDeployment(value) && value.action === "rm"
-          ? `the ${value.action} in project ${key.split("/")[0]}`
-          : [],
-      ),
-    "project-copies": ({ records }) =>
-      [...records.project].flatMap(([name, { value }]) =>
-        value.copy && value.copy.state !== "removed" ? `the copy ${name}` : [],
-      ),
   },
   open: openDeployments,
 };
@@ -235,21 +213,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       PROJECT_LEFTOVERS.contribute({ remove: (project) => sweep.beforeRemoval(project) }),
       PROJECT_LEFTOVERS.contribute(deploymentLeftovers(context, deployments)),
     ],
-    capabilities: context.member.isWorker
-      ? ["in-place-changes"]
-      : [
-          "in-place-changes",
-          "deployments",
-          "deployment-queue",
-          "project-copies",
-          "selection",
-          "sources",
-          "folder-projects",
-          "shared-data",
-          "declarations",
-          "kept-settings",
-          "forced-reverts",
-        ],
+    capabilities: context.member.isWorker ? [] : ["kept-settings", "forced-reverts"],
     resolver: Object.assign(withOriginPin(copyResolver({ view, models, ownership }), view), {
       fence: containerNameFence({ view, models, keys, ownership }),
     }),

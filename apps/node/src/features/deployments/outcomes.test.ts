@@ -147,8 +147,6 @@ describe("rollback", () => {
 
 it("ends the build of a deployment that is cancelled", async () => {
   const world = await startWorld();
-  const machine = world.view.machines.get("m1").value;
-  await world.put("machine", "m1", { ...machine, capabilities: ["data-map"] });
   await world.deployer.prepare("shop", "building", {}, ADMIN);
   const reservations = [reservationsOf(world.deployments, world.view)];
   const query = new URLSearchParams({ project: "shop", deployment: "building" });
@@ -329,8 +327,7 @@ it("places a deployed service's new volume where its next file lets it run", asy
   const world = await startWorld();
   const { value } = world.view.machines.get("m1");
   for (const id of ["m1", "m2"]) {
-    const capabilities = [...value.capabilities, "volumes"];
-    await world.put("machine", id, { ...value, id, name: id, capabilities });
+    await world.put("machine", id, { ...value, id, name: id });
   }
   const plain = service("web");
   const withData = (lines: string) => ({

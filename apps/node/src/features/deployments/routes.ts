@@ -1,7 +1,5 @@
 import { randomUUID } from "node:crypto";
 import { type DeploymentInfo, isActiveDeployment, type Turn } from "@flotilla/client";
-import { hasCapability } from "@flotilla/internal";
-import { liveManagers } from "../../api/auth/managers.js";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Call, type Router, readJson } from "../../api/router.js";
@@ -97,7 +95,6 @@ function submissionRoutes(router: Router, deployer: Deployer, options: RouteOpti
     })
     .on("PUT /flotilla/v1/deployments/:name/:id", async (call) => {
       const body = checked(SubmissionSchema, await readJson(call.request));
-      refuseOlder([view.engine?.value ?? ""], options);
       const { stored, program } = await deployer.submit(
         nameOf(call),
         idOf(call),
@@ -118,7 +115,6 @@ function submissionRoutes(router: Router, deployer: Deployer, options: RouteOpti
     })
     .on("POST /flotilla/v1/projects/:name/rollback", async (call) => {
       const { accept = [], ...body } = checked(RollbackSchema, await readJson(call.request));
-      refuseOlder([view.engine?.value ?? ""], options);
       const request = { action: "rollback", ...body } as const;
       const submitted = await deployer.submit(
         nameOf(call),
@@ -138,8 +134,6 @@ function progressRoutes(router: Router, options: RouteOptions): void {
     .on(
       "GET /flotilla/v1/deployments/:name",
       (call) => {
-        const managers = liveManagers(view).map(({ id }) => id);
-        refuseOlder([view.engine?.value ?? "", ...managers], options);
         const kept = deployments.list(nameOf(call));
         const described = kept.map((stored) => describeDeployment(stored, { view }));
         sendJson(call.response, 200, described);
@@ -182,20 +176,6 @@ function idOf({ parameters: { id = "" } }: Pick<Call, "parameters">): string {
   if (/^[A-Za-z0-9-]{8,64}$/.test(id)) return id;
   throw new NodeError("bad-request", `invalid deployment ID ${JSON.stringify(id)}`, {
     hint: 'use 8 to 64 letters, digits and "-", such as a UUID',
-  });
-}
-
-/**
- * Throws if one of these machines would ignore a deployment's record. The code is `not-found`, on which
- * the CLIs up to 0.5.0 write the units themselves.
- */
-function refuseOlder(machines: readonly string[], { view }: RouteOptions): void {
-  const older = machines
-    .flatMap((id) => view.machines.get(id)?.value ?? [])
-    .find((machine) => !hasCapability(machine, "deployments"));
-  if (older === undefined) return;
-  throw new NodeError("not-found", `the flotillad of ${older.name} cannot run deployments`, {
-    hint: `update it, or send the request to ${older.name}`,
   });
 }
 

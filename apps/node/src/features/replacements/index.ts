@@ -8,14 +8,9 @@ import { ReplacementController } from "./controller.js";
 export const replacementsFeature: FeatureDefinition = {
   name: "replacements",
   needs: { projects: projectsFeature },
-  capabilityUsers: {
-    replacements: ({ records }) =>
-      [...records.extraInstance.values()].map(({ value }) => `the extra instance ${value.unit}`),
-  },
   constraint: { startsFirst: declaresStartFirst },
-  async open({ member, store, keys, view, models, log }) {
+  async open({ store, keys, view, models, log }) {
     return {
-      capabilities: member.isWorker ? [] : ["replacements"],
       start({ engine }) {
         const controller = new ReplacementController({
           store,

@@ -14,14 +14,7 @@ const ANSWER_MS = 200_000;
 export const restartsFeature: FeatureDefinition = {
   name: "restarts",
   kinds: RESTART_KINDS,
-  capabilityUsers: {
-    restarts: ({ records }) =>
-      [...records.restart].flatMap(([name, { value }]) =>
-        value.phase === "running" ? `the rolling restart of ${name}` : [],
-      ),
-  },
   open: async (context) => ({
-    capabilities: context.member.isWorker ? [] : ["restarts"],
     start({ router, engine }) {
       restartRoutes(router, context);
       const restart = async (unit: string, machine: string): Promise<string> => {

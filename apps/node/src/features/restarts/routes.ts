@@ -1,5 +1,4 @@
 import type { RollingRestartInfo } from "@flotilla/client";
-import { hasCapability } from "@flotilla/internal";
 import type { UnitName } from "@flotilla/units";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
@@ -40,7 +39,6 @@ export function restartRoutes(router: Router, context: Context): void {
     const target = unitName(parameters);
     const { name } = target;
     const record = newRestart(target, checked(PutSchema, await readJson(request)), context);
-    checkLeader(name, context);
     const known = view.records.restart.get(name);
     if (known?.value.phase === "running") throw inProgress(name);
     const key = keys.of("restart", name);
@@ -98,16 +96,6 @@ function partsOf(
   if (parts.length > 0) return parts;
   throw new NodeError("not-launched", `cannot restart ${name}: it runs on no machine`, {
     hint: "flotilla start starts stopped units; flotilla explain shows why a unit has no machine",
-  });
-}
-
-/** An earlier release would ignore the record, and the caller would wait in vain. */
-function checkLeader(name: string, { view }: Context): void {
-  const leader = view.machines.get(view.engine?.value ?? "")?.value;
-  if (leader === undefined || hasCapability(leader, "restarts")) return;
-  const message = `cannot restart ${name}: the leader, ${leader.name}, has no rolling restarts`;
-  throw new NodeError("not-found", message, {
-    hint: "update it, or restart the instances one by one with flotilla restart",
   });
 }
 

@@ -1,11 +1,10 @@
 import { harmless } from "@flotilla/client/internal";
-import { upMachinesWithout } from "../../state/capabilities/queries.js";
 import type { StoredData } from "../../state/placement/placement-constraint.js";
 import { modelOf, volumesOf } from "../../state/placement/ties.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { EXPECTED_UNITS, type Images, imagesFeature } from "../images/index.js";
-import { conflict, VOLUME_ANNOTATIONS, type Volumes, volumesFeature } from "../volumes/index.js";
+import { VOLUME_ANNOTATIONS, type Volumes, volumesFeature } from "../volumes/index.js";
 import type { StandbyContext } from "./context.js";
 import { StandbyController } from "./controller/standby-controller.js";
 import { standbyEvents } from "./events.js";
@@ -40,14 +39,6 @@ export const standbyFeature: FeatureDefinition<Feature, Needs> = {
   kinds: STANDBY_KINDS,
   constraint: { storedData: lastCopies, fencesVolume },
   needs: { images: imagesFeature, volumes: volumesFeature },
-  capabilityUsers: {
-    standby: ({ records }) =>
-      [...records.volume].flatMap(([name, { value }]) => (value.standby ? `volume ${name}` : [])),
-    "standby-orphans": ({ records }) =>
-      [...records.volume].flatMap(([name, { value }]) =>
-        value.standby && value.replacedIn !== undefined ? `the standby of volume ${name}` : [],
-      ),
-  },
   open: openStandby,
 };
 
@@ -93,14 +84,12 @@ async function openStandby(given: FeatureContext, { images, volumes }: Needs): P
     return standby ? { standby } : {};
   });
   return {
-    capabilities: ["standby", "standby-orphans"],
     hooks: [hook],
     contributions: [unitsOfStandbys, standbyField],
     advice: { promotion: (name) => advisePromotion(context, name) },
     async resolver({ model, warn }) {
       for (const { volume, standby } of model.flotilla.volumePolicies ?? []) {
         if (standby === undefined) continue;
-        if (!view.records.volume.get(volume)?.value.standby) refuseOlderMachines(volume, view);
         const risk = quorumWarning(context);
         if (risk)
           warn?.(
@@ -152,16 +141,6 @@ function lastCopies(view: ClusterView): StoredData[] {
     const replica = state && !view.machines.has(state.home.machine) && replicaOf(state);
     return replica ? { machine: replica.machine, what: `the standby of volume ${name}` } : [];
   });
-}
-
-/** An older machine that became the leader would neither choose nor promote a standby. */
-function refuseOlderMachines(volume: string, { machines }: ClusterView): void {
-  const older = upMachinesWithout({ machines }, "standby").map(({ name }) => name);
-  if (older.length === 0) return;
-  throw conflict(
-    `volume ${volume} cannot have a standby: the flotillad of ${older.sort().join(", ")} is too old for failovers`,
-    "update all machines first",
-  );
 }
 
 /** A worker may no longer get the record of a volume that has failed over. */

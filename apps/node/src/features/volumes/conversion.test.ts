@@ -5,19 +5,17 @@ import { modelOf, tieOf } from "../../state/placement/ties.js";
 import { unitHash } from "../../state/writes/registry.js";
 import { Converter } from "./controller/converter.js";
 import { MoveController } from "./controller/move-controller.js";
-import { checkPolicies } from "./policy.js";
 
 const PLAIN = "data@0123456789abcdef/m2";
 const REPLACE = { type: "replace", units: ["db.service"] } as const;
 const WAIT = { type: "wait" };
 
 /** db runs on a plain volume of m2, and a rollout brings a file that asks for snapshots. */
-async function start({ older = "" } = {}) {
+async function start() {
   const cluster = { ...(await startBackupState()), log: pino({ level: "silent" }) };
   const { view, models, store, keys, put } = cluster;
   for (const [id, { value }] of [...view.machines]) {
-    const own = value.capabilities.filter((name) => id !== older || name !== "data-map");
-    await put("machine", id, { ...value, capabilities: [...own, "snapshots"] });
+    await put("machine", id, { ...value, capabilities: [...value.capabilities, "snapshots"] });
   }
   await cluster.unit("db", "Volume=data:/data");
   const content = `${view.units.get("db.service").value.content}VolumePolicy=data snapshots=yes\n`;
@@ -94,21 +92,6 @@ it("lets the rollout continue if the copy fails", async () => {
     REPLACE,
     true,
   ]);
-});
-
-it("converts no volume until the last machine before 0.5.0 is updated or down", async () => {
-  const { tick, replace, runs, view, models, remove } = await start({ older: "m3" });
-  // A manager that was not yet updated has accepted the file.
-  await replace();
-  await tick();
-  expect([view.records.volumeMove.size, runs("db")]).toEqual([0, true]);
-  expect(() => checkPolicies(modelOf("db.service", view, models), view)).toThrow(
-    /cannot turn on snapshots for volume data: \S+ still runs a release before 0.5.0/,
-  );
-
-  await remove("machine", "m3");
-  await tick();
-  expect(view.records.volumeMove.size).toBe(1);
 });
 
 it("stops a site only after the worker that shares its volume", async () => {

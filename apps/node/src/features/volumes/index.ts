@@ -2,11 +2,10 @@
 // (`MachineVolumes`). The leader chooses the machine of a new volume (`Binder`), moves volumes between
 // machines (`MoveController`), and converts them when their policy changes (`Converter`).
 
-import type { Capability } from "@flotilla/internal";
 import type { DataAdvice } from "../../state/data/data-advice.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
-import { VOLUME_CAPABILITY_USERS } from "./capability-users.js";
 import { moveClaims } from "./claims.js";
 import { Binder } from "./controller/binder.js";
 import { Converter } from "./controller/converter.js";
@@ -118,7 +117,7 @@ export const volumesFeature: FeatureDefinition<Volumes> = {
   kinds: VOLUME_KINDS,
   followers: VOLUME_FOLLOWERS,
   constraint: { ...dataConstraint, storedData: storedVolumes, operations: moveClaims },
-  capabilityUsers: VOLUME_CAPABILITY_USERS,
+  capabilityUsers: { snapshots: volumesWithSnapshots },
   open: openVolumes,
 };
 
@@ -144,15 +143,6 @@ async function openVolumes(
   const binder = new Binder(context);
   const converter = new Converter(context);
 
-  const capabilities: Capability[] = [
-    "volumes",
-    "volume-links",
-    "live-conversion",
-    "move-precopy",
-    "volume-imports",
-  ];
-  if (pool.isAvailable) capabilities.push("snapshots");
-
   return {
     // Services for other features.
     local,
@@ -163,7 +153,7 @@ async function openVolumes(
     freeze: (units) => machine.freeze(units),
 
     // Additions to the core.
-    capabilities,
+    capabilities: pool.isAvailable ? ["snapshots"] : [],
     hooks: [machine.hook],
     resolver: volumeResolver(view),
     beforePlan: (leadership) => binder.run(leadership),
@@ -199,4 +189,11 @@ async function openVolumes(
     },
     close: () => machine.close(),
   };
+}
+
+/** Names the volumes that have a copy on btrfs which is not being deleted. */
+function volumesWithSnapshots(view: ClusterView): string[] {
+  const copies = [...view.records.volumeCopy];
+  const onBtrfs = copies.filter(([, { value: copy }]) => copy.snapshots && !copy.discard);
+  return onBtrfs.map(([key]) => `volume ${key.slice(0, key.lastIndexOf("@"))}`);
 }

@@ -2,7 +2,6 @@ import { hasCapability } from "@flotilla/internal";
 import type { UnitModel, VolumePolicy } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import { isUpWith } from "../../state/capabilities/queries.js";
-import { requireUpdated } from "../../state/capabilities/require-updated.js";
 import { expandDirectory } from "../../state/data/system-directories.js";
 import { volumesOf } from "../../state/placement/ties.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -85,8 +84,6 @@ function checkSnapshots(name: string, { records, machines }: ClusterView): void 
     const message = `volume ${name} cannot have snapshots: it is the machine's own ${copy.path}`;
     throw conflict(message, "use a named volume");
   }
-  const isPlain = copy !== undefined && !copy.snapshots;
-  if (isPlain) requireUpdated({ machines }, `turn on snapshots for volume ${name}`);
   const own = machines.get(home?.machine ?? "");
   const candidates = own === undefined ? [...machines.values()] : [own];
   if (candidates.some(({ value }) => hasCapability(value, "snapshots"))) return;

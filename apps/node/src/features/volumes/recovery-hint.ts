@@ -1,4 +1,4 @@
-import { hasCapability, shellWord } from "@flotilla/internal";
+import { shellWord } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
 import type { DataAdvice, Rescue } from "../../state/data/data-advice.js";
 import { nameOfMachine } from "../../state/membership/roster.js";
@@ -14,7 +14,7 @@ import {
 } from "./controller/plan-move.js";
 import { keptCopies, timeOfId, type VolumeCopy } from "./copies.js";
 import { moveGroups, startOfMove } from "./move-group.js";
-import { activeMove, type DataGroup, refuseLosingStandby } from "./placement.js";
+import { activeMove, type DataGroup } from "./placement.js";
 
 /** The parts that advice about data depends on. */
 export interface AdviceContext extends MoveKnown {
@@ -68,7 +68,6 @@ function stepsFor(known: AdviceContext, group: DataGroup): string {
       return found ?? [];
     });
   const promotions = rescue((name) => advice.promotion?.(name));
-  for (const name of lost) refuseLosingStandby(view, name);
   const later = rescue((name) => toOrphan(known, name, true));
   const survivors = homesOf(known, group).filter(isUp);
   const places = [...survivors, ...[...promotions, ...later].map(({ machine }) => machine)];
@@ -129,7 +128,7 @@ function targetsOf(
   const { view, advice } = known;
   const able = [...new Set([...preferred, ...[...view.machines.keys()].sort()])]
     .flatMap((id) => view.machines.get(id)?.value ?? [])
-    .filter((machine) => machine.schedulable && hasCapability(machine, "volumes"));
+    .filter((machine) => machine.schedulable);
   const refusalsOn = (id: string): string[] =>
     group.units.flatMap((unit) => obstaclesOn(known, unit, group, id).refusals);
   const active = able.filter(({ availability = "active" }) => availability === "active");

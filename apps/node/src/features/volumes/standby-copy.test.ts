@@ -4,7 +4,7 @@ import { startImageState } from "../../../test/support/image-state.js";
 import { observeMachines } from "../pools/observe.js";
 import { listVolumes, missingHint } from "./catalog.js";
 import { MoveController } from "./controller/move-controller.js";
-import { removeVolume, replaceable, runMove } from "./routes/volume-changes.js";
+import { removeVolume, replaceable } from "./routes/volume-changes.js";
 
 const [OLD, NEW, SNAPSHOT] = ["a", "b", "c"].map((digit) => digit.repeat(16));
 const REPLACE = { machine: "m3", replace: true };
@@ -17,26 +17,6 @@ async function startCluster(...machines) {
   await state.put("volumeCopy", `db@${OLD}/m1`, { snapshots: true });
   return { ...state, log: pino({ level: "silent" }) };
 }
-
-it("refuses to replace a volume whose standby an earlier release would delete, except by a promotion", async () => {
-  const cluster = await startCluster("m2", "m3");
-  const refusal = "the standby on m2 may have the last copy";
-  const move = { to: "m3", units: [], volumes: [{ name: "db", id: NEW, fetch: false }] };
-  const start = (plan) => runMove(cluster, () => plan, AbortSignal.abort(new Error("recorded")));
-  expect(() => replaceable(cluster, "db", REPLACE)).toThrow(refusal);
-  await expect(start(move)).rejects.toThrow(refusal);
-  expect(cluster.view.records.volumeMove.size).toBe(0);
-  const failover = { snapshot: SNAPSHOT, lossMs: 0, manual: true };
-  await expect(start({ ...move, to: "m2", failover })).rejects.toThrow("recorded");
-});
-
-it("refuses to replace a volume while its standby is down, unless that was removed", async () => {
-  const cluster = await startCluster("m3");
-  expect(replaceable(cluster, "db", REPLACE)?.id).toBe(OLD);
-  const addresses = { keyFingerprint: "", ip: "", api: "", peerUrl: "", clientUrl: "" };
-  await cluster.put("member", "m2", { name: "m2", role: "worker", joinedAt: 0, ...addresses });
-  expect(() => replaceable(cluster, "db", REPLACE)).toThrow("may have the last copy");
-});
 
 it("removes a volume that has an orphaned copy on a lost machine, once that was removed", async () => {
   const cluster = await startCluster("m1", "m2");
@@ -55,11 +35,8 @@ it("replaces a volume whose machine is up", async () => {
   expect(replaceable(await startCluster("m1", "m2", "m3"), "db", REPLACE)?.id).toBe(OLD);
 });
 
-it("replaces a volume whose machine is down, if all machines can keep the standby's snapshot", async () => {
+it("replaces a volume whose machine is down", async () => {
   const cluster = await startCluster("m2", "m3");
-  for (const [id, { value }] of [...cluster.view.machines]) {
-    await cluster.put("machine", id, { ...value, capabilities: ["standby-orphans"] });
-  }
   expect(replaceable(cluster, "db", REPLACE)?.id).toBe(OLD);
 });
 

@@ -15,7 +15,6 @@ import type { FeatureContext } from "../../feature.js";
 import {
   allModels,
   clearMoves,
-  refuseLosingStandby,
   unchangedVolumes,
   usersByVolume,
   waitUntil,
@@ -160,7 +159,6 @@ async function prepareAndCommit(
     machines.signal.throwIfAborted();
     const started = usersNow().find((unit) => isPlaced(view, unit));
     if (started !== undefined) throw new NodeError("failed", `${started} was started meanwhile`);
-    for (const name of volumes) refuseLosingStandby(view, name);
     const writes = [
       ...clearMoves(options, { units: stops, volumes }),
       ...commitWrites(options, id, stopping, followers).flat(),

@@ -7,7 +7,6 @@ import { withImages } from "../../../../test/support/image-world.js";
 import { resolveUnit } from "../../../state/units/unit-resolver.js";
 import { pinnedImages } from "../../images/pins.js";
 import { ProjectImages } from "../../images/project-images.js";
-import { whileReserved } from "../../images/routes/reservation.js";
 import { reservationsOf } from "./staged-images.js";
 
 const TAG = "localhost/base:latest";
@@ -82,12 +81,6 @@ describe("a project's image", () => {
 
   it("is at first the source's or the checkpoint's in a copy", async () => {
     const world = await deployed();
-    for (const [id, { value }] of [...world.view.machines]) {
-      await world.put("machine", id, {
-        ...value,
-        capabilities: [...value.capabilities, "project-copies"],
-      });
-    }
     await world.pushImage(TAG, SECOND, "shop");
     await world.up([web()], { checkpoint: true });
     await world.pushImage(TAG, THIRD, "other");
@@ -112,11 +105,6 @@ describe("a project's image", () => {
 describe("an image that an up has built", () => {
   async function built() {
     const world = await deployed();
-    const { value } = world.view.machines.get("m1");
-    await world.put("machine", "m1", {
-      ...value,
-      capabilities: [...value.capabilities, "deployments"],
-    });
     await world.deployer.prepare("shop", "building", {}, ADMIN);
     const reservations = reservationsOf(world.deployments, world.view);
     const image = { digest: SECOND, platforms: ["linux/amd64"], size: 1 };
@@ -180,18 +168,5 @@ describe("an image that an up has built", () => {
     await world.submit([web()]);
     await world.finish("building");
     expect([world.running(), world.nextDigest(TAG)]).toEqual([SECOND, THIRD]);
-  });
-
-  it("is not built while a machine is older than 0.5.0", async () => {
-    const { view, put, reservations } = await built();
-    const query = new URLSearchParams({ project: "shop", deployment: "building" });
-    const call = { query, caller: ADMIN, signal: new AbortController().signal };
-    async function buildWith(capabilities) {
-      for (const [id, { value }] of [...view.machines])
-        await put("machine", id, { ...value, capabilities });
-      return whileReserved(call, { view, reservations: [reservations] }, async () => "built");
-    }
-    await expect(buildWith(["deployments"])).rejects.toThrow("a release before 0.5.0");
-    expect(await buildWith(["deployments", "data-map"])).toBe("built");
   });
 });

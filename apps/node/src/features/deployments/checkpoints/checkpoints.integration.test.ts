@@ -130,12 +130,8 @@ describe("a checkpoint", () => {
     expect([world.view.records.checkpoint.size, world.leftovers()]).toEqual([0, []]);
   });
 
-  it("is refused while a machine with data is down or too old", async () => {
+  it("is refused while a machine with data is down", async () => {
     const world = await deployed();
-    await world.put("machine", "m2", { ...world.view.machines.get("m2").value, capabilities: [] });
-    await expect(world.up(shop(2), { checkpoint: true })).rejects.toThrow(
-      "m2 still runs a release before 0.5.0",
-    );
     await world.remove("machine", "m2");
     await expect(world.up(shop(2), { checkpoint: true })).rejects.toThrow(
       "shop_db is on m2, which is down",

@@ -13,16 +13,6 @@ const COPY = "0000000000aaaaaa";
 const namesIn = (all) => all.map(({ name }) => name);
 const inCopy = (one) => JSON.parse(JSON.stringify(one).replaceAll("shop", "try"));
 
-/** Both machines have this release. */
-async function startWorld() {
-  const world = await startCheckpointWorld();
-  for (const [id, { value }] of [...world.view.machines]) {
-    const capabilities = [...value.capabilities, "project-copies", "data-layer"];
-    await world.put("machine", id, { ...value, capabilities });
-  }
-  return world;
-}
-
 describe("an anonymous volume", () => {
   const unit = "shop-cache@1.service";
   const services = (version: number) => [service("cache", { version }), service("web")];
@@ -31,7 +21,7 @@ describe("an anonymous volume", () => {
   const bind = (world) => new Binder(world).run(world.leadership());
 
   async function startWithCache() {
-    const world = await startWorld();
+    const world = await startCheckpointWorld();
     await world.put("schedule", unit, { machine: "m2", reason: "" });
     await world.up(services(1));
     await world.put("owner", "unit/shop-cache", { project: "shop" });
@@ -86,7 +76,7 @@ describe("an anonymous volume", () => {
 
 describe("a path inside another", () => {
   it("is spared by a rollback if it opts out", async () => {
-    const world = await startWorld();
+    const world = await startCheckpointWorld();
     const checkpointPolicy = { exclude: ["/srv/notes/media", "/srv/other"] };
     await world.up(shop(1));
     await world.up(shop(2), { checkpoint: true, checkpointPolicy });
@@ -101,7 +91,7 @@ describe("a path inside another", () => {
   });
 
   it("is all that a rollback restores, if the project only reads the outer one", async () => {
-    const world = await startWorld();
+    const world = await startCheckpointWorld();
     await world.addVolume("shop.bind.all", "m1", { path: "/srv/shop" });
     const lines = "Volume=shop.bind.all:/app:ro\nVolume=shop.bind.all:/data:subpath=data";
     await world.up([service("web", { lines })]);
@@ -118,7 +108,7 @@ describe("a path inside another", () => {
   });
 
   it("is copied from the checkpoint of the outer one", async () => {
-    const world = await startWorld();
+    const world = await startCheckpointWorld();
     await world.addVolume("shop.bind.all", "m1", { path: "/srv/shop" });
     await world.addVolume("shop.bind.db", "m1", { path: "/srv/shop/data/db" });
     const lines = "Volume=shop.bind.all:/all\nVolume=shop.bind.db:/db";
@@ -135,11 +125,7 @@ describe("a path inside another", () => {
 
 describe("the backup settings of a subpath", () => {
   async function partWith(setting: object, request: object, project = "shop") {
-    const world = await startWorld();
-    for (const [id, { value }] of [...world.view.machines]) {
-      const capabilities = [...value.capabilities, "live-capture", "data-map"];
-      await world.put("machine", id, { ...value, capabilities });
-    }
+    const world = await startCheckpointWorld();
     const services = [
       service("web", { lines: "Volume=shop_uploads:/data" }),
       service("broker", {
@@ -173,7 +159,7 @@ describe("the backup settings of a subpath", () => {
 });
 
 it("names the writable uploads that a checkpoint, a rollback and a copy leave out", async () => {
-  const world = await startWorld();
+  const world = await startCheckpointWorld();
   const lines = ["/app/db.json", "/etc/app", "/app/app.yml", "/app/static:ro"]
     .map((target, index) => `Volume=%C/flotilla-compose/%n/${index}/content:${target}`)
     .join("\n");
@@ -191,7 +177,7 @@ it("names the writable uploads that a checkpoint, a rollback and a copy leave ou
 });
 
 it("does not name the source's volume in the checkpoint of a copy", async () => {
-  const world = await startWorld();
+  const world = await startCheckpointWorld();
   await world.up(shop(1));
   const services = [inCopy(service("web"))].map((one) => ({
     ...one,
@@ -214,7 +200,7 @@ it("does not name the source's volume in the checkpoint of a copy", async () => 
 
 describe("a rollback with data", () => {
   it("leaves a service stopped that was stopped at the checkpoint too", async () => {
-    const world = await startWorld();
+    const world = await startCheckpointWorld();
     await world.up(shop(1));
     await world.deploy({ action: "stop", services: ["web"] });
     await world.up([shop(2)[0]], { checkpoint: true });
@@ -223,7 +209,7 @@ describe("a rollback with data", () => {
   });
 
   it("warns if its revision had failed, and names the last one that worked", async () => {
-    const world = await startWorld();
+    const world = await startCheckpointWorld();
     await world.up(shop(1));
     for (const _ of [1, 2]) await world.up(shop(2, { act: "fail" }), { checkpoint: true });
     expect((await world.plan(ROLLBACK)).warnings).toContainEqual(
@@ -233,7 +219,7 @@ describe("a rollback with data", () => {
   });
 
   it("also warns if no revision that worked has a checkpoint", async () => {
-    const world = await startWorld();
+    const world = await startCheckpointWorld();
     await world.up(shop(1));
     await world.up(shop(2, { act: "fail" }));
     await world.up(shop(3), { checkpoint: true });
@@ -248,7 +234,7 @@ it.for([
   ["a new job", { job: true }, 1],
   ["a new service without the project's data", {}, undefined],
 ])("follows the policy when %s brings a new image", async ([, more, revision]) => {
-  const world = await startWorld();
+  const world = await startCheckpointWorld();
   await world.up(shop(1), { checkpointPolicy: { keep: 2 } });
   const added = service("new", more);
   const services = [{ ...added, content: added.content.replace("/base", "/other") }];
@@ -262,7 +248,7 @@ describe("the volumes of a copy", () => {
   };
 
   it("include one whose name is made from the project's", async () => {
-    const world = await startWorld();
+    const world = await startCheckpointWorld();
     await world.addVolume("data-of-shop", "m1");
     const lines = "Volume=data-of-shop:/data";
     await world.up([service("web", { lines })]);
@@ -274,7 +260,7 @@ describe("the volumes of a copy", () => {
   });
 
   it("are named if they exist before their data is copied", async () => {
-    const world = await startWorld();
+    const world = await startCheckpointWorld();
     const lines = "Volume=shop_uploads:/uploads";
     await world.up([service("web", { lines })]);
     world.hooks.around = () => Promise.reject(new Error("no room"));
@@ -289,7 +275,7 @@ describe("the volumes of a copy", () => {
   });
 
   it("do not include a path that the source no longer mounts", async () => {
-    const world = await startWorld();
+    const world = await startCheckpointWorld();
     for (const name of ["old", "new"]) {
       await world.addVolume(`shop.bind.${name}`, "m1", { path: `/srv/shop/${name}` });
       await world.up([service("web", { lines: `Volume=shop.bind.${name}:/conf:ro` })]);
@@ -300,7 +286,7 @@ describe("the volumes of a copy", () => {
   });
 
   it("include a directory that the source only reads in place", async () => {
-    const world = await startWorld();
+    const world = await startCheckpointWorld();
     await world.addVolume("shop.bind.media", "m1", { path: "/srv/shop/media" });
     const lines = "Volume=shop.bind.media:/media:ro";
     await world.up([service("web", { lines })]);
@@ -319,7 +305,7 @@ describe("the volumes of a copy", () => {
 });
 
 it("does not count a read-only path as data that a rollback lacks", async () => {
-  const world = await startWorld();
+  const world = await startCheckpointWorld();
   await world.addVolume("shop_conf", "m1", { path: "/home/me/site.conf" });
   const proxy = service("proxy", { lines: "Volume=shop_conf:/conf:ro" });
   await world.up([...shop(1), proxy]);

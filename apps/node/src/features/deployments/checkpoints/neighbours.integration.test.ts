@@ -8,10 +8,6 @@ const ROLLBACK = { action: "rollback", data: true };
 
 async function start() {
   const world = await startCheckpointWorld();
-  for (const [id, { value }] of [...world.view.machines]) {
-    const capabilities = [...value.capabilities, "project-copies", "data-layer", "data-map"];
-    await world.put("machine", id, { ...value, capabilities });
-  }
   await world.up(shop(1));
   return {
     ...world,

@@ -115,10 +115,6 @@ describe("a restored container in a pod", () => {
       pod({ side: {}, app: { lines: `[X-Flotilla]\nWaitFor=shop-db@.service started\n${lines}` } }),
     ];
     const world = await startCheckpointWorld();
-    for (const [id, { value }] of [...world.view.machines]) {
-      const capabilities = [...value.capabilities, "in-place-changes"];
-      await world.put("machine", id, { ...value, capabilities });
-    }
     await world.up(withApp(""));
     const { hash } = world.view.units.get(APP).value;
     const routed = withApp("Ingress=shop.test 80");
@@ -286,12 +282,6 @@ describe("a rollback with data", () => {
 
 it("copies a checkpoint with a volume that its project has removed since", async () => {
   const world = await upgraded();
-  for (const [id, { value }] of [...world.view.machines]) {
-    await world.put("machine", id, {
-      ...value,
-      capabilities: [...value.capabilities, "project-copies"],
-    });
-  }
   await world.deploy({ action: "down" });
   await removeVolume(world, "shop_db");
   const request = { action: "up", services: [], copy: { from: "shop", checkpointOf: 1 } };

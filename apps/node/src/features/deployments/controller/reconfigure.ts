@@ -9,7 +9,7 @@ import { refuseUnreadable, unreadableOfUnit } from "../../../state/view/unreadab
 import { nested } from "../../../state/writes/guarded-writes.js";
 import { isThere, noneUnder, putOp, unchanged } from "../../../state/writes/registry.js";
 import { containerChanges } from "../../pods/index.js";
-import { findOutdatedMachine, hasProtectedRoute } from "../plan/in-place.js";
+import { hasProtectedRoute } from "../plan/in-place.js";
 import { isMoving } from "../plan/rollout-phase.js";
 import { inTime } from "./await-containers.js";
 import type { Outcome, StepRun } from "./step-run.js";
@@ -32,8 +32,6 @@ export function reconfigure(
   const content = files[unit] ?? "";
   const file = { content, hash: unitHash(content) };
 
-  const outdated = findOutdatedMachine(view);
-  if (outdated !== undefined) return superseded(`machine ${outdated} is not updated yet`, run);
   const rollout = view.rollouts.get(unit);
   if (isMoving(rollout?.value)) return superseded("another update of it has begun", run);
 

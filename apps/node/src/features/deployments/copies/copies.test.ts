@@ -16,9 +16,8 @@ const DAY_MS = 86_400_000;
 /** The same service in the project `try`. Its host name stays. */
 const inCopy = (one) => JSON.parse(JSON.stringify(one).replaceAll(/shop(?!\.)/g, "try"));
 
-async function startWithShop(capabilities = ["project-copies"]) {
+async function startWithShop() {
   const world = await startWorld();
-  await world.put("machine", "m1", { ...world.view.machines.get("m1").value, capabilities });
   await world.up([service("web", { lines: LINES })]);
   const clock = { aheadMs: 0 };
   const controller = new CopyController({ ...world, now: () => Date.now() + clock.aheadMs });
@@ -233,10 +232,8 @@ describe("a copy", () => {
     await expect(world.deployer.plan(project, world.up(copy), ADMIN)).rejects.toThrow(cause);
   });
 
-  it("never takes over a project that exists, and waits for older managers", async () => {
-    const world = await startWithShop([]);
-    await expect(world.deploy(world.up({}))).rejects.toThrow(/flotillad of .* is too old/);
-    await removeProject("try", world);
+  it("never takes over a project that exists", async () => {
+    const world = await startWithShop();
     await world.deploy({ action: "up", services: [inCopy(service("web"))] });
     await expect(world.deploy(world.up({}))).rejects.toThrow("it exists already");
   });

@@ -1,8 +1,6 @@
 import type { CopyRequest } from "@flotilla/client";
-import { hasCapability } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
-import { nameOfMachine } from "../../../state/membership/roster.js";
 import { withContainers } from "../../../state/units/pods.js";
 import { mayBeUnitOf } from "../../../state/units/project-of-file.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
@@ -78,9 +76,6 @@ export async function recordFor(
     const cause = `it has other data of ${known.from} already`;
     refuse(cause, `remove it first with flotilla compose -p ${project} down -v`);
   }
-  const older = olderManager(options);
-  if (older !== undefined)
-    refuse(`the flotillad of ${older} is too old`, "update all managers first");
   const exists = options.ownership.project(from) !== undefined;
   if (!exists && !hasData) refuse("there is no such project", "flotilla project ls lists them");
 
@@ -163,15 +158,4 @@ function readHosts(
     return [old, next];
   });
   return Object.fromEntries(pairs);
-}
-
-/** Names a manager that would accept the copy's units without isolating them, if there is one. */
-function olderManager({ view }: CopySource): string | undefined {
-  const [id] =
-    [...view.machines].find(
-      ([id, { value }]) =>
-        view.records.member.get(id)?.value.role !== "worker" &&
-        !hasCapability(value, "project-copies"),
-    ) ?? [];
-  return id && nameOfMachine(view, id);
 }

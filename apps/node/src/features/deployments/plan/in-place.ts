@@ -6,7 +6,6 @@
 import { splitPins, withPins } from "@flotilla/client";
 import { attachmentOf, type UnitModel, withoutManagedKeys } from "@flotilla/units";
 import { isConfined } from "../../../state/capabilities/confined.js";
-import { upOrDownNamesWithout } from "../../../state/capabilities/queries.js";
 import { withContainers } from "../../../state/units/pods.js";
 import { isProtected } from "../../../state/units/route-matching.js";
 import { inheritHash } from "../../../state/units/unit-hash.js";
@@ -48,9 +47,7 @@ export function whyNotInPlace(
   if (willBeConfined !== isConfined(stored.content)) {
     return `${willBeConfined ? "an unlimited" : "a limited"} credential has deployed it`;
   }
-
-  const outdated = facts.outdatedMachine();
-  return outdated === undefined ? undefined : `machine ${outdated} is not updated yet`;
+  return undefined;
 }
 
 function volumesWithSnapshots({ model }: ServiceFile): string[] {
@@ -67,7 +64,6 @@ export function hasProtectedRoute(model: UnitModel): boolean {
 export function readInPlaceFacts(view: ClusterView, isCallerLimited: boolean): InPlaceFacts {
   return {
     isCallerLimited,
-    outdatedMachine: () => findOutdatedMachine(view),
     isOnBtrfs(name) {
       const home = view.records.volume.get(name)?.value;
       if (home === undefined) return false;
@@ -76,14 +72,6 @@ export function readInPlaceFacts(view: ClusterView, isCallerLimited: boolean): I
       return copy?.value.snapshots === true;
     },
   };
-}
-
-/**
- * Returns the name of a machine that would miss a change in place, and keep serving the earlier routes. One
- * that is down counts too, because it may only be partitioned.
- */
-export function findOutdatedMachine(view: ClusterView): string | undefined {
-  return upOrDownNamesWithout(view, "in-place-changes")[0];
 }
 
 /** Returns a program's freshly pinned files, after adapting those of the services that change in place. */

@@ -35,8 +35,6 @@ export interface ProjectState {
 export interface InPlaceFacts {
   /** The caller is limited to the project, so the containers that it deploys are confined. */
   readonly isCallerLimited: boolean;
-  /** Returns the name of a machine whose release would miss such a change. */
-  outdatedMachine(): string | undefined;
   isOnBtrfs(volume: string): boolean;
 }
 

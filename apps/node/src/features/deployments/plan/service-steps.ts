@@ -103,11 +103,8 @@ function inPlaceSteps(change: ServiceChange): Step[] {
  */
 function protectionCheckSteps({ wanted, plan }: ServiceChange, { inPlace }: ProjectState): Step[] {
   const keepsFile = !plan.inPlace && !deploysNewVersion(plan);
-  if (!keepsFile || !hasProtectedRoute(wanted.model)) return [];
-
-  // A leader of an earlier release does not know the step.
-  const isSupported = inPlace !== undefined && inPlace.outdatedMachine() === undefined;
-  return isSupported ? [{ type: "await-reconfigured", unit: wanted.unit }] : [];
+  if (inPlace === undefined || !keepsFile || !hasProtectedRoute(wanted.model)) return [];
+  return [{ type: "await-reconfigured", unit: wanted.unit }];
 }
 
 /** Returns the steps that create, update, restart and start the wanted replicas. */

@@ -8,7 +8,6 @@ import {
   service,
   startWorld,
 } from "../../../../test/support/deployment-world.js";
-import { capabilityUsers } from "../../../daemon/features.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { Registry } from "../../../state/writes/registry.js";
 import { ClusterRoutes } from "../../ingress/cluster-routes.js";
@@ -42,7 +41,7 @@ const inProject = (project: string, one) =>
 async function start() {
   const world = await startWorld();
   const { view, models, put } = world;
-  const capabilities = ["project-copies", "ingress-options"];
+  const capabilities = ["ingress-options"];
   await put("machine", "m1", { ...view.machines.get("m1").value, capabilities });
   await put("secret", "users", { versions: ["1"], createdAt: 0, updatedAt: 0 });
   const routes = new ClusterRoutes(view, models);
@@ -390,8 +389,6 @@ describe("a new protected route whose release fails", () => {
 describe("a route that goes to another service", () => {
   async function startServing(rules: string[]) {
     const world = await start();
-    const capabilities = ["ingress-options", "in-place-changes"];
-    await world.put("machine", "m1", { ...world.view.machines.get("m1").value, capabilities });
     await world.put("secret", "partners", { versions: ["1"], createdAt: 0, updatedAt: 0 });
     await world.up([serving("web", rules), service("old")]);
     for (const name of ["web", "api", "old"]) {
@@ -970,7 +967,7 @@ it("names the authentication service of a closed route as its Compose file does"
   });
 });
 
-it("names no unit in the findings and the errors about older releases", async () => {
+it("names no unit in the findings", async () => {
   const world = await start();
   const site = serving("web", ["a.test 80 forward-auth=shop-sso@.service:1/check"]);
   await world.up([site]);
@@ -979,29 +976,8 @@ it("names no unit in the findings and the errors about older releases", async ()
     where: "shop-web@.service",
     subject: "service web of project shop",
   });
-  await world.put("machine", "m2", {
-    ...world.view.machines.get("m1").value,
-    id: "m2",
-    name: "old",
-    capabilities: ["ingress"],
-  });
-  await world.deployIn("blog", [serving("web", ["b.test 80"])]);
-  const closing = [serving("web", ["b.test 80 allow=::1"])];
-  const { message } = await world.deployIn("blog", closing).catch((error) => error);
-  expect(message).toBe("service web: cannot protect b.test: old serves it with an older release");
   const texts = findings.flatMap(({ where, subject = where, what, hint }) => [subject, what, hint]);
   expect(texts.filter((text) => /shop-|Ingress=/.test(text))).toEqual([]);
-});
-
-it("names the protected paths that an earlier release would open", async () => {
-  const world = await start();
-  await world.up([web, admin]);
-  await world.tick();
-  expect(capabilityUsers("route-holds", world.view)).toEqual([]);
-  await world.up([web, { ...admin, instances: [] }]);
-  expect(capabilityUsers("route-holds", world.view)).toEqual([
-    "the protected route a.test/admin, which has no replica",
-  ]);
 });
 
 it("does not name another project to a limited caller whose route is taken", async () => {

@@ -178,10 +178,7 @@ async function fromLeader(
         : JSON.parse(await readText(await peers.open(leader, { route: STATUSES, signal })));
     return (template) => known[template] ?? NOT_YET;
   } catch (error) {
-    const isOlder = NodeError.is(error) && error.code === "not-found";
-    const reason = isOlder
-      ? "the leader's version cannot autoscale; upgrade all managers"
-      : `the leader does not answer: ${messageOf(error)}`;
+    const reason = `the leader does not answer: ${messageOf(error)}`;
     return () => ({ kind: "unknown", reason });
   }
 }

@@ -1,7 +1,6 @@
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import type { Scheduler } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
-import { upMachinesWith } from "../../../state/capabilities/queries.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { connectedGroup, type DataGroup, usersByVolume } from "../placement.js";
 import { withHostPathSharers } from "./host-path-sharers.js";
@@ -82,7 +81,8 @@ function volumeMachines(view: ClusterView): string[] {
   for (const { value } of view.records.volume.values()) {
     counts.set(value.machine, (counts.get(value.machine) ?? 0) + 1);
   }
-  return upMachinesWith(view, "volumes")
+  return [...view.machines.values()]
+    .map(({ value }) => value)
     .filter(({ schedulable, availability = "active" }) => schedulable && availability === "active")
     .map(({ id }) => id)
     .sort((a, b) => (counts.get(a) ?? 0) - (counts.get(b) ?? 0) || a.localeCompare(b));

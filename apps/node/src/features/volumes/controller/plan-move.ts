@@ -2,7 +2,6 @@ import type { PostMove } from "@flotilla/client";
 import { shellWord } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { isUpWith } from "../../../state/capabilities/queries.js";
-import { requireUpdated } from "../../../state/capabilities/require-updated.js";
 import { hostDataOf } from "../../../state/data/local-data.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { workersAmong } from "../../../state/ordering/stop-order.js";
@@ -107,7 +106,6 @@ function planGroupMove(
   const converted = convertedBy(move);
   const isConversion =
     converted.length > 0 && volumes.every((one) => !one.fetch || converted.includes(one));
-  if (isConversion) requireUpdated(view, "convert a volume for snapshots");
   const warming = move.volumes.some(({ snapshot, precopy }) => snapshot || precopy) || isConversion;
   const stopsFirst = workersAmong(all)
     .map(({ name }) => name.name)

@@ -6,14 +6,10 @@ import { MoveController } from "../controller/move-controller.js";
 import { planMove } from "../controller/plan-move.js";
 import { wouldStayBehind } from "./warming.js";
 
-/** web runs on m2 with two plain volumes. `older` is a machine without precopies. */
-async function start({ older = "" } = {}) {
+/** web runs on m2 with two plain volumes. */
+async function start() {
   const cluster = { ...(await startBackupState()), log: pino({ level: "silent" }) };
-  const { view, models, store, keys, put } = cluster;
-  for (const [id, { value }] of [...view.machines]) {
-    if (id === older) continue;
-    await put("machine", id, { ...value, capabilities: [...value.capabilities, "move-precopy"] });
-  }
+  const { view, models, store, keys } = cluster;
   await cluster.unit("web", "Volume=uploads:/uploads\nVolume=cache:/cache");
   const { revision: leadership } = await store.put(keys.engine, '"m1"');
   const plan = () => planMove(cluster, { units: [], volumes: ["uploads"] }, "m3", { force: true });
@@ -43,21 +39,10 @@ it("stops a unit only when the target has its image and precopies of all its vol
   expect(await runsAfterStep()).toBe(false);
 });
 
-it("copies in one pass while any machine is older", async () => {
-  const { plan } = await start({ older: "m1" });
-  expect(plan().warming).toBeUndefined();
-});
-
 it("copies in one pass if no unit runs", async () => {
   const { plan, put, remove } = await start();
   await put("desired", "web.service", { state: "inactive" });
   await remove("schedule", "web.service");
-  expect(plan().warming).toBeUndefined();
-});
-
-it("copies in one pass while an older machine is down", async () => {
-  const { plan, put } = await start();
-  await put("roster", "m4", { name: "m4", ip: "10.0.0.4" });
   expect(plan().warming).toBeUndefined();
 });
 

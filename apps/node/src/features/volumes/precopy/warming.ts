@@ -1,4 +1,3 @@
-import { upOrDownNamesWithout } from "../../../state/capabilities/queries.js";
 import { launchOf } from "../../../state/runs/launch.js";
 import { holdsNothing, runOf } from "../../../state/runs/run.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
@@ -12,18 +11,13 @@ export function withPrecopies(view: ClusterView, move: VolumeMove): VolumeMove {
   const isInUse = move.units.some(
     (unit) => launchOf(view, unit) !== undefined && !holdsNothing(runOf(view, unit)),
   );
-  if (!isInUse || !isSupported(view)) return move;
+  if (!isInUse) return move;
 
   const volumes = move.volumes.map((volume) => {
     const isArchived = volume.fetch && !volume.snapshot && volume.previous?.machine !== move.to;
     return isArchived ? { ...volume, precopy: true } : volume;
   });
   return { ...move, volumes };
-}
-
-/** An earlier release would take the move for a conversion, and any manager may return and lead. */
-function isSupported(view: ClusterView): boolean {
-  return upOrDownNamesWithout(view, "move-precopy").length === 0;
 }
 
 /**

@@ -16,11 +16,8 @@ import { streamJob } from "../../../api/job-stream.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { unitName } from "../../../api/unit-routes.js";
 import { NodeError } from "../../../errors.js";
-import { isUpWith } from "../../../state/capabilities/queries.js";
-import { nameOfMachine } from "../../../state/membership/roster.js";
 import { encodeRecord } from "../../../state/records.js";
 import { putOp, unchanged } from "../../../state/writes/registry.js";
-import { conflict } from "../context.js";
 import { stickyRecord } from "../controller/binder.js";
 import { anonymousName, type CopyName, newCopyId } from "../copies.js";
 import type { VolumeMove } from "../placement.js";
@@ -43,7 +40,7 @@ export function importRoutes(router: Router, context: ImportContext): void {
   const { view, machineId } = context;
   router
     .on("GET /flotilla/v1/import-directories/:machine", async (call) => {
-      const machine = importingMachine(context, call.parameters["machine"] ?? "");
+      const machine = targetMachine(context, call.parameters["machine"] ?? "");
       sendJson(call.response, 200, await directoryOn(context, machine, call.signal));
     })
     .on(`GET ${BASE}/import-directory`, async (call) => {
@@ -70,7 +67,7 @@ async function importVolume(
   signal: AbortSignal,
 ): Promise<MoveResult> {
   const { owner } = request;
-  const machine = importingMachine(context, request.machine);
+  const machine = targetMachine(context, request.machine);
   const current = () => replaceable(context, name, { machine, replace: true });
   const replaced = current();
 
@@ -134,12 +131,4 @@ function checkOwner(name: string, { owner }: PostImport): void {
   const expected = anonymousName(unitName({ name: owner.unit }).name, owner.destination);
   if (name === expected) return;
   throw new NodeError("bad-request", `cannot import ${name}: its owner would use ${expected}`);
-}
-
-function importingMachine(context: ImportContext, given: string): string {
-  const { view } = context;
-  const machine = targetMachine(context, given);
-  if (isUpWith(view, machine, "volume-imports")) return machine;
-  const message = `machine ${nameOfMachine(view, machine)} cannot import volumes`;
-  throw conflict(message, "upgrade its flotillad");
 }

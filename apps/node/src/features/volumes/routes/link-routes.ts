@@ -11,8 +11,6 @@ import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { streamJob } from "../../../api/job-stream.js";
 import { type Call, type Router, readJson } from "../../../api/router.js";
-import { isUpWith } from "../../../state/capabilities/queries.js";
-import { nameOfMachine } from "../../../state/membership/roster.js";
 import { isInCopy } from "../../../state/units/copy-pin.js";
 import { listVolumes } from "../catalog.js";
 import { conflict } from "../context.js";
@@ -66,7 +64,7 @@ export async function linkVolume(
   { machine: given, path }: MachinePath,
   signal: AbortSignal,
 ): Promise<MoveResult> {
-  const machine = linkingMachine(context, given);
+  const machine = targetMachine(context, given);
   refuseLinkInCopy(context, name, path);
   // Replacing a link loses nothing, whereas other copies have the only data.
   const current = () => {
@@ -126,18 +124,10 @@ export async function identifyOn(
   body: MachinePath,
   signal: AbortSignal,
 ): Promise<PathIdentity> {
-  const machine = linkingMachine(context, body.machine);
+  const machine = targetMachine(context, body.machine);
   if (machine === context.machineId) return identify(body.path);
   const request = { route: `POST ${BASE}/path-identity`, body, signal } as const;
   return (await json(await context.peers.open(machine, request))) as PathIdentity;
-}
-
-function linkingMachine(context: LinkContext, given: string): string {
-  const { view } = context;
-  const machine = targetMachine(context, given);
-  if (isUpWith(view, machine, "volume-links")) return machine;
-  const message = `machine ${nameOfMachine(view, machine)} cannot use its own paths as volumes`;
-  throw conflict(message, "upgrade its flotillad");
 }
 
 /** Identifies a path of this machine. */

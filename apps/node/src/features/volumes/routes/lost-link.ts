@@ -1,6 +1,5 @@
 import { dirname } from "node:path";
 import type { MachinePath, PostMove } from "@flotilla/client";
-import { isUpWith } from "../../../state/capabilities/queries.js";
 import { isTrial } from "../../../state/membership/trial.js";
 import { keptCopies } from "../copies.js";
 import { linkOf } from "../links.js";
@@ -26,9 +25,8 @@ export async function survivingPath(
   if (view.records.member.get(lost.machine)?.value.role === "worker") return undefined;
 
   const machine = targetMachine(context, request.machine);
-  const canLink = isUpWith(view, machine, "volume-links");
   const hasCopy = keptCopies(view).some((copy) => copy.name === name && copy.machine === machine);
-  if (!canLink || hasCopy) return undefined;
+  if (hasCopy) return undefined;
 
   // The path itself may be on a disk that is mounted later.
   const folder = dirname(lost.path) === "/" ? lost.path : dirname(lost.path);

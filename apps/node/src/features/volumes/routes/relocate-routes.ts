@@ -1,5 +1,4 @@
 import type { MoveResult, PostRelocation, VolumeInfo } from "@flotilla/client";
-import { hasCapability } from "@flotilla/internal";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { streamJob } from "../../../api/job-stream.js";
@@ -88,10 +87,8 @@ function relocatable(context: LinkContext, name: string, { to }: PostRelocation)
   }
   const failure = `cannot relocate volume ${name}`;
 
-  const machine = view.machines.get(targetMachine(context, volume.machine))?.value;
-  if (!hasCapability(machine, "path-treatments")) {
-    throw conflict(`${failure}: ${volume.machineName} is too old`, "run flotilla update apply");
-  }
+  // This throws if the machine is down.
+  targetMachine(context, volume.machine);
   if ((to === "path") === (volume.path !== undefined)) {
     const place = volume.path ?? "the daemon's directory";
     throw conflict(`${failure}: it is in ${place} already`, "run flotilla volume ls");

@@ -9,7 +9,7 @@ import { nameOfMachine } from "../../../state/membership/roster.js";
 import { allModels, findVolume, unknownVolume } from "../catalog.js";
 import { conflict } from "../context.js";
 import { type CopyName, isCopyName, timeOfId } from "../copies.js";
-import { connectedGroup, refuseLosingStandby, usersByVolume } from "../placement.js";
+import { connectedGroup, usersByVolume } from "../placement.js";
 import { withoutSnapshots } from "../snapshots/capture.js";
 import type { UserSnapshots } from "../snapshots/user-snapshots.js";
 import type { PeerContext } from "./peer-routes.js";
@@ -82,7 +82,6 @@ async function restore(
   const { view } = context;
   const check = (): void => {
     for (const name of volumes) {
-      refuseLosingStandby(view, name);
       const home = view.records.volume.get(name)?.value;
       if (home === undefined || home.machine === machine || !view.machines.has(home.machine))
         continue;

@@ -6,7 +6,6 @@ import type {
   RemoveVolumeQuery,
   VolumeInfo,
 } from "@flotilla/client";
-import { hasCapability } from "@flotilla/internal";
 import type { Compare, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
 import { claimFence, claimsOn } from "../../../state/data/claims.js";
@@ -37,7 +36,7 @@ import { attempt, conflict, type VolumeContext, waitUntil } from "../context.js"
 import { type MoveOptions, planMove } from "../controller/plan-move.js";
 import { allCopies, copyKey, newCopyId, recordOf } from "../copies.js";
 import { moveGroups, startOfMove } from "../move-group.js";
-import { activeMove, type DataGroup, refuseLosingStandby, type VolumeMove } from "../placement.js";
+import { activeMove, type DataGroup, type VolumeMove } from "../placement.js";
 import { type AdviceContext, homesOf, recoveryHint } from "../recovery-hint.js";
 
 /** The parts that requests about volumes depend on. */
@@ -127,15 +126,11 @@ function refuseStranding(context: ChangeContext, { units, to }: VolumeMove): voi
   );
 }
 
-/** Returns the ID of a machine that can take volumes now. */
+/** Returns the ID of the given machine. Throws NodeError if it is down. */
 export function targetMachine({ view }: Pick<VolumeContext, "view">, given: string): string {
   const id = findMachine(view, given);
-  const machine = view.machines.get(id)?.value;
-  if (hasCapability(machine, "volumes")) return id;
-  const name = nameOfMachine(view, id);
-  if (machine === undefined)
-    throw conflict(`machine ${name} is down`, "start it, or choose another");
-  throw conflict(`machine ${name} does not support volumes`, "upgrade its flotillad");
+  if (view.machines.has(id)) return id;
+  throw conflict(`machine ${nameOfMachine(view, id)} is down`, "start it, or choose another");
 }
 
 /**
@@ -155,7 +150,6 @@ export async function runMove(
     planned = plan();
     const group = { units: planned.units, volumes: planned.volumes.map(({ name }) => name) };
     if (group.units.length + group.volumes.length === 0) return { writes: [] };
-    for (const name of planned.failover ? [] : group.volumes) refuseLosingStandby(view, name);
     const record = putOp(keys.of("volumeMove", id), encodeRecord("volumeMove", planned));
     // A volume that was thought to be empty may just have been created.
     const guards = group.volumes
@@ -288,7 +282,6 @@ export function replaceable(
   name: string,
   { machine, replace }: { readonly machine: string | undefined; readonly replace: boolean },
 ): VolumeInfo | undefined {
-  refuseLosingStandby(context.view, name);
   const isNamed = context.view.records.volume.has(name);
   const found = findVolume(context, name, isNamed ? undefined : machine);
   if (found?.machine === "") return undefined;

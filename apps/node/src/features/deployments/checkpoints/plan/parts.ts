@@ -1,6 +1,5 @@
 import type { CheckpointData, VolumeInfo } from "@flotilla/client";
 import { NodeError } from "../../../../errors.js";
-import { requireUpdated } from "../../../../state/capabilities/require-updated.js";
 import { nameOfMachine } from "../../../../state/membership/roster.js";
 import { canFreeze, DataMap, type Entry, type Part, planPause } from "../../../data/index.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
@@ -44,7 +43,6 @@ export function requireMachines(
   { view }: PlanOptions,
   remedy = "start that machine first",
 ): void {
-  requireUpdated(view, verb);
   const unreachable = parts.find((part) => !view.machines.has(part.machine));
   if (unreachable === undefined) return;
 
