@@ -331,7 +331,7 @@ describe("the cluster's setting", () => {
 
     it.each([
       ["no up", [], "db, web"],
-      ["an up of an earlier client", [[[web, db], {}]], "db, web"],
+      ["an up without a source", [[[web, db], {}]], "db, web"],
       ["an up of another service", [[[web], { ...current, partial: true }]], "db"],
       ["an up that keeps its file", [[[web, kept], current]], "db"],
     ])("only reports after %s, and says why", async (_, ups, names) => {
@@ -344,7 +344,7 @@ describe("the cluster's setting", () => {
       ]);
     });
 
-    it("updates after a current client's up, although that has changed no file", async () => {
+    it("updates after an up with a source, although that has changed no file", async () => {
       const world = await withSetting("hourly", [app("web"), app("db")], 3);
       await world.nextHour();
       await world.up([web, db], current);

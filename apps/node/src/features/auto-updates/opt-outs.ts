@@ -28,7 +28,7 @@ function isOptOutKnown({ content, group }: Member, applied: ProjectSpec): boolea
   if (format >= FORMAT_WITH_OPT_OUT) return true;
 
   // An unchanged service keeps its earlier format through an `up`, so only the declaration can tell.
-  // A rollback to an earlier release's revision may keep the settings, but it removes the source.
+  // A rollback to a revision without `spec` may keep the settings, but it removes the source.
   const settings = settingsOf(applied).services[group.name];
   return applied.source !== undefined && settings?.isOptOutKnown === true;
 }

@@ -40,7 +40,7 @@ const NewImageSchema = fields({
 });
 
 const AttemptSchema = fields({
-  // Earlier releases have updated one image at a time, and require these fields. They have the first.
+  // The first image has these fields, and the rest are in `others`.
   ...NewImageSchema.entries,
   others: v.exactOptional(v.array(NewImageSchema)),
   /** The ID of the deployment. That of its rollback ends in `-undo`. */
@@ -52,6 +52,7 @@ const AttemptSchema = fields({
   at: v.exactOptional(v.number()),
   /** The services that get the new images, and how their failure can be undone. */
   updated: v.exactOptional(v.array(fields({ unit: v.string(), overlaps: v.boolean() }))),
+  /** An attempt that an early release began has no `recourse`, and is not undone. */
   recourse: v.exactOptional(RecourseSchema),
 });
 

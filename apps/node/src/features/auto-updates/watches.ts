@@ -133,7 +133,7 @@ function settingOf({ content }: Member): AutoUpdate | undefined {
   return setting && "calendar" in setting ? setting : undefined;
 }
 
-/** `auto-update: false` becomes an empty value, which earlier releases read as no setting. */
+/** Tells whether a service has `auto-update: false`, which its unit has as an empty value. */
 function hasOptedOut({ content }: Member): boolean {
   return valueIn(content) === "";
 }

@@ -48,7 +48,7 @@ const SCRATCH = "it is a path for configuration or temporary files";
 
 /** Lists the volumes that have data, and then the paths, uploads and shares that these uses name. */
 export function entriesOf(known: Known, uses: readonly Use[]): Entry[] {
-  const byName = grouped(uses, ({ type, name }) => `${type} ${name}`);
+  const byName = Map.groupBy(uses, ({ type, name }) => `${type} ${name}`);
   const volumes = listVolumes(known)
     .filter(({ state }) => state === "ready" || state === "moving")
     .flatMap((volume) => volumeEntries(known, volume, byName.get(`volume ${volume.name}`) ?? []));
@@ -104,7 +104,7 @@ function volumeEntries(known: Known, volume: VolumeInfo, all: readonly Use[]): E
     return [{ ...describe(uses), users: units, reason: IN_MEMORY, isTransient: true }];
   }
 
-  const bySubpath = grouped(uses, ({ subpath = "" }) => subpath);
+  const bySubpath = Map.groupBy(uses, ({ subpath = "" }) => subpath);
   const choices = [...bySubpath.values()].map((own) => choiceOf(fromUses(own).backup));
   // If no unit mounts all of it, only a choice that all subpaths have applies to all of it.
   const isUniform =
@@ -137,7 +137,7 @@ function pathEntries(name: string, uses: readonly Use[]): Entry[] {
     const reason = isDataPath(name) ? "no deployed container mounts it" : SCRATCH;
     return [{ ...fromUses(uses), type: "path", name, machine: "", reason, isTransient: true }];
   }
-  return [...grouped(placed, ({ machine = "" }) => machine)].map(([machine, own]): Entry => {
+  return [...Map.groupBy(placed, ({ machine = "" }) => machine)].map(([machine, own]): Entry => {
     const entry = { ...fromUses(current(own)), type: "path", name, machine } as const;
     const isWanted = entry.isOverride || (entry.backup.method ?? "none") !== "none";
     if (!isDataPath(name) && !isWanted) return { ...entry, reason: SCRATCH, isTransient: true };
@@ -193,14 +193,4 @@ export function hasChoice(backup: Entry["backup"]): boolean {
 function current(uses: readonly Use[]): readonly Use[] {
   const present = uses.filter(({ isRetired }) => !isRetired);
   return present.length > 0 ? present : uses;
-}
-
-function grouped(uses: readonly Use[], keyOf: (use: Use) => string): Map<string, Use[]> {
-  const groups = new Map<string, Use[]>();
-  for (const use of uses) {
-    const group = groups.get(keyOf(use)) ?? [];
-    group.push(use);
-    groups.set(keyOf(use), group);
-  }
-  return groups;
 }

@@ -205,13 +205,7 @@ export class DataMap {
       const mount = { source: name, subpath: undefined, destination, writable: true };
       return { ...mount, unit, project: this.projectOf(unit), machine, path: name };
     });
-    const byRoot = new Map<string, Mount[]>();
-    for (const mount of [...named, ...anonymous]) {
-      const group = byRoot.get(rootOf(mount)) ?? [];
-      group.push(mount);
-      byRoot.set(rootOf(mount), group);
-    }
-    return byRoot;
+    return Map.groupBy([...named, ...anonymous], rootOf);
   }
 
   /** Resolves a unit's mounts. One whose directory was renamed has its present place, and that of its next start. */

@@ -47,8 +47,7 @@ export function nest<T extends DataRef>(
     }
 
     // It stays an entry of its own, which those around it may have to leave out.
-    const key = keyOf(inner.place);
-    byPlace.set(key, [...(byPlace.get(key) ?? []), inner]);
+    byPlace.getOrInsert(keyOf(inner.place), []).push(inner);
     for (const { place, nested } of around) {
       const subpath = subpathIn(place.path, inner.place.path);
       const isNew = subpath !== "" && !nested.excluded.some((path) => isWithin(subpath, path));

@@ -125,7 +125,7 @@ export function isOwnDirectory(
   const local = declaredPathOf(known, project, source);
   if (local !== undefined) return local.shown === "." || local.shown.startsWith("./");
 
-  // Until its next `up`, a project of 0.5.0 has only its folder recorded, and an older one not even that.
+  // A project last deployed by 0.5.0 declares no paths, and has its folder in `localPaths`. An older one has neither.
   const folder = known.view.records.localPaths.get(`${project}/${link.machine}`)?.value.directory;
   if (folder !== undefined && isWithin(link.path, folder)) return true;
   return source.endsWith(`.${posix.basename(link.path)}`);

@@ -146,7 +146,7 @@ const DeploymentSchema = fields({
   phase: v.picklist(["preparing", "running", "done", "failed", "cancelled"]),
   /** It is an automatic update, or the rollback of one. */
   isUnattended: v.exactOptional(v.boolean()),
-  /** The images that it replaces, if it is an update. Its action is `up`, which every release can run. */
+  /** The images that it replaces, if it is an update. Its action is then `up`. */
   updates: v.exactOptional(UpdatesSchema),
   /** Where its undoing returns to, if it is an update that replaces a failed version. */
   lastWorked: v.exactOptional(

@@ -205,7 +205,7 @@ describe("the other services of a pod that a service leaves", () => {
   it.each([
     ["an orphan's pod", [service("web")], { declared, remove: ["vpn"] }, "app, other"],
     ["the pod", [service("app")], { declared }, "other, vpn"],
-    ["the pod, for an earlier client", [service("app")], { partial: true }, "vpn"],
+    ["the pod, without a list of services", [service("app")], { partial: true }, "vpn"],
     ["a container", [pod({ vpn: {}, other: {} })], { declared }, "app"],
   ])("are not removed by a request that would remove %s", async (_, services, more, lost) => {
     const world = await deployed();

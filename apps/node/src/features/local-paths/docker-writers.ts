@@ -131,7 +131,7 @@ function runningProjects({
     if (unit === undefined || !states.get(machineId)?.value.mainPid) continue;
     const { model, compose } = models.get(name, unit.value);
     if (compose === undefined || model?.container === undefined) continue;
-    projects.set(compose.project, [...(projects.get(compose.project) ?? []), model.container]);
+    projects.getOrInsert(compose.project, []).push(model.container);
   }
   return projects;
 }

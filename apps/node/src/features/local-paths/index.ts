@@ -1,6 +1,6 @@
 // A path in place is a linked volume, which the feature `volumes` mounts. This feature reports a project's
 // treatments and edits to `up`, merges uploads into the copies that containers have written to, and
-// keeps the overrides of 0.5.0 working.
+// applies stored overrides (see overrides.ts).
 import { join } from "node:path";
 import { deleteOp } from "../../state/writes/registry.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";

@@ -1,6 +1,7 @@
 /**
- * An *override* makes one machine mount a local path in place of the upload that a unit names. Only the CLI
- * of 0.5.0 creates overrides. They stay, because other unit files would restart their containers.
+ * An *override* makes one machine mount a local path in place of the upload that a unit names. Release 0.5.0
+ * stored them as `localPaths` records, and nothing creates new ones. They stay in effect, because
+ * other unit files would restart their containers.
  */
 import { posix } from "node:path";
 import type { LocalMount, PathOverride } from "@flotilla/client";

@@ -1,9 +1,9 @@
 import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
 
-/** Record kinds for the local paths of projects. Earlier releases do not read them, and mount the uploads. */
+/** Record kinds for the overrides that release 0.5.0 stored. See overrides.ts. */
 export const LOCAL_PATH_KINDS = {
-  /** By `PROJECT/MACHINE`: see `LocalPaths`. */
+  /** By `PROJECT/MACHINE`: the project's directory there, and the paths that replace its uploads. */
   localPaths: {
     folder: "local-paths",
     schema: fields({

@@ -30,7 +30,7 @@ export function projectPathRoutes(
       const response = await peers.open(machine, { route, signal: limited(signal, EDITS_MS) });
       return (await json(response)) as PathEdit[];
     } catch {
-      // A machine that is down, or runs 0.5.0, must not block the project's other services.
+      // A machine that does not answer must not block the project's other services.
       return [];
     }
   }

@@ -85,8 +85,7 @@ export class SpreadController implements Controller {
       const machine = view.schedule.get(unit)?.value.machine ?? "";
       const isChecked = view.states.get(unit)?.get(machine)?.value.health !== undefined;
       if (!(model.flotilla.rebalance ?? (isCompose && isChecked))) return false;
-      if (!settled.has(template)) settled.set(template, this.#isSettled(template));
-      return settled.get(template) === true;
+      return settled.getOrInsertComputed(template, () => this.#isSettled(template));
     };
   }
 

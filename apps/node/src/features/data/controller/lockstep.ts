@@ -1,5 +1,5 @@
 import { once, setMaxListeners } from "node:events";
-import { anySignal, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import { withLimit } from "../../../limited.js";
@@ -48,7 +48,7 @@ export class Lockstep implements Disposable {
     this.#options = options;
     this.#id = id;
     this.#record = record;
-    this.signal = anySignal([signal, this.#abort.signal]);
+    this.signal = AbortSignal.any([...(signal ? [signal] : []), this.#abort.signal]);
     // Each machine's requests and renewals listen to it.
     setMaxListeners(0, this.signal);
   }

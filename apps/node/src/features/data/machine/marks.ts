@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { shellWord } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 
-// The names that a replacement in place leaves on a disk. Earlier releases use the same ones.
+// The names that a replacement in place leaves on a disk. They outlive an update, so they must not change.
 
 /** With the attempt's ID, it names the new files: inside the directory, or as a suffix of its name. */
 export const STAGED = ".flotilla-rollback-";

@@ -1,4 +1,4 @@
-import { anySignal, isWithin } from "@flotilla/internal";
+import { isWithin } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { Serial } from "../../../serial.js";
@@ -108,7 +108,7 @@ export class Sessions {
   ): Promise<void> {
     if (this.#settled.includes(id)) throw interrupted();
     const abort = new AbortController();
-    const either = anySignal([signal, abort.signal]);
+    const either = AbortSignal.any([signal, abort.signal]);
     const work = this.#options.disk.stageFrom(id, target, source(either), record.restore, either);
     const filling = { id, abort, work: work.catch(() => undefined) };
     this.#filling.add(filling);

@@ -42,7 +42,7 @@ export function statementOfUp(
   };
 }
 
-/** Returns the statement of a rollback. A revision of an earlier release leaves the settings alone. */
+/** Returns the statement of a rollback. A revision that was stored without `spec` leaves the settings alone. */
 export function statementOfRevision(
   project: string,
   { spec, groups }: StoredRevision,
@@ -94,8 +94,8 @@ function withProfiles(services: NonNullable<UnattendedUp["declared"]>): Statemen
 }
 
 /**
- * Returns the project's services that the Compose file no longer has. An earlier client does not
- * list them, so all without a profile count, unless they are deployed.
+ * Returns the project's services that the Compose file no longer has. If the request has no
+ * `declared`, all without a profile count, unless they are deployed.
  */
 function undeclared({ declared }: UnattendedUp, { applied }: Declaration): string[] {
   const names = new Set(declared?.map(({ service }) => service));

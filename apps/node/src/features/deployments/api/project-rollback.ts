@@ -6,7 +6,7 @@ import type { Submitted } from "../accept/deployer.js";
 import type { DeployerOptions } from "../accept/parts.js";
 import { isWrite } from "../plan/program.js";
 
-/** Less than the 10 minutes that released clients wait for a rollback's response. */
+/** Less than the 10 minutes that clients wait for a rollback's response. */
 const ROLLBACK_MS = 540_000;
 
 /**

@@ -121,7 +121,7 @@ const Service = v.strictObject({
   files: optional(v.pipe(v.string(), v.maxLength(128))),
 });
 
-/** The body of the released rollback route. */
+/** The body of a project's rollback route. */
 export const RollbackSchema: v.GenericSchema<unknown, PostProjectRollback> = v.strictObject({
   accept: AcceptSchema,
   revision: optional(count(1)),

@@ -54,7 +54,7 @@ describe("the jobs of a restored revision", () => {
     expect(finished()).toMatchObject({ launch: launchOf(world.view, job), at: 5 });
   });
 
-  it("count as completed in a checkpoint of an earlier release", async () => {
+  it("count as completed in a checkpoint that was stored without results", async () => {
     const world = await upgraded(withJob);
     const [[id, { value }]] = world.view.records.checkpoint;
     await world.put("checkpoint", id, { ...value, units: undefined });

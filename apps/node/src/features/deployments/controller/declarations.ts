@@ -42,8 +42,8 @@ export async function concludeDeclaration(
 }
 
 /**
- * Stores what has changed without a deployment of this release: it imports the projects of earlier
- * releases and units that were written directly, and concludes deployments that were cancelled.
+ * Stores what has changed without a deployment: it imports units that were written directly and
+ * projects that have no declaration, and concludes deployments that were cancelled.
  */
 export class DeclarationController implements Controller {
   readonly #options: DeclarationControllerOptions;

@@ -72,8 +72,7 @@ export class DeploymentController implements Controller {
     }
     if (!isActiveDeployment(stored.record)) return undefined;
 
-    const tracked = this.#tracked.get(name) ?? {};
-    this.#tracked.set(name, tracked);
+    const tracked = this.#tracked.getOrInsert(name, {});
     const writer = new ProgressWriter(this.#options, leadership);
     if (stored.record.phase === "preparing") return this.#expire(stored, tracked, writer);
 

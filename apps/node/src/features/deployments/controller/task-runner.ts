@@ -211,8 +211,7 @@ export class TaskRunner {
     const { store, keys, view, models, planner, reader, effects, now } = this.#options;
     const nowMs = now();
     const name = `${index}.${position}`;
-    const memory = this.#memories.get(name) ?? new StepMemory(nowMs);
-    this.#memories.set(name, memory);
+    const memory = this.#memories.getOrInsertComputed(name, () => new StepMemory(nowMs));
     const run: StepRun = {
       store,
       keys,

@@ -100,7 +100,7 @@ export function rulesOf(project: string, copy: CopyRecord, source: CopySource): 
   };
 }
 
-/** Isolates the units that reach a copy without a deployment: one-offs, and those of older clients. */
+/** Isolates the units that reach a copy without a deployment: one-offs, and those written directly. */
 export function copyResolver(source: CopySource): UnitResolver {
   const projectOf = (name: string, content: string, limitedTo?: string): string =>
     limitedTo ?? projectOfFile(name, content) ?? source.ownership.ownerOf("unit", name) ?? "";

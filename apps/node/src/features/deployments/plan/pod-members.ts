@@ -65,7 +65,7 @@ export function refuseLostPodMembers(
   { declared, partial, remove = [] }: Pick<UpRequest, "declared" | "partial" | "remove">,
   { units }: ProjectState,
 ): void {
-  // An earlier client does not list the services of its file. Then the pods' owners count as declared.
+  // If the request does not list the services of its file, the pods' owners count as declared.
   const podOwners = partial ? units.filter(({ role }) => role === "pod") : [];
   const declaredNames = new Set((declared ?? podOwners).map(({ service }) => service));
 

@@ -1,7 +1,7 @@
 /**
  * A deployment is planned once, as a program, which is stored and then run by the leader. A program
  * has tasks, which run concurrently and wait for each other through gates. A task has steps, which
- * run in order. Leaders of other releases read stored programs, so the fields keep their names.
+ * run in order. A stored program outlives an update, so the fields keep their names.
  */
 
 import type { DeploymentPlan, PostProjectCheck } from "@flotilla/client";

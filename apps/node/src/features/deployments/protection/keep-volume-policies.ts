@@ -72,7 +72,7 @@ function partsOf({ name, content }: NamedFile): Part[] {
     const sections = [own?.container, model?.pod].flatMap((section) => section ?? []);
     const mounts = new Map<string, string[]>();
     for (const { name, subpath = "" } of sections.flatMap(({ volumes }) => volumes)) {
-      if (name !== undefined) mounts.set(name, [...(mounts.get(name) ?? []), subpath]);
+      if (name !== undefined) mounts.getOrInsert(name, []).push(subpath);
     }
     for (const { source } of sections.flatMap(({ binds }) => binds)) {
       mounts.set(expandDirectory(source), [""]);

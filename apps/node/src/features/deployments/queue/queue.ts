@@ -6,7 +6,7 @@ import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 
-/** Record kinds for the clients that wait for a project. Earlier releases do not read them. */
+/** Record kinds for the clients that wait for a project. */
 export const QUEUE_KINDS = {
   /** By `PROJECT/ID`, where ID is that of the deployment to come. */
   queued: {

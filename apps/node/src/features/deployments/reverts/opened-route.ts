@@ -11,8 +11,7 @@ export function findOpenedRoute(
   earlier: readonly Version[],
   { view, models }: Known,
 ): string | undefined {
-  const routes = routesByView.get(view) ?? new ClusterRoutes(view, models);
-  routesByView.set(view, routes);
+  const routes = routesByView.getOrInsertComputed(view, () => new ClusterRoutes(view, models));
   const files = earlier.map(({ unit, file }) => ({ name: unit, content: file.content }));
   const [first] = openings(view, routes, files, true);
   return first && `then ${first.message}`;

@@ -160,7 +160,7 @@ describe("needs --revert-protection", () => {
   );
 });
 
-describe("a service that an earlier release has deployed", () => {
+describe("a service without stored settings", () => {
   const adminer = service("adminer");
   const declared = [
     { service: "web", profiles: [] },

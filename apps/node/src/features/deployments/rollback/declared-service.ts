@@ -35,7 +35,10 @@ export function declaredService(
   };
 }
 
-/** An earlier release has stored no settings for a folder. A unit is on demand if only a timer launches it, or nothing. */
+/**
+ * Estimates the settings of a folder's unit whose stored declaration or revision has none. The unit is
+ * on demand if only a timer launches it, or nothing does.
+ */
 function guessedSettings(group: UnitGroup, groups: readonly UnitGroup[]): ServiceSettings {
   const { name, content, units } = group;
   const { folder, model } = parseUnit(name, content);
@@ -52,7 +55,7 @@ function guessedSettings(group: UnitGroup, groups: readonly UnitGroup[]): Servic
 }
 
 /**
- * Estimates the update settings of a service for which an earlier release has stored none. The pace
+ * Estimates the update settings of a service whose stored settings have no `update`. The pace
  * is that of its last rollout, and the time limit covers its health checks.
  */
 function guessedUpdate({ name, content }: UnitGroup, view: ClusterView): ServiceUpdate {

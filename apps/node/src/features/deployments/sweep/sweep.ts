@@ -29,7 +29,7 @@ const DELETIONS_PER_FILE = 3;
 
 /**
  * Deletes the generated secrets and config files that nothing refers to. It decides from the present
- * records alone, so it also finds what failed commands and earlier releases have left.
+ * records alone, so it also finds what failed commands have left.
  */
 export class Sweep implements Controller {
   readonly #options: SweepOptions;
@@ -107,7 +107,7 @@ export class Sweep implements Controller {
     const { view } = this.#options;
     const busy = new Set(claimsByName(view, "project").keys());
     for (const [project, { value }] of view.records.project) {
-      // The clients of early releases deploy by themselves, and note that in the project's record.
+      // A client that writes the units itself announces that in the project's record.
       if (value.deployment !== undefined || this.#isDeploying(project)) busy.add(project);
     }
     return busy;

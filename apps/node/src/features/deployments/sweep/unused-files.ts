@@ -75,9 +75,7 @@ function generatedFiles(
       const isKnown = records.project.has(project) || records.config.has(fingerprintKeyOf(project));
       if (!isKnown || (ownership.ownerOf(kind, name) ?? project) !== project) continue;
 
-      const files = byProject.get(project) ?? [];
-      files.push({ project, kind, name, modRevision });
-      byProject.set(project, files);
+      byProject.getOrInsert(project, []).push({ project, kind, name, modRevision });
     }
   }
   return byProject;

@@ -20,7 +20,7 @@ export interface ClosedPort {
 /** The result for one manager. */
 export interface PortCheck {
   readonly api: string;
-  /** `untested` means that the manager is of an older release, or is starting. */
+  /** `untested` means that the manager did not answer the check, as when it is starting. */
   readonly outcome: "tested" | "untested" | "unreachable";
   readonly closed: readonly ClosedPort[];
 }

@@ -92,8 +92,7 @@ export class RestartController implements Controller {
     // A rollout takes units out of service too.
     const phase = view.rollouts.get(name)?.value.phase;
     if (phase === "running" || phase === "reverting") return undefined;
-    const observer = this.#observers.get(name) ?? new Observer(this.#options);
-    this.#observers.set(name, observer);
+    const observer = this.#observers.getOrInsertComputed(name, () => new Observer(this.#options));
     const step = nextRestart(record, ({ unit, machine }, rollout) => {
       if (machine === undefined) return observer.look(unit, rollout);
       if (view.machines.has(machine)) return observer.lookOn(unit, machine, rollout);

@@ -65,7 +65,7 @@ export class SnapshotKeeper {
     const isRestored = isRestoredBetween(known?.revision ?? 0, revision);
     if (known?.copy === copy && known.epoch === epoch && !isRestored) return;
     const held = (await pool.list(SNAPSHOT_GROUP, name)).map(({ id }) => id);
-    // Earlier releases wrote no file. Their snapshots are of the present copy if it still needs one of them.
+    // Snapshots of early releases have no source file. They are of the present copy if it still needs one of them.
     const isCurrent = neededSnapshots(state).some((id) => held.includes(id));
     const source = known ?? { copy, epoch: isCurrent ? epoch : 0, revision };
     const mayBeLast = mayBeLastCopy(state, source, {
@@ -104,7 +104,7 @@ export class SnapshotKeeper {
   }
 }
 
-/** A file that is missing or damaged counts as that of an earlier release. */
+/** Reads a source file. Returns undefined if it is missing or damaged. */
 async function readSource(file: string): Promise<Source | undefined> {
   try {
     return v.parse(Source, JSON.parse(await readFile(file, "utf8")));

@@ -12,10 +12,7 @@ const records = {
 };
 
 it("a promotion does not wait for a transfer whose primary has gone silent", async () => {
-  let hasBegun: () => void;
-  const begun = new Promise<void>((resolve) => {
-    hasBegun = resolve;
-  });
+  const { promise: begun, resolve: hasBegun } = Promise.withResolvers<void>();
   const pool = {
     directoryOf: async () => "/nonexistent",
     list: async () => [],

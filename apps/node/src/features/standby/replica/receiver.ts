@@ -1,6 +1,6 @@
 import { addAbortSignal } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { anySignal, messageOf } from "@flotilla/internal";
+import { messageOf } from "@flotilla/internal";
 import { bodyOf, streamJob } from "../../../api/job-stream.js";
 import { numberOption } from "../../../api/query.js";
 import type { Call, Router } from "../../../api/router.js";
@@ -100,7 +100,7 @@ export class Receiver {
     for (const one of held) if (!kept.includes(one.id)) await pool.delete(one);
     if (kept.includes(snapshot.id)) throw new NodeError("bad-request", "the snapshot exists");
     await pool.reserve(SPACE_STEP_BYTES);
-    const signal = anySignal([superseded, call.signal]);
+    const signal = AbortSignal.any([superseded, call.signal]);
     // An aborted pipeline still waits for its next chunk, which a failed primary never sends.
     addAbortSignal(superseded, call.request);
     // btrfs trusts the stream, which may come from a worker.

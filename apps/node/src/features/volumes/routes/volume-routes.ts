@@ -170,7 +170,7 @@ function isSet({ query }: Call, name: string): boolean {
   throw new NodeError("bad-request", `${name} must be true or false`);
 }
 
-/** Reads `NAME` or `NAME@ID` from the path. Earlier releases refuse the latter, and so delete no other copy. */
+/** Reads `NAME` or `NAME@ID` from the path. */
 function selectionOf(call: Call): Selection {
   const [, name = "", id = ""] = /^(.*)@(.*)$/.exec(call.parameters["name"] ?? "") ?? [];
   return isCopyName({ name, id }) ? { name, id } : { name: volumeName(call) };

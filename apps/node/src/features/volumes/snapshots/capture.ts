@@ -67,10 +67,7 @@ export class Capturer {
       return [...this.#turns].find((turn) => turn.units().some((unit) => own.includes(unit)));
     };
     for (let other = rival(); other !== undefined; other = rival()) await other.over;
-    let end = (): void => {};
-    const over = new Promise<void>((resolve) => {
-      end = resolve;
-    });
+    const { promise: over, resolve: end } = Promise.withResolvers<void>();
     const turn = { units, over };
     this.#turns.add(turn);
     return () => {

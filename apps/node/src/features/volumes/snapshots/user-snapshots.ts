@@ -29,7 +29,7 @@ export class UserSnapshots {
   async list(): Promise<Listed[]> {
     const byId = new Map<string, string[]>();
     for (const { id, name } of await this.#local.disk.pool.list(USER_GROUP)) {
-      byId.set(id, [...(byId.get(id) ?? []), name]);
+      byId.getOrInsert(id, []).push(name);
     }
     return [...byId].map(([id, volumes]) => ({ id, volumes: volumes.sort() }));
   }
@@ -83,7 +83,7 @@ export class UserSnapshots {
     return reported;
   }
 
-  /** A manager of an earlier release refuses the record. The periodic report makes up for a failure. */
+  /** Reports without failing the caller. The periodic report makes up for a failure. */
   #reportSoon(): Promise<void> {
     return this.report().catch(() => undefined);
   }

@@ -1,4 +1,3 @@
-import { anySignal } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../../errors.js";
 import type { CapturedData } from "../../capture-choice.js";
@@ -202,7 +201,7 @@ export class Capture<Data extends CapturedData = CapturedData> implements AsyncD
     const byWriter = new Map<string, Member<Data>[]>();
     for (const member of flushed) {
       for (const unit of runningServices(machine, [member.data])) {
-        byWriter.set(unit, [...(byWriter.get(unit) ?? []), member]);
+        byWriter.getOrInsert(unit, []).push(member);
       }
     }
 
@@ -247,7 +246,7 @@ export class Capture<Data extends CapturedData = CapturedData> implements AsyncD
   }
 
   async #copyOf(member: Member<Data>): Promise<Copy> {
-    member.copy ??= await member.open(anySignal([this.#plan.signal, member.abort.signal]));
+    member.copy ??= await member.open(AbortSignal.any([this.#plan.signal, member.abort.signal]));
     this.#open.set(member.copy, member.data);
     return member.copy;
   }

@@ -33,7 +33,7 @@ export function unitResults({ units }: ProjectState, { view }: PlanOptions): Uni
   );
   const hasCompleted = ({ name, pod, containers: [container] }: ProjectUnit): boolean => {
     if (pod === undefined) return holdsNothing(runOf(view, name));
-    // A leader of an earlier release records no exit for a pod's container.
+    // The store has no exit for a pod's container that ended under an early release, so use its state.
     const { launch, exit } = container?.state?.run ?? {};
     return exit?.failed === false && launch === launchOf(view, name);
   };
@@ -232,7 +232,7 @@ function resumedUnits(
 
 /**
  * Tells whether a unit is a job of a revision that has worked. This decides if the checkpoint has no result
- * for it, because the project was down or stopped, or because an earlier release took the checkpoint.
+ * for it, because the project was down or stopped, or because an early release stored it without `units`.
  */
 function isPresumedComplete(
   name: string,
