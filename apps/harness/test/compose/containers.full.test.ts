@@ -77,7 +77,7 @@ describe.runIf(hasRelease && canRunNetworkCluster)("a Compose container", () => 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), "flotilla-compose-"));
     bin = join(directory, "bin");
-    symlinkSync(join(await releasedBuild("0a7e35ad"), "bin"), bin);
+    symlinkSync(join(await releasedBuild(), "bin"), bin);
     cluster = await startNetworkCluster({ machines: 1, bin, flags: ["--machine-ttl=15"] });
     await flotilla("image", "build", "-t", BUSYBOX, busyboxContext(cluster.root));
     await compose({ old: OLD }, "up");
@@ -92,7 +92,7 @@ describe.runIf(hasRelease && canRunNetworkCluster)("a Compose container", () => 
     if (directory) rmSync(directory, { recursive: true, force: true });
   });
 
-  it("of the release is not restarted for `tty`, and keeps its files when it is", async () => {
+  it("of the last release is not restarted by an up, and keeps its files across a restart", async () => {
     const pid = await waitFor("the adopted container", () => pidOf("old"));
     await compose(services, "up");
     expect(await pidOf("old")).toBe(pid);

@@ -280,9 +280,9 @@ describe.runIf(canRunNetworkCluster)("deployments", { timeout: 900_000 }, () => 
   });
 
   it.runIf(hasRelease)(
-    "continues the history of a released CLI, whose rollback still works",
+    "continues the history of the last release's CLI, whose rollback still works",
     async () => {
-      const released = `"${process.execPath}" "${join(await releasedBuild("b23d775c"), "bin/flotilla")}" compose`;
+      const released = `"${process.execPath}" "${join(await releasedBuild(), "bin/flotilla")}" compose`;
       const app = shellProject(cluster, "old", chain(1));
       await app.ok(`${released} up`);
       const before = await pids("old");

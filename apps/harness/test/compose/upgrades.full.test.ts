@@ -226,7 +226,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && canRunIngress && hasServe
       );
       expect(oneOff.stdout, oneOff.stderr).toBe("copy\n");
       if (hasRelease) {
-        const bin = join(await releasedBuild("b23d775c"), "bin");
+        const bin = join(await releasedBuild(), "bin");
         await app.ok(`${bin}/flotilla compose -p blog-try up --force-recreate web`);
         expect((await inCopy(`cat /named/new; ${reach}`)).stdout).toBe("copy\n");
       }
@@ -371,12 +371,11 @@ describe.runIf(canRunNetworkCluster && canRunImages && canRunIngress && hasServe
       expect((await app.ok(`${copy} run --rm -T web cat /data/schema`)).trim()).toBe("3");
     });
 
-    it.runIf(hasRelease)("isolates a copy on a worker of an older release", async () => {
-      // Nothing can be deployed while that worker is up, so it gets the containers when it joins.
+    it.runIf(hasRelease)("isolates a copy on a worker of the last release", async () => {
       const web = script("exec sleep 1000", { deploy: { mode: "global" } });
       const app = shellProject(cluster, "mailer", { services: { web } });
       await app.ok("flotilla compose up; flotilla compose -p mailer-try up --from mailer");
-      const old = await cluster.addMachine("old", [], join(await releasedBuild("b23d775c"), "bin"));
+      const old = await cluster.addMachine("old", [], join(await releasedBuild(), "bin"));
       await old.join((await cluster.api.membership.createJoinToken({ role: "worker" })).token);
       const probe = `exec -T --machine old web sh -c 'timeout 5 wget -qO- ${HOOK} || echo no'`;
       const reach = (project: string) =>

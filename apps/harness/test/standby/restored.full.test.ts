@@ -24,7 +24,7 @@ import {
 const FLAGS = ["--network=false", "--ingress=false", "--machine-ttl=15"];
 
 describe.skipIf(!canRunStandby || !canBackUp || !hasRelease)(
-  "data of release b23d775c",
+  "standby data of the last release",
   { timeout: 600_000 },
   () => {
     let cluster: NetworkCluster;
@@ -36,7 +36,7 @@ describe.skipIf(!canRunStandby || !canBackUp || !hasRelease)(
 
     beforeAll(async () => {
       bin = join(mkdtempSync(join(tmpdir(), "flotilla-bin-")), "bin");
-      symlinkSync(join(await releasedBuild("b23d775c"), "bin"), bin);
+      symlinkSync(join(await releasedBuild(), "bin"), bin);
       cluster = await startNetworkCluster({ machines: 2, workers: 1, bin, flags: FLAGS });
       [n1, n2] = cluster.machines;
       await cluster.buildBusybox(bin);
