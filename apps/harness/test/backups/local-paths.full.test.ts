@@ -2,7 +2,6 @@ import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:f
 import { join } from "node:path";
 import { PATIENCE } from "@flotilla/test-support";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { hasRelease, releasedBuild } from "../compatibility/release.js";
 import { shellProject } from "../compose/project.js";
 import { BUSYBOX, startNetworkCluster } from "../network/cluster.js";
 import { untilRunIn } from "../observe.js";
@@ -33,24 +32,20 @@ const model = (version: number) => ({
   },
 });
 
-/** Deploys the project on a server. The daemon or the CLI may be that of 0.5.0, whose CLI writes overrides. */
-async function deploy({ oldDaemon = false, oldCli = false }) {
-  const release = oldCli ? join(await releasedBuild("4d61a1c0"), "bin") : undefined;
-  const bin = oldDaemon ? release : undefined;
-  const cluster = await startNetworkCluster({ machines: 1, flags: FLAGS, bin });
+/** Deploys the project on a server. */
+async function deploy() {
+  const cluster = await startNetworkCluster({ machines: 1, flags: FLAGS });
   onTestFinished(() => cluster[Symbol.asyncDispose]());
   await cluster.loadBusybox();
 
   const files = Object.fromEntries(FILES.map((name) => [name, "first\n"]));
   const app = shellProject(cluster, "shop", model(1), files);
-  const cli = release ? `"${process.execPath}" "${release}/flotilla"` : "flotilla";
-  await app.ok(`${cli} compose up -d`);
+  await app.ok("flotilla compose up -d");
   const repository = [join(cluster.root, "repository"), "--password-file", passwordFile(cluster)];
 
   return {
     cluster,
     app,
-    cli,
     writeAll(text: string) {
       for (const name of FILES) writeFileSync(join(app.directory, name), `${text}\n`);
     },
@@ -80,19 +75,17 @@ async function deploy({ oldDaemon = false, oldCli = false }) {
 const keptRows = (output: string) =>
   readFileSync(`${/\S+data\.before-restore-\w+/.exec(output)}/rows`, "utf8");
 
-describe.runIf(canBackUp && hasRelease)("paths in place", { timeout: 400_000 * PATIENCE }, () => {
-  const kinds = [{ kind: "linked volumes" }, { kind: "overrides", oldCli: true }];
-
-  it.for(kinds)("are rolled back if the project can write to them: $kind", async (options) => {
-    const { app, cli, writeAll, seen } = await deploy(options);
+describe.runIf(canBackUp)("paths in place", { timeout: 400_000 * PATIENCE }, () => {
+  it("are rolled back if the project can write to them", async () => {
+    const { app, writeAll, seen } = await deploy();
     const inode = () => statSync(join(app.directory, "users.yml")).ino;
     const before = inode();
     writeAll("saved");
     app.write(model(2));
-    await app.ok(`${cli} compose up -d --checkpoint`);
+    await app.ok("flotilla compose up -d --checkpoint");
     writeAll("later");
 
-    const plan = await app.ok(`${cli} compose rollback --data --yes`);
+    const plan = await app.ok("flotilla compose rollback --data --yes");
     expect(await seen()).toBe("saved saved later later");
     expect(plan).toContain("users.yml");
     expect([app.read("users.yml"), inode()]).toEqual(["saved\n", before]);
@@ -101,8 +94,8 @@ describe.runIf(canBackUp && hasRelease)("paths in place", { timeout: 400_000 * P
     expect(await seen("try")).toBe("saved saved later later");
   });
 
-  it.for(kinds)("return to their folder on a new server: $kind", async (options) => {
-    const { app, writeAll, seen, backUp, restoreOnNewServer } = await deploy(options);
+  it("return to their folder on a new server", async () => {
+    const { app, writeAll, seen, backUp, restoreOnNewServer } = await deploy();
     writeAll("saved");
     await backUp();
 
@@ -116,7 +109,7 @@ describe.runIf(canBackUp && hasRelease)("paths in place", { timeout: 400_000 * P
   });
 
   it("return in a folder with its owner and mode, without a file that was renamed", async () => {
-    const { app, cluster, backUp, restoreOnNewServer } = await deploy({});
+    const { app, cluster, backUp, restoreOnNewServer } = await deploy();
     await app.ok(`mkdir -m 750 private; chown 1234 private; mv app.conf private
       sed -i 's,[.]/app.conf,./private/app.conf,' compose.yaml; flotilla compose up -d`);
     await backUp();
@@ -132,25 +125,8 @@ describe.runIf(canBackUp && hasRelease)("paths in place", { timeout: 400_000 * P
     expect(statSync(join(app.directory, "private/compose.yaml")).uid).toBe(1234);
   });
 
-  it("return from a backup of 0.5.0, which has only the uploads of overrides", async () => {
-    const server = await deploy({ oldDaemon: true, oldCli: true });
-    const { app, cluster, writeAll, seen } = server;
-    writeAll("saved");
-    await server.backUp();
-
-    const output = await server.restoreOnNewServer();
-    expect([app.read("data/rows"), keptRows(output)]).toEqual(["saved\n", "found\n"]);
-    expect(await seen()).toBe("first saved first first");
-    expect(output).toContain("The Compose and env files of project shop are in no backup");
-
-    mkdirSync(join(app.directory, "certs"));
-    writeAll("cloned");
-    await cluster.ok("compose", "-p", "shop", "restart");
-    expect(await seen()).toBe("cloned cloned cloned cloned");
-  });
-
   it("return to their folder in place of a machine that is down", async () => {
-    const { cluster, writeAll, seen, backUp, restoreOnNewServer } = await deploy({});
+    const { cluster, writeAll, seen, backUp, restoreOnNewServer } = await deploy();
     writeAll("saved");
     await backUp();
     await restoreOnNewServer("--no-data");

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { RealProcess } from "../../src/index.js";
-import { RELEASES, releasedBuild } from "../compatibility/release.js";
+import { hasRelease, releasedBuild } from "../compatibility/release.js";
 import { shellProject } from "../compose/project.js";
 import {
   BUSYBOX,
@@ -16,7 +16,6 @@ import { localPool, PLAIN } from "../pools/support.js";
 import { run } from "../run.js";
 import { canBackUp, passwordFile } from "./support.js";
 
-const WITH_BACKUPS = RELEASES.slice(RELEASES.indexOf("b23d775c"));
 /** Prints the address of each client. */
 const RECEIVER = `require("http").createServer((request, response) => {
   console.log(request.socket.remoteAddress); response.end();
@@ -25,10 +24,10 @@ const TIMER = "[Timer]\nOnCalendar=*:*:*\nAccuracySec=1\n";
 const GLOBAL = "[X-Fleet]\nGlobal=true\n";
 const touching = (name: string) => `[Service]\nType=oneshot\nExecStart=/bin/touch /run/${name}\n`;
 
-describe.runIf(canBackUp).each(WITH_BACKUPS)(
-  "a trial restore of a backup that release %s made",
+describe.runIf(canBackUp && hasRelease)(
+  "a trial restore of a backup that 0.7.0 made",
   { timeout: 600_000 },
-  (release) => {
+  () => {
     let cluster: NetworkCluster;
     let trial: NetworkMachine;
     let receiver: RealProcess;
@@ -47,7 +46,7 @@ describe.runIf(canBackUp).each(WITH_BACKUPS)(
     }
 
     beforeAll(async () => {
-      const bin = join(await releasedBuild(release), "bin");
+      const bin = join(await releasedBuild(), "bin");
       cluster = await startNetworkCluster({ machines: 1, bin });
       const [original] = cluster.machines;
       const [command, ...enter] = cluster.client.enter;

@@ -89,8 +89,7 @@ export class AuditQueue {
       this.#windowStart = this.#now();
     }
     const source = `${record.lane}/${record.share}`;
-    const seen = this.#window.get(source) ?? new Map<string, Counted>();
-    this.#window.set(source, seen);
+    const seen = this.#window.getOrInsertComputed(source, () => new Map());
     let content = JSON.stringify({ ...record.entry, id: "", time: 0 });
     const isOverflow = !seen.has(content) && seen.size >= distinctMax;
     if (isOverflow) content = "";

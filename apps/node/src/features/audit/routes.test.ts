@@ -19,7 +19,7 @@ const INCIDENTAL = `after expected hold held wait follow live lines since rename
   composeFiles request.paths isFile declared scope externalVolumes built
   request.lookUpTags request.folder forceRevert`.split(/\s+/);
 
-/** Older clients do the same through the first route of each pair. */
+/** The routes of each pair do the same. */
 const SAME_ACTION = [
   ["POST /flotilla/v1/projects/:name/deployments", "PUT /flotilla/v1/deployments/:name/:id"],
   ["POST /flotilla/v1/projects/:name/rollback", "PUT /flotilla/v1/deployments/:name/:id"],

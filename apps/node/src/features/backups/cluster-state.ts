@@ -16,7 +16,7 @@ export interface Manifest {
   readonly images: readonly string[];
   /** All data on the machines, also that which is excluded or has another schedule. */
   readonly items: readonly Item[];
-  /** The data that units start without. Earlier releases do not list it. */
+  /** The data that units start without. The manifests of early releases lack it. */
   readonly omitted?: readonly Omitted[];
   /** Snapshots that lack files. */
   readonly incomplete: readonly string[];

@@ -11,7 +11,7 @@ import { listItems } from "./items.js";
 
 const ID = "0123456789abcdef";
 const FOLDER = "[X-Folder]\nName=shop\n";
-const CAPABILITIES = ["backups", "data-map", "freezer", "system-directories"];
+const CAPABILITIES = ["backups", "freezer", "system-directories"];
 
 /** The leader has adopted the folder `shop`, which no deployment has declared. */
 async function start(capabilities = CAPABILITIES, isFolder = true) {
@@ -125,7 +125,7 @@ describe("a path that begins with a directory's specifier", () => {
 
   it.for([
     ["it has another specifier", "%h/%H", CAPABILITIES],
-    ["its machine has another home, or an earlier release", "%h/shop", ["data-map", "freezer"]],
+    ["its machine has another home", "%h/shop", ["freezer"]],
   ] as const)("is listed as not backed up if %s", async ([, source, capabilities]) => {
     const cluster = await start([...capabilities]);
     await cluster.container("db", `Volume=${source}:/data`);

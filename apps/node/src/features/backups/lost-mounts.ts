@@ -1,7 +1,7 @@
 /**
  * Finds the snapshots that were made without one of their path's disks. Each snapshot names the mount points that
  * had its files, and a path is expected on all that its earlier snapshots name, until the user says that its data
- * has moved. This follows from the repository alone, so it also applies to the work of earlier releases.
+ * has moved. This follows from the repository alone.
  */
 import { isWithin, shellWord } from "@flotilla/internal";
 import type { Snapshot } from "./restic/snapshots.js";

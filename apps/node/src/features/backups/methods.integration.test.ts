@@ -11,7 +11,7 @@ it("freezes new data, and older data only once its file says so", async () => {
   const known = { ...world, projects: world };
   const setCapabilities = async (...more: string[]) => {
     for (const [id, { value }] of [...view.machines])
-      await put("machine", id, { ...value, capabilities: ["checkpoints", "data-map", ...more] });
+      await put("machine", id, { ...value, capabilities: more });
   };
   const uploads = () => listItems(known).find(({ name }) => name === "shop_uploads").method;
   const offers = () =>
@@ -34,7 +34,7 @@ it("freezes new data, and older data only once its file says so", async () => {
   await setCapabilities("freezer");
   expect([uploads(), offers()]).toEqual(["freeze", []]);
 
-  // An earlier release has no such record, so the data is imported.
+  // Without this record, the data is imported.
   await world.remove("declaration", "shop");
   expect(uploads()).toBe("stop");
   expect(offers()).toContain("shop_uploads");
@@ -54,7 +54,7 @@ it("freezes new data, and older data only once its file says so", async () => {
 it("saves a read-only path, or one below /etc, whose mount names the method freeze", async () => {
   const world = await startCheckpointWorld();
   for (const [id, { value }] of [...world.view.machines]) {
-    const capabilities = ["checkpoints", "freezer", "live-capture", "data-map"];
+    const capabilities = ["freezer"];
     await world.put("machine", id, { ...value, capabilities });
   }
   const lines =

@@ -63,21 +63,18 @@ export function usageByResource({ view, models, ownership }: AdoptionSource): Ma
  * Finds the projects and owners that follow from the files of units, for deployments that did not
  * announce themselves. A unit does not say which of its resources are external, so a project gets only
  * names in its name space that no project with a longer name could have made. A folder has no name
- * space, and gets the volumes that it alone mounts. It is left out unless `adoptsFolders`.
+ * space, and gets the volumes that it alone mounts.
  */
-export function planAdoption(
-  source: AdoptionSource,
-  adoptsFolders = true,
-): {
+export function planAdoption(source: AdoptionSource): {
   readonly projects: readonly string[];
   readonly assignments: readonly Assignment[];
 } {
   const { view, ownership } = source;
   const usage = usageByResource(source);
   const folders = foldersOf(source);
-  const deployed = [...usage.values()]
-    .flatMap(({ kind, users }) => (kind === "unit" ? [...users] : []))
-    .filter((project) => adoptsFolders || !folders.has(project));
+  const deployed = [...usage.values()].flatMap(({ kind, users }) =>
+    kind === "unit" ? [...users] : [],
+  );
   const known = [...new Set([...deployed, ...view.records.project.keys()])].filter(isProjectName);
   known.sort((a, b) => b.length - a.length);
   const assignments: Assignment[] = [];

@@ -1,7 +1,5 @@
 import type { ProjectResourceKind } from "@flotilla/client";
-import { liveManagers } from "../../api/auth/managers.js";
 import type { Controller } from "../../engine/engine.js";
-import { isUpWith } from "../../state/capabilities/queries.js";
 import type { FeatureContext } from "../feature.js";
 import { type AdoptionSource, planAdoption } from "./adoption.js";
 import { declaredRestrictions } from "./declaration/read.js";
@@ -26,7 +24,7 @@ const ABANDONED_MS = 600_000;
 /** Adopts Compose projects and folders, frees the names of deleted resources, and ends abandoned deployments. */
 export class ProjectController implements Controller {
   readonly #options: ProjectControllerOptions;
-  #adopted = { version: -1, adoptsFolders: false, at: -Infinity };
+  #adopted = { version: -1, at: -Infinity };
   #followed = -1;
   #sweptAt = -Infinity;
   /** When each candidate of the last sweep was first seen. A new leader only acts later. */
@@ -42,17 +40,13 @@ export class ProjectController implements Controller {
     if (named !== this.#followed) await writer.followGrants(leadership);
     this.#followed = named;
     const version = view.versionOf("unit", "project", "owner", "secret", "config", "volume");
-    // An earlier manager would list a folder among the projects, and its CLI would then refuse that folder.
-    const adoptsFolders = liveManagers(view).every(({ id }) =>
-      isUpWith(view, id, "folder-projects"),
-    );
-    if (version !== this.#adopted.version || adoptsFolders !== this.#adopted.adoptsFolders) {
+    if (version !== this.#adopted.version) {
       const wait = this.#adopted.at + ADOPTION_MS - now();
       if (wait > 0) return wait;
-      const { projects, assignments } = planAdoption(this.#options, adoptsFolders);
+      const { projects, assignments } = planAdoption(this.#options);
       await writer.create(projects, leadership);
       await writer.assign(assignments, leadership);
-      this.#adopted = { version, adoptsFolders, at: now() };
+      this.#adopted = { version, at: now() };
     }
     if (view.records.project.size + view.records.owner.size === 0) return undefined;
     if (now() >= this.#sweptAt + SWEEP_MS) await this.#sweep(leadership);

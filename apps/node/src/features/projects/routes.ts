@@ -150,7 +150,7 @@ function servicesByProject({ view, models }: RoutesOptions): Map<string, Set<str
   const services = new Map<string, Set<string>>();
   for (const [name, { value }] of view.units) {
     const { project, service = "" } = models.get(name, value).compose ?? {};
-    if (project) services.set(project, (services.get(project) ?? new Set<string>()).add(service));
+    if (project) services.getOrInsert(project, new Set()).add(service);
   }
   return services;
 }

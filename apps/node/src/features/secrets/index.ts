@@ -140,7 +140,7 @@ async function openSecrets(
     delivery,
     readVariables: async (set, signal) => variablesOf(set, await readValue(set.id, signal)),
     exportKey: () => ring.export(),
-    capabilities: tmpfs === undefined ? ["variable-sets"] : ["variable-sets", "secrets"],
+    capabilities: tmpfs === undefined ? [] : ["secrets"],
     hooks: [hook],
     checks: { cluster: () => keyFindings(view) },
     resolver: secretResolver(view),

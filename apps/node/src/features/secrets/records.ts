@@ -38,7 +38,7 @@ const schemas = {
     embedded: v.boolean(),
     /** The ID of the cluster key on its disk. */
     keyId: v.exactOptional(v.string()),
-    /** The other keys on its disk. Absent if its release cannot rotate the key. */
+    /** The other keys on its disk. Records in the backups of early releases have none. */
     otherKeyIds: v.exactOptional(v.array(v.string())),
   }),
   /** By machine ID, under its lease: the X25519 key to which managers encrypt its units' secrets. */

@@ -54,9 +54,7 @@ export function usesOf(view: Pick<ClusterView, "units" | "rollouts">): Map<strin
   const uses = new Map<string, Use[]>();
   const add = (by: Use["by"], name: string, content: string): void => {
     for (const [reference, version] of Object.entries(secretPins(content))) {
-      const list = uses.get(reference) ?? [];
-      uses.set(reference, list);
-      list.push({ by, name, version });
+      uses.getOrInsert(reference, []).push({ by, name, version });
     }
   };
   for (const [name, { value }] of view.units) add("unit", name, value.content);

@@ -95,7 +95,7 @@ export function markOf({ access = "" }: { readonly access?: string }): AccessMar
   return { revision: Number(revision), digest };
 }
 
-/** Returns the lineage of the snapshots that have only the access state. Earlier releases ignore it. */
+/** Returns the lineage of the snapshots that have only the access state. */
 export function accessLineage(lineage: string): string {
   return `${lineage}/access`;
 }

@@ -1,4 +1,4 @@
-import { anySignal, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 import type { Compare, RequestOp } from "@flotilla/kv";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
@@ -107,7 +107,7 @@ export class Operations {
         await commit([this.#resultOp(key, outcome)]);
         unrecorded.delete(key);
       };
-      const signal = anySignal([closing, lost.signal]);
+      const signal = AbortSignal.any([closing, lost.signal]);
       // A client that reads slowly must not hold up the work.
       const unblocked: Report = async (event) => void report(event);
       const { credentials } = intent;

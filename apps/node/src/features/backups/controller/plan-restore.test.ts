@@ -375,7 +375,7 @@ describe("the data of a lost machine", () => {
     await cluster.remove("machine", "m2");
     await cluster.put("machine", "m1", {
       ...cluster.value("machine", "m1"),
-      capabilities: ["volumes"],
+      capabilities: [],
     });
     const lost = { units: ["a.service"], volumes: ["one", "cache"] };
     expect(adviseRestore(cluster, lost, "m3")).toEqual({

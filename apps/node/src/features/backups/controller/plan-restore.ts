@@ -4,7 +4,7 @@ import { isWithin } from "@flotilla/internal";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { isTrial } from "../../../state/membership/trial.js";
 import { below, DataMap, relationOf, splitName } from "../../data/index.js";
-import { conflict, findVolume, refuseLosingStandby, targetMachine } from "../../volumes/index.js";
+import { conflict, findVolume, targetMachine } from "../../volumes/index.js";
 import { missing } from "../browse.js";
 import type { BackupContext } from "../context.js";
 import { type Item, unplacedPaths } from "../items.js";
@@ -85,7 +85,6 @@ export function planRestore<S extends Source>(
   const fallback = chosen ?? homes.find(isUp) ?? machineId;
   const stepOf = (place: Selected<S> & Content): Step<S> => {
     const { snapshot, type, name, item, home, layers, spared, only } = place;
-    if (type === "volume") refuseLosingStandby(view, name);
     const where = `${name} is on ${nameOfMachine(view, home ?? "")}`;
     if (isLost(place) && chosen === undefined) {
       throw conflict(

@@ -34,7 +34,7 @@ export function itemsVersion(view: ClusterView): number {
 
 /**
  * Stores since when each item exists, and forgets the items that are gone. It also stores the facts that
- * earlier releases need once an item's units are removed. A record that changes meanwhile is left to the
+ * are needed once an item's units are removed. A record that changes meanwhile is left to the
  * next call.
  */
 export async function recordItems(

@@ -6,13 +6,11 @@ import type {
   Warning,
 } from "@flotilla/client";
 import { consequence, harmless, requested } from "@flotilla/client/internal";
-import { anySignal } from "@flotilla/internal";
 import type { RequestOp } from "@flotilla/kv";
 import { refuseUnaccepted } from "../../../api/acceptance.js";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
-import { requireUpdated } from "../../../state/capabilities/require-updated.js";
 import { resourcesOf, watchInterruption } from "../../../state/data/claims.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import { encodeRecord } from "../../../state/records.js";
@@ -88,7 +86,6 @@ export async function restore(
   report: Report,
 ): Promise<RestoredData[]> {
   const { view, closing } = director;
-  requireUpdated(view, "restore a backup");
   const { credentials } = requireSettings(view);
   await using restic = await openRestic(director, credentials, "owner", closing);
   const all = await listSnapshots(restic, closing);
@@ -101,7 +98,7 @@ export async function restore(
   return done.restored;
 }
 
-/** Gives the requested items the files that were saved with data around them, as by an earlier release. */
+/** Gives the requested items the files that were saved only as a part of the data around them. */
 async function withEnclosed(
   director: Director,
   restic: Restic,
@@ -190,7 +187,7 @@ export async function restoreSnapshots(
   const intent = { type: "restore", credentials, machines, results: [], claim };
   return await operations.run(intent, report, async (given) => {
     using interruption = watchInterruption(view, { ...claim, holder: given.holder });
-    const operation = { ...given, signal: anySignal([given.signal, interruption.signal]) };
+    const operation = { ...given, signal: AbortSignal.any([given.signal, interruption.signal]) };
     for (const { type, name, owner } of project === undefined ? [] : steps) {
       if (type !== "volume" || owner) continue;
       // A deleted volume becomes the project's again. Otherwise the next deployment adopts it.

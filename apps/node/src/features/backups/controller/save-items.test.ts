@@ -10,9 +10,6 @@ const SAVED = { key: "volume:shop_data", snapshot: "1", bytes: 1 };
 /** Begins a backup of a volume while a job of its project runs. `events` has its reports and its tasks. */
 async function beginBackup(method: string) {
   const cluster = await startBackupState();
-  const machine = cluster.view.machines.get("m2").value;
-  const capabilities = [...machine.capabilities, "data-layer"];
-  await cluster.put("machine", "m2", { ...machine, capabilities });
   await cluster.put("owner", "unit/shop-billing", { project: "shop" });
   await cluster.unit("shop-billing@1", "[Service]\nType=oneshot");
   await cluster.put("state", `${JOB}/m2`, {

@@ -1,4 +1,3 @@
-import { anySignal } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { blockersOf, watchInterruption } from "../../../state/data/claims.js";
 import { CLAIM_WAIT_MS } from "../../../state/data/overlap.js";
@@ -127,7 +126,7 @@ class GroupSaver {
       holder: operation.holder,
       resources,
     });
-    const job = { ...operation, signal: anySignal([operation.signal, interruption.signal]) };
+    const job = { ...operation, signal: AbortSignal.any([operation.signal, interruption.signal]) };
     try {
       const rereads = items
         .map(({ key }) => key)

@@ -20,9 +20,9 @@ export interface StageTask {
   readonly layers: readonly Layer[];
   /** The snapshot's tag of that name, if the target has the path that was saved. */
   readonly parents?: string | undefined;
-  /** Stages the readable files if others are damaged. A machine of 0.6.0 ignores this, and fails. */
+  /** Stages the readable files if others are damaged. */
   readonly skipDamaged?: boolean;
-  /** The disks that must be mounted. A machine of 0.6.0 ignores this. */
+  /** The disks that must be mounted. */
   readonly disks?: readonly ExpectedDisks[] | undefined;
 }
 

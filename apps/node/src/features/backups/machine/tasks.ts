@@ -1,16 +1,9 @@
 import { type ImageProgress, type MissingFiles, readOutcome } from "@flotilla/client";
-import {
-  anySignal,
-  findUnfinishedUpdate,
-  hasCapability,
-  isOneOf,
-  messageOf,
-} from "@flotilla/internal";
+import { hasCapability, messageOf } from "@flotilla/internal";
 import * as v from "valibot";
 import { streamJob } from "../../../api/job-stream.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import { requireUpdated } from "../../../state/capabilities/require-updated.js";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import type { BackupContext, Job } from "../context.js";
 import { clearScratch, openRestic } from "../credentials.js";
@@ -66,10 +59,6 @@ export function requireCapable({ view }: Pick<BackupContext, "view">, machine: s
   const name = nameOfMachine(view, machine);
   if (record === undefined) throw new NodeError("machine-unreachable", `machine ${name} is down`);
 
-  // Only this machine is asked about, so the others keep their backups during an update.
-  const update = findUnfinishedUpdate([record]);
-  if (update) throw new NodeError("volume-conflict", update.reason, { hint: update.hint });
-
   if (hasCapability(record, "backups")) return;
   throw new NodeError("volume-conflict", `machine ${name} cannot make backups`, {
     hint: `${INSTALL_HINT}, and restart flotillad`,
@@ -90,8 +79,6 @@ export function startTasks(router: Router, parts: SaverParts): RunTask {
   ): Promise<unknown> {
     await cleared;
     await view.reaches(revision, job.signal);
-    // Managers before 0.5.0 restore through a task of another form.
-    if (isOneOf(type as string, ["stage", "restore"])) requireUpdated(view, "restore a backup");
     // The manager's listing may be older than a link or a rename, which decide whom to pause.
     await parts.data.places.refresh([machineId]);
     await using restic = await openRestic(parts, credentials, "machine", job.signal);
@@ -108,7 +95,7 @@ export function startTasks(router: Router, parts: SaverParts): RunTask {
 
   router.on(ROUTE, async (call) => {
     const request = (await readJson(call.request)) as Request;
-    const signal = anySignal([call.signal, closing]);
+    const signal = AbortSignal.any([call.signal, closing]);
     await streamJob(call.response, (report) => runHere(request, { signal, report }));
   });
 

@@ -1,6 +1,6 @@
 import { join, relative, resolve } from "node:path";
 import type { Writable } from "node:stream";
-import { anySignal, isWithin } from "@flotilla/internal";
+import { isWithin } from "@flotilla/internal";
 import { FileSystems } from "@flotilla/internal/tree-copy";
 import { NOT_DATA, whileInUse } from "../../data/index.js";
 import { errorText, type Job } from "../context.js";
@@ -139,7 +139,7 @@ export class Uploader {
   async uploadDump(item: Item): Promise<void> {
     const { supervisor, directory } = this.#machine;
     const ended = new AbortController();
-    const signal = anySignal([this.#job.signal, ended.signal]);
+    const signal = AbortSignal.any([this.#job.signal, ended.signal]);
     const write = (input: Writable): Promise<void> =>
       writeDump(supervisor, item.dump!, { pipes: directory.commands, signal }, input);
 

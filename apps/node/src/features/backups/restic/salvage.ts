@@ -1,7 +1,7 @@
 import type { BigIntStats } from "node:fs";
 import { lstat, opendir, realpath, rmdir, truncate, unlink } from "node:fs/promises";
 import { dirname } from "node:path";
-import { anySignal, isWithin } from "@flotilla/internal";
+import { isWithin } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { subpathIn } from "../../data/index.js";
 import { ifMissing } from "../../volumes/index.js";
@@ -138,7 +138,7 @@ class Salvage {
     const readErrors = (chunk: Buffer): void => {
       if (/^Load\(<data\/.*(EOF|exist|no such file|range)/m.test(`${chunk}`)) shortRead.abort();
     };
-    const signal = anySignal([this.#signal, shortRead.signal]);
+    const signal = AbortSignal.any([this.#signal, shortRead.signal]);
     const options = [
       "--verify",
       ...paths.flatMap((path) => ["--include", patternOf(textOf(path))]),

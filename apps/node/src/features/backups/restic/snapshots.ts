@@ -92,7 +92,7 @@ export interface Snapshot extends Tags {
 export interface Listing {
   /** Oldest first. */
   readonly snapshots: Snapshot[];
-  /** The IDs of snapshots that an earlier release made, and that have lost their tags. */
+  /** The IDs of snapshots that have lost their tags, and have no copies of them. */
   readonly unlabelled: string[];
 }
 
@@ -158,7 +158,7 @@ function snapshotOf({ id, original, tree, paths, tags, excludes }: Entry): Snaps
   const copies = excludes
     .filter((pattern) => pattern.startsWith(COPY_PREFIX))
     .map((pattern) => pattern.slice(COPY_PREFIX.length));
-  // Earlier releases made no copies. The user's tags come last, and must not replace Flotilla's.
+  // Snapshots up to 0.6.0 have no copies. The user's tags come last, and must not replace Flotilla's.
   const texts = copies.length > 0 ? copies : tags.filter((tag) => tag.includes("=")).reverse();
   const query = texts.map((text) => text.replaceAll(/[&+]/g, encodeURIComponent)).join("&");
   const own = Object.fromEntries(new URLSearchParams(query)) as unknown as Tags;
@@ -185,7 +185,7 @@ export function isItem({ item }: Tags): boolean {
   return item !== "image" && item !== "draft";
 }
 
-/** Returns the lineage of the notes that must outlast a backup. Release 0.5.0 would delete any draft in its own. */
+/** Returns the lineage of the notes that must outlast a backup. */
 export function confirmationLineage(lineage: string): string {
   return `${lineage}/confirmations`;
 }

@@ -72,7 +72,7 @@ function isWritable(
   return parts.some((part) => part === "" || `${subpath}/`.startsWith(`${part}/`));
 }
 
-/** Returns the subpaths that a limited caller may write to. A link of an earlier release keeps those that it has. */
+/** Returns the subpaths that a limited caller may write to. A link without a record of them keeps those that it has. */
 function writableParts(project: string, volume: string, source: StateSource): readonly string[] {
   const { writablePaths = {} } = source.ownership.project(project) ?? {};
   if (Object.hasOwn(writablePaths, volume)) return writablePaths[volume] ?? [];

@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
+import { markPromiseAsHandled } from "node:util";
 import { NodeError } from "../../../errors.js";
 
 const ENTRIES_MAX = 500_000;
@@ -17,7 +18,7 @@ export async function checkUploadArchive(archive: Uint8Array, signal: AbortSigna
   const env = { PATH: process.env["PATH"] ?? "/usr/bin:/bin", LC_ALL: "C" };
   const tar = spawn("tar", argv, { env, signal, stdio: ["pipe", "pipe", "ignore"] });
   const closed = once(tar, "close");
-  closed.catch(() => undefined);
+  markPromiseAsHandled(closed);
   tar.stdin.on("error", () => undefined).end(archive);
   const types = new Map<string, string>();
   try {

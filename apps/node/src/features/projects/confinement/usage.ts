@@ -58,7 +58,7 @@ export function usageOf(
   const families = new Map<string, string[]>();
   for (const name of new Set([...units.keys(), ...changes.map((change) => change.name)])) {
     const { template = name, isTemplate } = parseUnitName(name);
-    families.set(template, [...(families.get(template) ?? []), ...(isTemplate ? [] : [name])]);
+    families.getOrInsert(template, []).push(...(isTemplate ? [] : [name]));
   }
   const changed = new Map(changes.map((change) => [change.name, change]));
   const amountOf = (model: UnitModel | undefined): number =>

@@ -46,7 +46,7 @@ export function listData(
   const { services, checkpoints } = declaration.applied;
   const mounts = new Map<DataId, ProjectDatum["mounts"][number][]>();
   for (const { service, mounts: own } of services) {
-    for (const { data, ...mount } of own) add(mounts, data, { service, ...mount });
+    for (const { data, ...mount } of own) mounts.getOrInsert(data, []).push({ service, ...mount });
   }
   const entries = new Map(declaration.data.map((entry) => [entry.id, entry]));
   const known = new Set(declaration.data.map((entry) => dataName(entry.source)));
@@ -54,7 +54,7 @@ export function listData(
   for (const volume of listVolumes(source).filter(({ state }) => state !== "deleting")) {
     const entry = ownedEntry(project, volume, declaration, source);
     const name = entry ? dataName(entry.source) : volume.name;
-    add(volumes, name, volume);
+    volumes.getOrInsert(name, []).push(volume);
     // The versions of a shared upload have one ID, and the declared one keeps it.
     if (entry && !known.has(name)) entries.set(`${entry.id} ${name}`, entry);
   }
@@ -157,8 +157,4 @@ function ownedEntry(
     ...(service && { state: "declared" }),
     ...(isFrozen && { pause: "freeze" }),
   };
-}
-
-function add<Value>(lists: Map<string, Value[]>, key: string, value: Value): void {
-  lists.set(key, [...(lists.get(key) ?? []), value]);
 }

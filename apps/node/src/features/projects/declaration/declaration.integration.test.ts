@@ -1,9 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
 import { service, startWorld } from "../../../../test/support/deployment-world.js";
-import { capabilityUsers } from "../../../daemon/features.js";
 import { Registry } from "../../../state/writes/registry.js";
-import { usersOf } from "../../updates/capability-users.js";
 import { removeProject } from "../removal.js";
 import { declarationOf, listData, loadDeclaration, routesOf, settingsOf } from "./index.js";
 
@@ -22,8 +20,8 @@ async function pass(world) {
   for (let ticks = 0; ticks < 3; ticks++) await world.tick();
 }
 
-/** Leaves the store as an earlier release would have: without the record, and without revisions' specs. */
-async function asEarlierRelease(world) {
+/** Removes the project's declaration, and those in its revisions. */
+async function dropDeclarations(world) {
   const prefix = `${world.keys.privatePrefix}project-revisions/`;
   for (const { key, value } of (await world.store.range(prefix, { prefix: true })).kvs) {
     const { spec: _, ...revision } = JSON.parse(Buffer.from(value).toString());
@@ -134,8 +132,8 @@ describe("a declaration", () => {
   });
 });
 
-describe("with earlier releases", () => {
-  it("a project that is down is imported from its revisions, and no unit is written", async () => {
+describe("an import", () => {
+  it("reads a project that is down from its revisions, and writes no unit", async () => {
     const world = await startWorld();
     await world.up([admin]);
     await world.up([service("web", { lines: "Volume=/srv/web:/data", update: UPDATE })], {
@@ -143,7 +141,7 @@ describe("with earlier releases", () => {
     });
     await world.deploy({ action: "down" });
     await world.put("sticky", "shop-web@1.service", { machine: "m2", machineName: "m2" });
-    await asEarlierRelease(world);
+    await dropDeclarations(world);
     const { declaration } = await loadDeclaration("shop", world);
     expect(declaration).toMatchObject({
       applied: { services: [{ service: "web", settings: { update: UPDATE } }] },
@@ -155,7 +153,7 @@ describe("with earlier releases", () => {
     expect([stored(world), world.view.units.size]).toMatchObject([declaration, 0]);
   });
 
-  it("a file that is written directly is imported, and keeps the facts that it cannot state", async () => {
+  it("reads a file that is written directly, and keeps the facts that it cannot state", async () => {
     const world = await startWorld();
     const declared = [{ service: "admin", profiles: ["staff"] }];
     await world.up([service("admin", { update: UPDATE })], { declared });
@@ -167,37 +165,31 @@ describe("with earlier releases", () => {
     expect(stored(world).applied.services).toMatchObject([expected]);
   });
 
-  it("settings are written for an earlier manager, and taken over from one", async () => {
+  it("takes settings that differ from the project's record, and then deletes them there", async () => {
     const world = await startWorld();
     await world.up([service("web", { update: UPDATE })], { checkpointPolicy: { keep: 2 } });
     const record = world.ownership.project("shop");
-    expect(record).toMatchObject({
-      checkpointPolicy: { keep: 2 },
-      services: { "shop-web@.service": { update: UPDATE } },
-    });
+    expect(record).not.toHaveProperty("checkpointPolicy");
     const services = { "shop-web@.service": { onePerMachine: true } };
     await world.put("project", "shop", { ...record, services, checkpointPolicy: { keep: 5 } });
     await pass(world);
     expect(settingsOf(stored(world).applied)).toMatchObject({ services, checkpoints: { keep: 5 } });
+    expect(world.ownership.project("shop")).toEqual(record);
   });
 
-  it("settings do not wait for the deployment's success if an earlier manager may run it", async () => {
-    const world = await startWorld();
-    const addresses = { keyFingerprint: "", ip: "", api: "", peerUrl: "", clientUrl: "" };
-    await world.put("member", "m1", { name: "m1", role: "manager", joinedAt: 0, ...addresses });
-    const request = { action: "up", services: [admin], checkpointPolicy: { keep: 2 } };
-    await world.submit(request, { hold: true });
-    expect(world.ownership.project("shop").checkpointPolicy.keep).toBe(2);
-  });
-
-  it("a stored record does not stand in the way of update rollback", async () => {
+  it("finds the settings in the project's record if the declaration cannot be stored", async () => {
     const world = await startWorld();
     await world.up([admin]);
-    expect(stored(world)).toBeDefined();
-    expect(usersOf("declarations", { id: "m1" }, world.view, capabilityUsers)).toEqual([]);
+    const key = world.keys.of("declaration", "shop");
+    await world.view.reaches((await world.store.put(key, '{"format":2}')).revision);
+    await world.up([service("web", { update: UPDATE })], { checkpointPolicy: { keep: 2 } });
+    expect(settingsOf(declarationOf("shop", world).applied)).toMatchObject({
+      services: { "shop-web@.service": { update: UPDATE } },
+      checkpoints: { keep: 2 },
+    });
   });
 
-  it("a record that cannot be read is left alone, and its protections still count", async () => {
+  it("leaves a record that cannot be read alone, and its protections still count", async () => {
     const world = await startWorld();
     await world.up([admin]);
     await world.deploy({ action: "down" });

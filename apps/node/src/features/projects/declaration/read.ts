@@ -1,5 +1,5 @@
 /**
- * Reads declarations. Units can also change without a deployment, by an earlier release or a unit
+ * Reads declarations. Units can also change without a deployment, by a unit
  * command. Every reading therefore applies the deployed files to the stored record, which need not exist.
  */
 import { parseUnitName } from "@flotilla/units";
@@ -34,7 +34,7 @@ export interface ImportSource extends StateSource {
 const recent = new WeakMap<ClusterView, { version: number; readings: Map<string, Reading> }>();
 
 /**
- * Returns what a project declares now. Until the leader has imported a project of an earlier release,
+ * Returns what a project declares now. Until the leader has imported a project without a record,
  * which takes a few seconds, this has only the services with units.
  */
 export function declarationOf(project: string, source: StateSource): Declaration {
@@ -56,7 +56,7 @@ export function deployedSpec(project: string, source: StateSource): ProjectSpec 
   return { ...declaration.applied, services };
 }
 
-/** Reads a declaration, after importing the revisions that an earlier release has added. */
+/** Reads a declaration, after importing the revisions that its record lacks. */
 export async function loadDeclaration(project: string, source: ImportSource): Promise<Reading> {
   const { revision: known = 0 } = storedDeclaration(project, source) ?? {};
   const { revision: newest = 0 } = source.ownership.project(project) ?? {};
@@ -102,11 +102,9 @@ function readNow(project: string, source: StateSource): Reading {
   const last = recent.get(view);
   const readings = last?.version === version ? last.readings : new Map<string, Reading>();
   recent.set(view, { version, readings });
-  const reading =
-    readings.get(project) ??
-    withUnits(project, declarationIn(storedDeclaration(project, source)), source);
-  readings.set(project, reading);
-  return reading;
+  return readings.getOrInsertComputed(project, () =>
+    withUnits(project, declarationIn(storedDeclaration(project, source)), source),
+  );
 }
 
 /** Drops the fields that only say which project and revision a record is for. */
@@ -147,7 +145,7 @@ function machinesByUnit(
     const isDeclared = declaredUnits.has(unit);
     if (!isDeclared && !inNamespace(project, "unit", unit)) continue;
     const name = isDeclared ? unit : (parseUnitName(unit).template ?? unit);
-    machines.set(name, [...(machines.get(name) ?? []), value.machine]);
+    machines.getOrInsert(name, []).push(value.machine);
   }
   for (const { name, units } of groups) {
     const placed = Object.keys(units).flatMap(

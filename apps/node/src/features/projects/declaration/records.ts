@@ -49,7 +49,7 @@ export interface ServiceSpec {
   /** Identifies the deployed file without its pins. The services of a pod share it. */
   readonly sourceHash: string;
   readonly containerName?: string;
-  /** Absent if they are unknown, because an earlier release has deployed the service. */
+  /** Absent if they are unknown, because the service was imported from its unit. */
   readonly profiles?: readonly string[];
   /** The entries of `expose`. They are stated together with the profiles, and only Docker's API shows them. */
   readonly exposed?: readonly string[];
@@ -167,7 +167,7 @@ export interface Pending {
 
 /** A declaration as it is stored. */
 export interface DeclarationRecord extends Declaration {
-  /** That of the project's record. An earlier release may remove the project and create another. */
+  /** That of the project's record. It differs if the project was removed and created again. */
   readonly createdAt: number;
   /** The newest revision that it takes into account. */
   readonly revision: number;

@@ -14,7 +14,7 @@ export interface RouteEntry {
  * Lists the routes that a project declares, and the earlier ones that those have not replaced.
  *
  * The paths that a deployment keeps protected are in the record `ingressHold`, which is written in the same
- * transaction as the declaration. Proxies follow that one, earlier releases change it, and it must outlast a
+ * transaction as the declaration. Proxies follow that one, and it must outlast a
  * declaration that is too large or unreadable.
  */
 export function routesOf({ applied, formerRoutes }: Declaration): RouteEntry[] {

@@ -59,7 +59,7 @@ export function withDeployed(known: Declaration, files: readonly ImportedService
   return withServices(withData(current, files), [...services.values()]);
 }
 
-/** Applies a revision that an earlier release has recorded. It had no other services. */
+/** Applies a revision that was stored without a declaration. The project had no other services then. */
 export function withRevision(known: Declaration, files: readonly ImportedService[]): Declaration {
   const next = withDeployed(known, files);
   const names = new Set(files.map(({ spec }) => spec.service));
@@ -77,7 +77,7 @@ export function withMachines(
   const writers = new Map<DataId, ServiceSpec[]>();
   for (const service of known.applied.services) {
     for (const { data, writable } of service.mounts) {
-      if (writable) writers.set(data, [...(writers.get(data) ?? []), service]);
+      if (writable) writers.getOrInsert(data, []).push(service);
     }
   }
   const data = known.data.map((entry) => {
@@ -125,7 +125,7 @@ function withStated(service: ServiceSpec, pending: Pending): ServiceSpec {
 
 /**
  * Adds and updates data. Data that a deployment introduces has its settings even if that one fails.
- * Imported data keeps the stop of earlier releases, except a folder's: no unit can ask for a freeze.
+ * Imported data has its writers stopped, except a folder's: no unit can ask for a freeze.
  */
 function withData(known: Declaration, files: readonly ImportedService[]): Declaration {
   const { applied, pending } = known;

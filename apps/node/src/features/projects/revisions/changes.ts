@@ -101,8 +101,7 @@ function compare(key: string, before: Value[] = [], after: Value[] = []): Settin
 function settingsOf(groups: readonly UnitGroup[], isForReader: boolean): Settings {
   const all: Settings = new Map();
   const add = (service: string, key: string, real: string, shown: string = real): void => {
-    const own = all.get(service) ?? new Map<string, Value[]>();
-    all.set(service, own.set(key, [...(own.get(key) ?? []), { real, shown }]));
+    all.getOrInsert(service, new Map()).getOrInsert(key, []).push({ real, shown });
   };
   for (const { name, service, content, units, isAutoscaled } of groups) {
     const { source, pins } = splitPins(content);

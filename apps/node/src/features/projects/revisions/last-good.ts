@@ -102,7 +102,7 @@ function findService(services: readonly ServiceSpec[], name: string): ServiceSpe
   return services.find(({ service }) => service === name);
 }
 
-/** Returns a revision's services. Those of an earlier release are imported from its units. */
+/** Returns a revision's services. If it has no declaration, they are imported from its units. */
 function servicesOf(project: string, { spec, groups }: StoredRevision): readonly ServiceSpec[] {
   return spec?.services ?? importServices(project, groups).map((imported) => imported.spec);
 }

@@ -30,7 +30,7 @@ export interface StoredRevision extends ProjectRevision {
   readonly groups: readonly UnitGroup[];
   /** The named volumes that its units had. */
   readonly volumes: readonly string[];
-  /** The declaration of its services. Earlier releases have recorded none. */
+  /** The declaration of its services. Absent in a very large revision, and in those of early releases. */
   readonly spec?: ProjectSpec;
 }
 
@@ -191,7 +191,7 @@ export class RevisionLog {
     if (next === undefined) await this.#saveRestated(project, stored);
   }
 
-  /** Records a state that an interrupted `up`, an older client or another command has left. */
+  /** Records a state that an interrupted `up` or another command has left. */
   catchUp(project: string, outcome?: Origin["outcome"]): Promise<void> {
     return this.#options.writer.update(project, (known) =>
       this.#save(project, known, originOf(known, outcome)),
@@ -374,7 +374,7 @@ export class RevisionLog {
   }
 }
 
-/** A revision that would be too large with its declaration is stored as an earlier release would. */
+/** A revision that would be too large with its declaration is stored without it. */
 function encode(revision: StoredRevision): string {
   const value = JSON.stringify(revision);
   if (Buffer.byteLength(value) <= BYTES_MAX) return value;

@@ -1,5 +1,4 @@
 import type { KeyRotation as Status } from "@flotilla/client";
-import { NodeError } from "../../../errors.js";
 import { PassLoop } from "../../../pass-loop.js";
 import { machineName } from "../../../state/membership/member-view.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
@@ -7,7 +6,7 @@ import { putOp, unchanged } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import type { KeyRing } from "../key-ring.js";
 import { CURRENT_KEY, keyHolders, managersOf } from "../managers.js";
-import { type KeyStep, nextKeyStep, tooOld } from "./next-step.js";
+import { type KeyStep, nextKeyStep } from "./next-step.js";
 import { reencrypt } from "./reencrypt.js";
 
 const PASS_MS = 2_000;
@@ -58,11 +57,6 @@ export class KeyRotation implements AsyncDisposable {
     await view.refresh();
     const known = view.records.secretKey.get(CURRENT_KEY);
     if (known === undefined || known.value.rotation !== undefined) return;
-    const old = tooOld(managersOf(view)).map(({ id = "" }) => machineName(view, id));
-    if (old.length > 0) {
-      const message = `cannot rotate the cluster key: the release on ${old.join(", ")} is too old`;
-      throw new NodeError("membership-conflict", message, { hint: "update all managers first" });
-    }
     const { unreadable: _, ...record } = known.value;
     const rotation = { phase: "distribute", startedAt: Date.now() } as const;
     await this.#write({ ...record, rotation }, known.modRevision);

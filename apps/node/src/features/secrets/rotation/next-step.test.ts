@@ -54,15 +54,3 @@ it("switches only to a key that two managers have, and finishes once faults end"
     { seed: 37, numRuns: 500 },
   );
 });
-
-it("waits for a manager whose release keeps only one key", () => {
-  const record = { id: "old", rotation: { phase: "distribute", startedAt: 0 } };
-  const managers = [
-    { id: "a", keyId: "old", otherKeyIds: [] },
-    { id: "b", keyId: "old" },
-  ];
-  expect(nextKeyStep({ record, managers, copies: 2 })).toEqual({
-    type: "wait",
-    blockers: [{ id: "b", reason: "too-old" }],
-  });
-});

@@ -13,7 +13,7 @@ export interface KeyRotationState {
 /** A manager that a rotation waits for. Without an ID, it stands for any that is down. */
 export interface Blocker {
   readonly id?: string;
-  readonly reason: "too-old" | "pending" | "down";
+  readonly reason: "pending" | "down";
 }
 
 /** The next step of a rotation of the cluster key. */
@@ -22,17 +22,10 @@ export type KeyStep =
   | { readonly type: "wait"; readonly blockers: readonly Blocker[] }
   | { readonly type: "switch"; readonly record: Records["secretKey"] };
 
-/** Returns the managers whose release keeps only one key. */
-export function tooOld(managers: readonly Manager[]): Blocker[] {
-  return managers.flatMap(({ id, otherKeyIds }) => (otherKeyIds ? [] : { id, reason: "too-old" }));
-}
-
 /** Decides from stored records only, so that any manager can continue a rotation at any point. */
 export function nextKeyStep({ record, managers, copies }: KeyRotationState): KeyStep {
   const { rotation, id, retired = [] } = record;
   if (rotation === undefined) return { type: "idle" };
-  const old = tooOld(managers);
-  if (old.length > 0) return { type: "wait", blockers: old };
   const waitFor = (some: readonly Manager[]): KeyStep => ({
     type: "wait",
     blockers: some.map((manager) => ({ id: manager.id, reason: "pending" })),
