@@ -178,6 +178,10 @@ export const AREAS = {
     sources: [features("updates"), packages("update"), commands("update")],
     tests: [harnessTests("updates compatibility")],
   },
+  migrations: {
+    sources: [features("migrations"), daemon("state/data-version")],
+    tests: [harnessTests("migrations compatibility")],
+  },
   "monitoring and the dashboard": {
     sources: [
       features("alerts dashboard history operations"),

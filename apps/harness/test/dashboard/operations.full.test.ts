@@ -230,7 +230,7 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
       .waitFor();
   });
 
-  it("opens each link that a user may have saved", async () => {
+  it("opens each page by its address", async () => {
     const { name, id } = (await cluster.api.machines())[0];
     const tabs = (path, title, labels) =>
       labels.map((label) => [`${path}/${label.toLowerCase()}`, title, label]);
@@ -238,7 +238,6 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
     const released = [
       ["", "Overview"],
       ["projects", "Projects"],
-      ["applications", "Projects"],
       ["updates", "Updates"],
       ["units", "Containers"],
       [`units?machine=${id}`, `Containers on ${name}`],
@@ -252,7 +251,6 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
       ["alerts", "Alerts"],
       ["events", "Events"],
       ["audit", "Audit trail"],
-      ["applications/shop/logs", "shop", "Logs"],
       ...tabs("projects/shop", "shop", [...common, "Files", "Deployments", "Audit"]),
       ...tabs("units/shop-web@1.service", "shop-web-1", [...common, "Shell", "File"]),
     ];

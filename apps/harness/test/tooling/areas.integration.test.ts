@@ -130,11 +130,7 @@ describe("a change", () => {
     ["apps/harness/test/join.full.test.ts", ["join.full.test.ts"]],
     [
       "apps/harness/test/comparison/compare.ts",
-      [
-        "comparison/release.reference.full.test.ts",
-        "comparison/seeds.full.test.ts",
-        "migrate/histories.full.test.ts",
-      ],
+      ["comparison/seeds.full.test.ts", "migrate/histories.full.test.ts"],
     ],
     [
       "apps/harness/test/compose/versus-docker/observed/new.json",
