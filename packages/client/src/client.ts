@@ -45,14 +45,12 @@ import { ContainerClient } from "./containers.js";
 import { DashboardClient } from "./dashboard.js";
 import { DeploymentClient } from "./deployments.js";
 import { DockerSocketClient } from "./docker-socket.js";
-import { diagnose } from "./doctor/diagnose.js";
 import { ClientError } from "./errors.js";
 import { readEvents } from "./event-stream.js";
 import type { RawExecInput, RawExecOutput } from "./exec-frames.js";
 import { openExec } from "./exec-stream.js";
 import { ImageClient } from "./images.js";
 import { IngressClient } from "./ingress.js";
-import { withJournalEvent } from "./journal-events.js";
 import { readJournal, searchJournal } from "./journal-stream.js";
 import { readLines } from "./lines.js";
 import { MembershipClient } from "./membership.js";
@@ -163,14 +161,9 @@ export class Client {
     return this.#call("GET /flotilla/v1/machines", options);
   }
 
-  /** Lists the machines that are down and have not been removed, by name. An older node lists none. */
-  async downMachines(options?: CallOptions): Promise<DownMachine[]> {
-    try {
-      return await this.#call("GET /flotilla/v1/machines/down", options);
-    } catch (error) {
-      if (ClientError.is(error) && error.code === "not-found") return [];
-      throw error;
-    }
+  /** Lists the machines that are down and have not been removed, by name. */
+  downMachines(options?: CallOptions): Promise<DownMachine[]> {
+    return this.#call("GET /flotilla/v1/machines/down", options);
   }
 
   /** Stops listing a machine that is down. For one that ran `flotillad join`, use `membership.remove`. */
@@ -292,12 +285,8 @@ export class Client {
   }
 
   /** Returns the unit's status from each machine that has it. */
-  async status(name: string, options?: CallOptions): Promise<UnitStatusReport[]> {
-    const reports = await this.#call("GET /flotilla/v1/units/:name/status", {
-      ...options,
-      parameters: { name },
-    });
-    return reports.map((report) => ({ ...report, journal: report.journal.map(withJournalEvent) }));
+  status(name: string, options?: CallOptions): Promise<UnitStatusReport[]> {
+    return this.#call("GET /flotilla/v1/units/:name/status", { ...options, parameters: { name } });
   }
 
   /** Explains a unit's placement, or why it has no machine. */
@@ -328,7 +317,7 @@ export class Client {
 
   /**
    * Returns the newest lines of a unit's whole journal that contain a text, oldest first. A `gap` with the
-   * cursor 0 follows for each machine that could not be searched. Rejects with `not-found` on release 0.5.0.
+   * cursor 0 follows for each machine that could not be searched.
    */
   searchJournal(
     name: string,
@@ -427,32 +416,19 @@ export class Client {
     return this.#call("GET /flotilla/v1/reports", options);
   }
 
-  /** Returns resource use over time, for up to 7 days. Older nodes reject with `not-found`. */
+  /** Returns resource use over time, for up to 7 days. */
   history(query: HistoryQuery = {}, options?: CallOptions): Promise<History> {
     return this.#call("GET /flotilla/v1/history", { ...options, query: { ...query } });
   }
 
-  /** Lists entries of the audit trail, oldest first. Older nodes reject with `not-found`. */
+  /** Lists entries of the audit trail, oldest first. */
   audit(query: AuditQuery = {}, options?: CallOptions): Promise<AuditEntry[]> {
     return this.#call("GET /flotilla/v1/audit", { ...options, query: { ...query } });
   }
 
   /** Checks every machine and the cluster as a whole, and returns the problems found. */
-  async doctor(options?: CallOptions): Promise<Diagnosis> {
-    try {
-      return await this.#call("GET /flotilla/v1/doctor", { timeoutMs: DOCTOR_MS, ...options });
-    } catch (error) {
-      if (!ClientError.is(error) || error.code !== "not-found") throw error;
-    }
-    // An older node lacks the route, but has the input of the basic checks.
-    const [cluster, reports, units, states] = await Promise.all([
-      this.cluster(options),
-      this.reports(options),
-      this.units(options),
-      this.states(options),
-    ]);
-    const findings = diagnose({ ...reports, cluster, units, states, now: Date.now() });
-    return { findings, machinesChecked: reports.reports.length };
+  doctor(options?: CallOptions): Promise<Diagnosis> {
+    return this.#call("GET /flotilla/v1/doctor", { timeoutMs: DOCTOR_MS, ...options });
   }
 
   /** Returns the tunnel, subnets, container addresses and service addresses. */

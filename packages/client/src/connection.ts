@@ -4,7 +4,6 @@ import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { setImmediate } from "node:timers/promises";
 import type { SecureContextOptions } from "node:tls";
-import { anySignal } from "@flotilla/internal";
 import { CA_HEADER } from "./api/ca-rotation.js";
 import { type Endpoint, parseEndpoints } from "./endpoint.js";
 import { ClientError } from "./errors.js";
@@ -222,7 +221,7 @@ export class Connection {
       });
     }, SILENCE_MS);
     const { signal: given } = request;
-    const signal = anySignal([given, dead.signal]);
+    const signal = given ? AbortSignal.any([given, dead.signal]) : dead.signal;
     try {
       const response = await this.#sendTo(endpoint, { ...request, signal });
       if (!wantsStore || response.headers[STALE_HEADER] === undefined) return response;

@@ -1,6 +1,5 @@
 import type { Consequence } from "./api/consequences.js";
 import type { ErrorBody, ErrorReason } from "./api/errors.js";
-import { reasonInMessage } from "./older-reasons.js";
 
 const BRAND = Symbol.for("@flotilla/client.ClientError");
 
@@ -77,8 +76,7 @@ export class ClientError extends Error {
         hint: "check that the endpoint is not the store's client port; the default API port is 49153",
       });
     }
-    const { code, message, hint, diagnostics = [], consequences = [] } = body.error;
-    const reason = body.error.reason ?? reasonInMessage(message);
+    const { code, reason, message, hint, diagnostics = [], consequences = [] } = body.error;
     return new ClientError(code, message, {
       reason,
       status,

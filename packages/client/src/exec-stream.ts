@@ -70,7 +70,7 @@ async function* outputOf(
       : decodeLines(readLines(response, limits));
   for await (const message of messages) {
     yield message;
-    // An earlier node waits for the end of the input, which may never come.
+    // Nothing follows the end, even if the input is still open.
     if (message.type === "end") return;
   }
 }

@@ -11,5 +11,6 @@ export { withRetries } from "./outages.js";
 export { isOvertaken, QueueTicket } from "./queue-ticket.js";
 export { type MountingUnit, secondWriter } from "./second-writer.js";
 export { type SocketReader, socketReaders } from "./socket-readers.js";
+export { managerWithout } from "./managers.js";
 export { describeUndone, missedBy, missedRequests, unconfirmedStops } from "./undone.js";
 export { harmless, requested, reworded } from "./warnings.js";

@@ -20,10 +20,7 @@ const EVENTS: readonly (readonly [RegExp, JournalEvent])[] = [
   ],
 ];
 
-/**
- * Adds `event` to a supervisor's line that lacks it. flotillad calls this for each line that it sends,
- * so the client needs it only for the lines of releases that send no events.
- */
+/** Adds `event` to a supervisor's line that lacks it. flotillad calls this for each line that it sends. */
 export function withJournalEvent(line: JournalLine): JournalLine {
   if (line.source !== "supervisor" || line.event !== undefined) return line;
   const event = EVENTS.find(([pattern]) => pattern.test(line.message))?.[1];

@@ -2,7 +2,6 @@ import type { JournalQuery, JournalSearchQuery } from "./api/routes.js";
 import type { JournalLine } from "./api/units.js";
 import type { Connection } from "./connection.js";
 import { ClientError } from "./errors.js";
-import { withJournalEvent } from "./journal-events.js";
 import { readLineBatches, readLines } from "./lines.js";
 import { pathOf } from "./path.js";
 import { resumed, SILENCE_MS } from "./resumed.js";
@@ -61,7 +60,7 @@ export async function* readJournal(
       for (const text of texts) {
         // An empty line is a heartbeat.
         if (text === "") continue;
-        const line = withJournalEvent(JSON.parse(text) as JournalLine);
+        const line = JSON.parse(text) as JournalLine;
         if (!isAfter(line, last.get(line.machine))) continue;
         last.set(line.machine, line);
         batch.push(line);

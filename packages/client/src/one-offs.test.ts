@@ -1,7 +1,8 @@
+import { importOneOff } from "@flotilla/internal/compose";
 import { expect, it } from "vitest";
-import { oneOffOf, oneOffSection } from "./one-offs.js";
+import { oneOffSection } from "./one-offs.js";
 
-// The texts are those of the released versions.
+// Stored unit files have these texts.
 it.each([
   [{ command: "run" }, ["Description=flotilla run"]],
   [
@@ -16,12 +17,12 @@ it.each([
     { command: "docker", name: "a", isTemporary: true },
     ["Description=Docker container a, removed when it stops"],
   ],
-])("stores %j as every release does", (facts, lines) => {
+])("stores %j", (facts, lines) => {
   expect(oneOffSection(facts)).toEqual(["[Unit]", ...lines]);
   const description = lines[0].slice("Description=".length);
-  expect(oneOffOf({ description, content: lines.join("\n") })).toEqual(facts);
+  expect(importOneOff(description, lines.join("\n"))).toEqual(facts);
 });
 
 it("finds no facts in another unit", () => {
-  expect(oneOffOf({ description: "Compose service web of project shop" })).toBeUndefined();
+  expect(importOneOff("Compose service web of project shop")).toBeUndefined();
 });

@@ -24,8 +24,3 @@ it("does not wait for a request that must follow a certain deployment", async ()
   await expect(ticket.submitInTurn({ request, after: "outdated" })).rejects.toBe(busy);
   expect(submit).toHaveBeenCalledTimes(1);
 });
-
-it("does not wait without a limit if the manager has no queue", async () => {
-  const { ticket } = ticketWith(() => Promise.reject(new ClientError("not-found", "no route")));
-  await expect(ticket.submitInTurn({ request })).rejects.toBe(busy);
-});

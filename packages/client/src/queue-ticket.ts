@@ -1,5 +1,4 @@
 import { randomUUID } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { PutDeployment, SubmittedDeployment, Turn } from "./api/deployments/routes.js";
 import type { CallOptions } from "./call.js";
 import type { Client } from "./client.js";
@@ -8,8 +7,6 @@ import { withRetries } from "./outages.js";
 
 /** The cluster drops a place after 30 s without renewal. */
 const RENEWAL_MS = 5_000;
-/** The pause between the submissions of a caller for which the cluster keeps no place. */
-const UNQUEUED_PAUSE_MS = 2_000;
 
 /** Options of a `QueueTicket`. Its signal aborts all requests, except the one that leaves the queue. */
 export interface QueueTicketOptions extends CallOptions {
@@ -71,26 +68,13 @@ export class QueueTicket implements AsyncDisposable {
   async submitInTurn(body: PutDeployment, waitMs: number = Infinity): Promise<SubmittedDeployment> {
     const deadline = performance.now() + waitMs;
     for (;;) {
-      let refusal: unknown;
       try {
         return await this.submit(body);
       } catch (error) {
         const canWait = body.after === undefined && performance.now() < deadline;
         if (!isOvertaken(error) || !canWait) throw error;
-        refusal = error;
       }
-
-      try {
-        await this.#waitUntil(deadline);
-      } catch (error) {
-        // A manager of 0.5.0 has no queue, and one of 0.6.0 keeps no place for a container.
-        const hasNoPlace =
-          ClientError.is(error) && ["not-found", "not-allowed"].includes(error.code);
-        if (!hasNoPlace) throw error;
-        // Without a place there is nothing to report, so the wait needs a limit.
-        if (waitMs === Infinity) throw refusal;
-        await sleep(UNQUEUED_PAUSE_MS, undefined, this.#callOptions);
-      }
+      await this.#waitUntil(deadline);
     }
   }
 

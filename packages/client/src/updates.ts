@@ -10,17 +10,8 @@ import type { Connection } from "./connection.js";
 import { readOutcome } from "./images.js";
 
 /** Returns the advice for a failed update. A machine never retries a release that it has rolled back. */
-export function failedUpdateHint({
-  update,
-  machines,
-}: Pick<UpdateStatus, "update" | "machines">): string {
-  const verdicts = machines.flatMap(({ isRolledBack }) => isRolledBack ?? []);
-  // Earlier releases say it only in their reasons.
-  const isInText = (): boolean =>
-    /^\S+: rolled back: /.test(update?.reason ?? "") ||
-    machines.some(({ state, reason }) => state === "failed" && reason?.startsWith("rolled back"));
-  const isFinal = verdicts.length > 0 ? verdicts.includes(true) : isInText();
-  return isFinal
+export function failedUpdateHint({ machines }: Pick<UpdateStatus, "machines">): string {
+  return machines.some(({ isRolledBack }) => isRolledBack)
     ? "run flotilla update rollback, or publish a fixed release under a new version and start that"
     : "run flotilla update rollback, or fix the cause and run flotilla update resume";
 }

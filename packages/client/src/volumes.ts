@@ -4,8 +4,6 @@ import type {
   BackupQuery,
   DockerWriter,
   ImportDirectory,
-  LocalPaths,
-  LocalPathsInfo,
   MachinePath,
   MoveResult,
   OwnPaths,
@@ -99,23 +97,6 @@ export class VolumeClient {
   /** Lists the files that containers have written to their copies of uploads on a machine. */
   uploadWrites(body: PostUploadWrites, options: CallOptions = {}): Promise<UploadWrites[]> {
     return call(this.#connection, "POST /flotilla/v1/upload-writes", { ...options, body });
-  }
-
-  /** Returns a project's local paths on a machine, given by its ID. */
-  localPaths(name: string, machine: string, options: CallOptions = {}): Promise<LocalPathsInfo> {
-    const input = { ...options, parameters: { name, machine } };
-    return call(this.#connection, "GET /flotilla/v1/local-paths/:name/:machine", input);
-  }
-
-  /** Sets a project's local paths on a machine. They apply from each container's next start on. */
-  async setLocalPaths(
-    name: string,
-    machine: string,
-    body: LocalPaths,
-    options: CallOptions = {},
-  ): Promise<void> {
-    const input = { ...options, parameters: { name, machine }, body };
-    await call(this.#connection, "PUT /flotilla/v1/local-paths/:name/:machine", input);
   }
 
   /** Rejects with `project-conflict` if a project would begin to write to another's own directory. */

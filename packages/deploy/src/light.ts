@@ -16,5 +16,5 @@ export { ifAbsent } from "./project/ownership.js";
 export { migrateDirectory } from "./project/remembered.js";
 export { isForwarded, rememberedOptions } from "./project/remembered-options.js";
 export { readSnapshot, type Snapshot } from "./project/snapshot.js";
-export { requireUpdated } from "./require-updated.js";
+export { requireSupported } from "./supported-cluster.js";
 export type { TransferObserver } from "./transfer.js";

@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events";
 import type { Client } from "@flotilla/client";
 import { Consent } from "@flotilla/client/internal";
-import { abortable, anySignal } from "@flotilla/internal";
+import { abortable } from "@flotilla/internal";
 import { awaitCleanup } from "./await-cleanup.js";
 import type { DeployContext } from "./context.js";
 import type { DeployEvent } from "./events.js";
@@ -17,7 +17,7 @@ export async function observe<T>(
   work: (context: DeployContext) => Promise<T>,
 ): Promise<T> {
   const handlerFailed = new AbortController();
-  const signal = anySignal([options.signal, handlerFailed.signal]);
+  const signal = AbortSignal.any([options.signal ?? [], handlerFailed.signal].flat());
   // Each pending event listens to it, and Node would print a warning at the eleventh.
   setMaxListeners(0, signal);
   async function report(event: DeployEvent): Promise<void> {

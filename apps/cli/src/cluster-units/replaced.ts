@@ -5,7 +5,7 @@ import { poll, type WaitOptions } from "./wait.js";
 
 /**
  * Waits until these restarted or moved units are healthy again, or have failed. The cluster limits the
- * wait. An older node reports no replacements.
+ * wait.
  */
 export async function untilReplaced(
   context: Context,

@@ -16,9 +16,7 @@ export function addDoctor(program: Command, context: (command: Command) => Conte
     .action(async (_: unknown, command: Command) => {
       const { api, output, paint } = context(command);
       const { findings, machinesChecked } = await api.doctor();
-      // `mend` is the released name of `hint`.
-      const data = findings.map((finding) => ({ ...finding, mend: finding.hint }));
-      await output.show(data, () => {
+      await output.show(findings, () => {
         const lines = shortened(findings).map(
           ({ severity, where, subject = where, what, hint, cause }) => {
             const label = paint(severity === "error" ? "red" : "yellow", severity);

@@ -1,7 +1,6 @@
 import { getSystemErrorName } from "node:util";
 import { type Explanation, splitPins, type UnitStatusReport } from "@flotilla/client";
 import type { Command } from "commander";
-import { autoscalersOf } from "../cluster/autoscalers.js";
 import { withContainerArguments } from "../cluster-units/pod-arguments.js";
 import { Selection } from "../cluster-units/selection.js";
 import type { Context, ContextOf } from "../command-context.js";
@@ -145,7 +144,7 @@ function statusText(report: UnitStatusReport, host: string, { paint, output }: C
 /** `flotilla explain`: shows where a unit runs, or why each machine rejects it. */
 async function explain(context: Context, arg: string): Promise<void> {
   const { name, isTemplate, template = isTemplate ? name : undefined } = unitArgument(arg).name;
-  const autoscalers = template === undefined ? [] : await autoscalersOf(context.api);
+  const autoscalers = template === undefined ? [] : await context.api.scaling.autoscalers();
   const autoscaling = autoscalers.find((one) => one.template === template);
   const scaling = autoscaling ? explanationLines(autoscaling) : [];
   if (autoscaling && isTemplate) {

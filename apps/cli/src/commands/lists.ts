@@ -129,9 +129,6 @@ async function listUnitFiles(context: Context, options: ListOptions): Promise<vo
   await show(context, ofUnits(context, units, options.units), columns, options.fields);
 }
 
-/** Older nodes do not report capacity. */
-type AnyMachine = Partial<Pick<MachineInfo, "capacity">>;
-
 type MachineRow = MachineInfo & { readonly down?: true };
 
 /** The default columns of list-machines on a terminal. */
@@ -154,14 +151,14 @@ async function listMachines(context: Context, { fields, isDefault }: ListOptions
     api: ({ api }) => api,
     version: ({ version }) => version,
     availability: ({ availability }) => availability,
-    cpus: ({ capacity }: AnyMachine) => String(capacity?.cpus ?? ""),
-    memory: ({ capacity }: AnyMachine) =>
-      capacity?.memoryBytes === undefined ? "" : bytes(capacity.memoryBytes),
+    cpus: ({ capacity }) => String(capacity.cpus ?? ""),
+    memory: ({ capacity }) =>
+      capacity.memoryBytes === undefined ? "" : bytes(capacity.memoryBytes),
   };
   const live = await api.machines();
   if (!output.terminal || output.isData || !isDefault) return show(context, live, columns, fields);
   const down = (await api.downMachines()).map(
-    (machine) => ({ ...machine, metadata: {}, down: true }) as MachineRow,
+    (machine) => ({ ...machine, metadata: {}, capacity: {}, down: true }) as MachineRow,
   );
   const rows = [...live, ...down].sort((a, b) => a.name.localeCompare(b.name));
   await show(context, rows, columns, TERMINAL_FIELDS);

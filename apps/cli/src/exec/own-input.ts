@@ -9,7 +9,7 @@ import { standardInput } from "../local-process/standard-streams.js";
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGQUIT"] as const;
 /** The maximum number of buffered input chunks. Beyond it, reading standard input pauses. */
 const WAITING_MAX = 4;
-/** The input in one line of JSON. Earlier daemons refuse lines above 1 MiB. */
+/** The input in one line of JSON. It keeps a line well below the limit of the daemon. */
 const LINE_DATA_BYTES = 64 * 1024;
 /** The fallback if neither standard output nor standard error is a terminal. */
 const USUAL_SIZE: TerminalSize = { rows: 24, columns: 80 };

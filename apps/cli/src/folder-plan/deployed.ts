@@ -47,12 +47,8 @@ export async function readUnits(api: Client, names: readonly string[]): Promise<
 /** Reads the units of the folder with this name. */
 export async function readMembers(api: Client, folder: string): Promise<Deployed> {
   const units = await api.units();
-  // A node of 0.5.0 does not list a unit's folder, so without any, only the files can tell.
-  const isListed = units.some((unit) => unit.folder !== undefined);
-  const candidates = units.filter((unit) => (isListed ? unit.folder === folder : !unit.compose));
-  const names = candidates.map(({ name }) => name);
-  const read = await readUnits(api, names);
-  return new Map([...read].filter(([, unit]) => folderOf(unit) === folder));
+  const names = units.filter((unit) => unit.folder === folder).map(({ name }) => name);
+  return readUnits(api, names);
 }
 
 /**

@@ -1,7 +1,6 @@
 // The course of both directions: continue an interrupted switch, or else plan, confirm and run a move.
 import { consequence, harmless } from "@flotilla/client/internal";
-import { keepsSources, migrateDirectory } from "@flotilla/deploy/internal";
-import { hasCapability } from "@flotilla/internal";
+import { migrateDirectory, requireSupported } from "@flotilla/deploy/internal";
 import { CliError } from "../errors.js";
 import { onInterrupt } from "../local-process/on-interrupt.js";
 import type { Invocation } from "../projects/invocation.js";
@@ -120,7 +119,7 @@ async function planAndRun<P extends Plan>(
   way: Way<P>,
 ): Promise<MoveResult> {
   const { context, journal, say } = session;
-  await requireCapable(session);
+  await requireUp(session);
   const planned = await way.plan(session, names);
   const rows = withHintsFor(session, planned.rows);
   const plan = { ...planned, rows };
@@ -203,14 +202,11 @@ async function noteDeployments({ api }: Session, move: Move): Promise<void> {
   arrival.hasCreated = move.projects.some(({ name }) => deployed.includes(name));
 }
 
-async function requireCapable({ api, machine }: Session): Promise<void> {
+async function requireUp({ api, machine }: Session): Promise<void> {
   const machines = await api.machines();
-  const own = machines.find(({ id }) => id === machine);
-  if (keepsSources(machines) && hasCapability(own, "volume-imports")) return;
-  throw new CliError(
-    "cannot move projects: this machine is down, or it or a manager runs an older release",
-    {
-      hint: "flotilla machine ls shows the machines, and flotilla update apply updates them",
-    },
-  );
+  requireSupported(machines, "move projects");
+  if (machines.some(({ id }) => id === machine)) return;
+  throw new CliError("cannot move projects: this machine is down", {
+    hint: "flotilla machine ls shows the machines",
+  });
 }

@@ -1,6 +1,5 @@
 import type { Client } from "@flotilla/client";
 import { ContainerLifecycle, type DockerContainer } from "@flotilla/client/docker";
-import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { ClusterPoller } from "./cluster-poller.js";
@@ -21,7 +20,6 @@ export function lifecycleOf(context: Context): ContainerLifecycle {
     exitCodeOf: (container) => exitCodeOf(api, container),
     startError: (container) => startError(api, container),
     async deploy(project, request) {
-      await requireUpdated(api, `change project ${project}`);
       await deploy(muted(context), project, request);
     },
   });

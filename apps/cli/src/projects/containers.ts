@@ -2,7 +2,6 @@ import { constants } from "node:os";
 import {
   type Client,
   containerName,
-  oneOffOf,
   type UnitInfo,
   type UnitStateInfo,
 } from "@flotilla/client";
@@ -97,7 +96,7 @@ export function oneOffsOf(
   names: readonly string[],
 ): Container[] {
   return snapshot.units.flatMap((unit): Container | [] => {
-    const facts = oneOffOf(unit);
+    const facts = unit.oneOff;
     if (facts?.command !== "compose" || facts.project !== project) return [];
     const { service } = facts;
     if (names.length > 0 && !names.includes(service)) return [];

@@ -1,7 +1,7 @@
 // Ends a command that has done what it could, but not all that was asked.
 
 import type { Client, Consequence, ReachedContainer } from "@flotilla/client";
-import { DeployError, requireDone, requireUpdated } from "@flotilla/deploy/internal/light";
+import { DeployError, requireDone } from "@flotilla/deploy/internal/light";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { warningPrinter } from "../output/warnings.js";
@@ -28,12 +28,7 @@ export function failIfUndone(
  * Returns the machines that may run containers which a command changes without a deployment. Call it before
  * the change, which can delete their records.
  */
-export async function reachOf(
-  api: Client,
-  containers: readonly Container[],
-): Promise<ReachedContainer[]> {
-  const unknown = containers.find(({ unit }) => unit.mayRunOn === undefined);
-  if (unknown) await requireUpdated(api, `change container ${unknown.name}`);
+export function reachOf(containers: readonly Container[]): ReachedContainer[] {
   return containers.map(({ name, unit, state }) => ({
     name,
     unit: unit.name,

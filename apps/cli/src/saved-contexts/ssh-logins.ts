@@ -20,12 +20,12 @@ export interface Login extends Pick<SshOptions, "username" | "tunnel"> {
   readonly isRemoved?: boolean;
 }
 
-/** Whether a machine's server may have firewall rules of the set-up. Earlier releases have not saved that. */
+/** Whether a machine's server may have firewall rules of the set-up. A login that was saved without `hasUfw` may. */
 export function mayHaveRules(login: Login | undefined): login is Login {
   return login !== undefined && login.hasUfw !== false;
 }
 
-/** A file of its own, because earlier releases rewrite the contexts without unknown fields. */
+/** The logins are a file of their own, because a change of the contexts drops unknown fields. */
 function loginsPath(environment: Environment): string {
   return join(dirname(contextsPath(environment)), "logins.json");
 }

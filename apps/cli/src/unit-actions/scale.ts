@@ -1,7 +1,6 @@
 import type { Client, Consequence, ScalePlan, UnitInfo } from "@flotilla/client";
 import { ClientError } from "@flotilla/client";
 import { secondWriter } from "@flotilla/client/internal";
-import { requireUpdated } from "@flotilla/deploy/internal/light";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import type { UnitContext } from "../cluster-units/outcome.js";
 import { podPathOf, withTheirContainers } from "../cluster-units/pod-arguments.js";
@@ -132,7 +131,7 @@ export async function instancesToScale(
     const message = `cannot scale ${template.name} to ${count}: the limit is ${INSTANCES_MAX} instances`;
     throw new CliError(message, { exitCode: 2 });
   }
-  const { start, remove, consequences = [] } = await planScale(api, template.name, wanted);
+  const { start, remove, consequences = [] } = await api.scaling.plan(template.name, wanted);
   // Keep the argument's directory, so that the template's file is found there.
   const asGiven = (name: string): string =>
     path.replace(/@(?=\.\w+$)/, name.slice(name.lastIndexOf("@"), name.lastIndexOf(".")));
@@ -162,14 +161,4 @@ async function localSecondWriter(
   });
   const found = secondWriter(template, models);
   return found && (await api.findUnit(template)) === undefined ? found : undefined;
-}
-
-async function planScale(api: Client, template: string, count: number): Promise<ScalePlan> {
-  try {
-    return await api.scaling.plan(template, count);
-  } catch (error) {
-    const lacksRoute = ClientError.is(error) && error.code === "not-found";
-    if (lacksRoute) await requireUpdated(api, `scale ${template}`);
-    throw error;
-  }
 }

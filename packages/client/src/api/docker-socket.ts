@@ -52,8 +52,7 @@ export interface DockerSocketUser {
 /** The cluster's setting, and the units that it has. */
 export interface DockerSocketInfo extends DockerSocketSettings {
   readonly users: readonly DockerSocketUser[];
-  /** Older nodes leave it out. */
-  readonly grants?: readonly DockerSocketGrant[];
+  readonly grants: readonly DockerSocketGrant[];
   /** For a limited caller: each kind of service of other projects that sees its containers, or has `variables` ahead of its deployment. */
   readonly otherReaders?: readonly {
     /** It has the right `variables`. */
@@ -95,9 +94,6 @@ export interface DockerSocketRoutes {
     gives: DockerSocketUser[];
   };
 }
-
-/** The capability of a machine that accepts {@link DeclaredHostConfig} in a deployment. */
-export const HOST_CONFIG_CAPABILITY = "host-config";
 
 /** The settings of a service that Docker's API shows, and that its unit does not keep. */
 export interface DeclaredHostConfig {

@@ -1,8 +1,5 @@
 // The files that a project was deployed from. The cluster stores them, and never interprets them.
 
-/** A manager with this capability accepts the `source` of an `up`, and the `profiles` of a scope. */
-export const SOURCES_CAPABILITY = "sources";
-
 /** The limits of one source. `bytes` counts the contents and the paths of its files. */
 export const SOURCE_LIMITS = { bytes: 524_288, files: 1_000 } as const;
 

@@ -1,4 +1,4 @@
-import type { LocalMount, ProjectPaths } from "./paths.js";
+import type { ProjectPaths } from "./paths.js";
 
 /** One copy of a volume on a machine. */
 export interface VolumeInfo {
@@ -140,9 +140,6 @@ export interface MachinePath {
   readonly path: string;
 }
 
-/** The capability of machines that can turn a prepared directory into a volume. */
-export const VOLUME_IMPORT_CAPABILITY = "volume-imports";
-
 /** Absolute paths of a machine, on one file system. They may not exist yet. */
 export interface ImportDirectory {
   /** The place in which to prepare directories for an import. */
@@ -174,23 +171,6 @@ export type PostRelocation =
       /** The data that units get if the path exists. The other is kept, and the result names it. */
       readonly prefer: "volume" | "path";
     };
-
-/** A project's files on a machine where the `up` of 0.5.0 has run. All paths are absolute. */
-export interface LocalPaths {
-  readonly composeFiles: readonly string[];
-  /** The project directory. */
-  readonly directory: string;
-  readonly mounts: readonly LocalMount[];
-}
-
-/** The local paths of a project, with the uploads that it has on any machine. */
-export interface LocalPathsInfo extends LocalPaths {
-  /** The generated secrets and config files of its declared services, as `KIND:NAME`. */
-  readonly storedFiles: readonly string[];
-}
-
-/** The capability of machines that can ask their Docker which paths its containers write to. */
-export const DOCKER_WRITERS_CAPABILITY = "docker-writers";
 
 /** The paths of a machine that a project is about to write to. */
 export interface PostDockerWriters {
@@ -344,7 +324,7 @@ export interface VolumeRoutes {
   };
   /** Returns the treatments of a project's local paths, and the edits of those in place. */
   "GET /flotilla/v1/projects/:name/paths": { role: "deploy"; gives: ProjectPaths };
-  /** Identifies a path of a machine that has the capability `volume-links`. It changes nothing. */
+  /** Identifies a path of a machine. It changes nothing. */
   "POST /flotilla/v1/path-identity": { role: "deploy"; takes: MachinePath; gives: PathIdentity };
   /** Returns those of these volumes that a machine's Docker has. It changes nothing. */
   "POST /flotilla/v1/docker-volumes": { role: "deploy"; takes: PostDockerVolumes; gives: string[] };
@@ -354,19 +334,11 @@ export interface VolumeRoutes {
     takes: PostDockerWriters;
     gives: DockerWriter[];
   };
-  /** Lists containers' writes to uploads on a machine that has the capability `local-paths`. It changes nothing. */
+  /** Lists containers' writes to uploads on a machine. It changes nothing. */
   "POST /flotilla/v1/upload-writes": {
     role: "deploy";
     takes: PostUploadWrites;
     gives: UploadWrites[];
-  };
-  /** Returns what the last `up` of a project on a machine, given by its ID, has recorded. */
-  "GET /flotilla/v1/local-paths/:name/:machine": { role: "deploy"; gives: LocalPathsInfo };
-  /** Sets the paths that a machine mounts for a project, from each container's next start on. */
-  "PUT /flotilla/v1/local-paths/:name/:machine": {
-    role: "deploy";
-    takes: LocalPaths;
-    gives: LocalPaths;
   };
   /** Fails with `project-conflict` if one of these paths is another project's own. It changes nothing. */
   "POST /flotilla/v1/own-paths/check": { role: "deploy"; takes: OwnPaths; gives: null };

@@ -2,7 +2,6 @@ import { isUploadSource } from "@flotilla/internal/compose";
 import {
   type DeclaredHostConfig,
   type NetworkAttachment,
-  oneOffOf,
   splitPins,
   type VolumeInfo,
 } from "../index.js";
@@ -151,7 +150,7 @@ export function describeContainer<Section extends ContainerDefinition>(
     content,
     dockerState,
     digest: Object.entries(pins).find(([key]) => key.startsWith("image:"))?.[1] ?? "",
-    imageName: oneOffOf(unit)?.command === "run" ? familiarImage(section.image) : section.image,
+    imageName: unit.oneOff?.command === "run" ? familiarImage(section.image) : section.image,
     command: [...(entrypoint ?? []), ...(command ?? [])],
     labels: { ...config.Labels, ...section.labels, ...originLabels(container) },
     mounts: mountsOf(container, section, volumes),

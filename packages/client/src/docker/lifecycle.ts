@@ -1,4 +1,4 @@
-import { type Client, ClientError, oneOffOf } from "../index.js";
+import { type Client, ClientError } from "../index.js";
 import type { DockerContainer } from "./names.js";
 import { type ContainerObserver, findAgain, untilStarted, untilStopped } from "./waits.js";
 
@@ -59,7 +59,7 @@ export function refusalOf(
 
   // Nothing would copy the writes of a second run back to the local paths.
   const runsAgain = action === "restart" || (action === "start" && !hasProcess(container));
-  if (runsAgain && oneOffOf(unit)?.hasCopies) {
+  if (runsAgain && unit.oneOff?.hasCopies) {
     return {
       message: `cannot start ${name} again: it has only copies of its local paths`,
       hint: "remove it, and repeat the run command",

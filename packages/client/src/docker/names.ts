@@ -4,7 +4,6 @@ import {
   containerName,
   containerStatus,
   isServiceContainer,
-  oneOffOf,
   type PlacedUnit,
   statesOfUnit,
   type UnitInfo,
@@ -62,11 +61,6 @@ export function dockerId({
   return createHash("sha256").update(`${unit.name} ${unit.hash} ${instance}`).digest("hex");
 }
 
-/** Returns the ID that a CLI up to 0.5.0 prints for a container. It knows no generations. */
-function releasedId({ unit, state }: PlacedUnit): string {
-  return dockerId({ unit: { ...unit, generation: undefined }, state });
-}
-
 /**
  * Returns a unit's containers, if it is of a project or a `run` command. Other units, such as
  * Flotilla's own and those from single unit files, have none, so that no Docker command can touch them.
@@ -81,7 +75,7 @@ export function dockerContainers(
   unit: UnitInfo,
   states: readonly UnitStateInfo[],
 ): DockerContainer[] {
-  const facts = oneOffOf(unit);
+  const facts = unit.oneOff;
   if (facts === undefined && !isServiceContainer(unit)) return [];
   const { service = "", project } = unit.compose ?? (facts?.command === "compose" ? facts : {});
   return statesOfUnit(unit, states).map((state) => ({
@@ -125,7 +119,6 @@ export function matchContainers<T extends DockerContainer>(all: readonly T[], gi
   // Any project can choose any container_name, so that must not hide a name or ID of another.
   const tests: ((one: DockerContainer) => unknown)[] = [
     ({ id }) => wanted.length >= 12 && id.startsWith(wanted),
-    (one) => /^[0-9a-f]{12,}$/.test(wanted) && releasedId(one).startsWith(wanted),
     ({ unit }) => unit.name === wanted || (!unit.folder && hasStem(unit)),
     ({ name, unit }) => name === wanted || givenName(unit) === wanted,
     // A folder's unit, such as `db.service`, must not hide a container that is named `db`.

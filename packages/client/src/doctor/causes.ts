@@ -84,7 +84,7 @@ export function linkCauses(input: readonly Finding[]): Finding[] {
     .flat();
 }
 
-/** Older machines send no keys, so findings that would share an ID are numbered. */
+/** Gives each finding its ID. Those that would share one are numbered. */
 function withIds(findings: readonly Finding[]): Finding[] {
   const seen = new Map<string, number>();
   return findings.map((finding) => {

@@ -28,7 +28,7 @@ export function machineFindings(report: MachineReport, context: MachineContext):
     ...resourceProblems(report),
     ...certificateProblems(report, context.now),
     ...storeProblems(report, context.downUrls),
-    ...settingProblems(report, context.cluster),
+    ...settingProblems(report),
   ];
   return [
     ...problems.map((problem) => ({ ...problem, where: report.name })),
@@ -69,8 +69,7 @@ export function silentMachine({
   reason,
   isStarting,
 }: Reports["silent"][number]): KnownFinding {
-  // Earlier releases say it only in the reason.
-  if (isStarting ?? reason.includes("has not loaded the cluster state")) {
+  if (isStarting) {
     const what = "is starting, and has not loaded the cluster state yet";
     const hint = "wait; if this lasts, read its log and check that it can reach the managers";
     return { severity: "error", code: "machine-unreachable", where: name, what, hint };
@@ -150,19 +149,8 @@ function* storeProblems(report: MachineReport, downUrls: readonly string[]): Gen
   }
 }
 
-function* settingProblems(report: MachineReport, { store }: ClusterInfo): Generator<Problem> {
-  // An older daemon does not report its listeners, but a plain client URL reveals an open one.
-  const plainUrls = store.members
-    .flatMap(({ name, clientUrls }) => (name === report.name ? clientUrls : []))
-    .filter((url) => /^http:\/\/(?!127\.|localhost:|\[::1\])/.test(url));
-  const listeners =
-    report.exposedListeners ??
-    plainUrls.map((url) => ({
-      open: true,
-      problem: `the store at ${url} is open to the network without authentication`,
-      hint: "set --cert-file, --key-file and --trusted-ca-file",
-    }));
-  for (const { open, problem, hint } of listeners) {
+function* settingProblems(report: MachineReport): Generator<Problem> {
+  for (const { open, problem, hint } of report.exposedListeners ?? []) {
     yield { severity: open ? "error" : "warning", code: "exposed-listener", what: problem, hint };
   }
   for (const { name, suggestion } of report.unknownVariables ?? []) {

@@ -1,6 +1,4 @@
-import { importContainerName } from "@flotilla/internal/compose";
 import type { UnitInfo, UnitStateInfo } from "../api/units.js";
-import { oneOffOf } from "../one-offs.js";
 
 /** A unit, and its state on one machine. */
 export interface PlacedUnit {
@@ -29,11 +27,8 @@ export function stemOf({ name }: UnitInfo): string {
 }
 
 /** Returns the name that a user has chosen for a container. */
-export function givenName(unit: UnitInfo): string | undefined {
-  const facts = oneOffOf(unit);
-  if (facts?.command === "docker") return facts.name;
-  // Older nodes do not send the field.
-  return unit.containerName ?? importContainerName(unit.description);
+export function givenName({ oneOff, containerName }: UnitInfo): string | undefined {
+  return oneOff?.command === "docker" ? oneOff.name : containerName;
 }
 
 /** Tells whether a unit is a container of a project, and not a template, pod, timer or other unit of one. */

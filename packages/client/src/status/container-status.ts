@@ -1,7 +1,6 @@
 import type { ContainerStatus } from "../api/deployments/progress.js";
 import type { UnitRun } from "../api/runs.js";
 import type { UnitInfo, UnitStateInfo } from "../api/units.js";
-import { oneOffOf } from "../one-offs.js";
 
 /** Reduces a unit's run and its state on one machine to one word. */
 export function containerStatus(unit: UnitInfo, state: UnitStateInfo | undefined): ContainerStatus {
@@ -38,13 +37,13 @@ function reportedStatus(unit: UnitInfo, state: UnitStateInfo | undefined): Conta
   // The state may still be that of an earlier file or run.
   const isCurrent = state?.launched && (unit.global || unit.current === "launched");
   if (!isCurrent) return waitingStatus(unit, state);
-  if (oneOffOf(unit) === undefined) return runStatus(state);
+  if (unit.oneOff === undefined) return runStatus(state);
   // An attached one-off is a oneshot service that remains active, and so keeps its files.
   if (state.sub === "exited") return "exited";
   return state.sub === "start" && state.mainPid > 0 ? "running" : runStatus(state);
 }
 
-/** An older node gives only two flags. */
+/** For a global unit that no machine reports, or a unit whose records the node cannot read. */
 function statusWithoutRun(unit: UnitInfo, state: UnitStateInfo | undefined): ContainerStatus {
   if (unit.desired !== "launched") return "stopped";
   if (unit.finished) return "completed";

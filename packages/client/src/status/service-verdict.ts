@@ -2,7 +2,6 @@
 
 import type { ContainerStatus } from "../api/deployments/progress.js";
 import type { UnitInfo, UnitStateInfo } from "../api/units.js";
-import { oneOffOf } from "../one-offs.js";
 import { composeServiceOf, isServiceContainer } from "./container-name.js";
 import { statesOfUnit } from "./container-status.js";
 import { type ContainerVerdict, judgeContainer } from "./container-verdict.js";
@@ -78,7 +77,7 @@ function identityOf({ name, compose }: UnitInfo): Identity {
 function isReplica(unit: UnitInfo): boolean {
   if (composeServiceOf(unit) !== undefined) return isServiceContainer(unit);
   const isService = unit.name.endsWith(".service") && !unit.name.includes("@.");
-  return isService && oneOffOf(unit) === undefined;
+  return isService && unit.oneOff === undefined;
 }
 
 function judge(

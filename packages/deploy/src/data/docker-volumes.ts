@@ -1,6 +1,6 @@
 import type { Client, Consequence, MachineInfo } from "@flotilla/client";
 import { consequence } from "@flotilla/client/internal";
-import { concurrently, hasCapability, shellWord } from "@flotilla/internal";
+import { concurrently, shellWord } from "@flotilla/internal";
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import { ifUnknown } from "./docker-writers.js";
 
@@ -26,7 +26,6 @@ export async function dataLeftInDocker(
   if (names.length === 0) return [];
 
   const asked = machines
-    .filter((machine) => hasCapability(machine, "docker-volumes"))
     .toSorted((a, b) => Number(b.id === local) - Number(a.id === local))
     .slice(0, MACHINES_MAX);
   const found = new Map<MachineInfo, readonly string[]>();

@@ -1,5 +1,5 @@
 import { type Client, ClientError, type MachineInfo } from "@flotilla/client";
-import { concurrently, hasCapability, printable } from "@flotilla/internal";
+import { concurrently, printable } from "@flotilla/internal";
 import { DeployError } from "../errors.js";
 
 /** Throws if Docker runs a container of the project that writes to one of a machine's paths. */
@@ -12,7 +12,7 @@ export async function refuseDockerWriters(
   const details: string[] = [];
   await concurrently(machines, async (machine) => {
     const paths = pathsOn(machine);
-    if (paths.length === 0 || !hasCapability(machine, "docker-writers")) return;
+    if (paths.length === 0) return;
     const request = { machine: machine.id, project, paths };
     for (const { container, path } of await api.volumes.dockerWriters(request).catch(ifUnknown)) {
       details.push(printable(`${container} writes to ${path} on ${machine.name}`));
@@ -29,7 +29,7 @@ export async function refuseDockerWriters(
   );
 }
 
-/** An older manager lacks the route, a limited caller may not use it, and a machine may have gone down. */
+/** A limited caller may not use the route, and a machine may have gone down. */
 export function ifUnknown(error: unknown): [] {
   if (ClientError.is(error)) return [];
   throw error;

@@ -1,7 +1,6 @@
 import type { Consequence, PathMount } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import { type Conversion, type ConvertedService, hostPathsOf } from "@flotilla/compose/convert";
-import { allUpHave } from "@flotilla/internal";
 import type { DeployContext, Environment } from "../context.js";
 import { DeployError } from "../errors.js";
 import { hasMoved } from "../project/remembered.js";
@@ -62,11 +61,8 @@ export class ProjectData extends PathData<Conversion> {
     return volumes.some((volume) => volume.name === name && volume.state !== "deleting");
   }
 
-  /** Returns the treatments to submit with these services, or undefined while a machine of 0.5.0 is up. */
-  treatments(services: readonly ConvertedService[]): PathMount[] | undefined {
-    const { machines } = this.#cluster.facts;
-    if (!allUpHave(machines, "path-treatments")) return undefined;
-
+  /** Returns the treatments to submit with these services. */
+  treatments(services: readonly ConvertedService[]): PathMount[] {
     const names = new Set(services.map(({ service }) => service));
     return this.conversion.binds.flatMap(({ source, shown, treatment, mounts }) => {
       const selected = mounts.filter(({ service }) => names.has(service));

@@ -2,13 +2,12 @@ import type { MachineInfo, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import { type KnownPaths, localFiles } from "@flotilla/compose/convert";
 import type { MountOptions } from "@flotilla/compose/internal";
 import type { DeployContext } from "../context.js";
-import { ifAbsent } from "../project/ownership.js";
 import type { StoredFiles } from "../project/stored-files.js";
 import { inOrderOfUse } from "./checkouts.js";
 import type { PathState } from "./cluster-conversion.js";
 import { readCopyRecords } from "./copy-records.js";
 import { hasData, isInEffect } from "./groups.js";
-import { knownPathsOf, NO_PATHS, readOverrides } from "./known-paths.js";
+import { knownPathsOf, NO_PATHS } from "./known-paths.js";
 import { localMachine } from "./local-machine.js";
 
 /** The application that {@link readPathState} reads the cluster for, and what is known of it already. */
@@ -35,18 +34,17 @@ export async function readPathState(
   const { api } = context;
   const { name, directory, machines, units = [], states = [] } = query;
   const hasPaths = directory !== undefined;
-  const [volumes, deployed, ownMachine, copied, recordedPaths] = await Promise.all([
+  const [volumes, deployed, ownMachine, copied, paths] = await Promise.all([
     api.volumes.list(),
     query.deployed ?? new Map<string, string>(),
     hasPaths ? localMachine(api, machines, directory) : undefined,
     query.copied,
-    hasPaths ? api.volumes.projectPaths(name).catch(ifAbsent) : NO_PATHS,
+    hasPaths ? api.volumes.projectPaths(name) : NO_PATHS,
   ]);
   const facts = { project: name, machines, volumes, units, states, deployed };
 
   // A copy uses no path in place, because that may hold the data of its source.
   const local = copied ? undefined : ownMachine;
-  const paths = recordedPaths ?? (await readOverrides(api, name, local));
   const records = await readCopyRecords(api, name, hasPaths ? volumes : [], await stored);
   return { facts, paths, records, local, copiedVolumes: new Set(copied) };
 }

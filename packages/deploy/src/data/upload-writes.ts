@@ -155,7 +155,7 @@ function unitsOf({ owner }: Upload, { units }: DataFacts): UnitInfo[] {
   return units.filter(({ name }) => !name.includes("@.") && name.replace(/@.+\./, "@.") === owner);
 }
 
-/** Releases up to 0.7.0 refuse a limited credential. The writes then stay on their machine. */
+/** A manager that still runs 0.7.0 refuses a limited credential. The writes then stay on their machine. */
 function ifLimited(error: unknown): UploadWrites[] {
   if (ClientError.is(error) && error.status === 403) return [];
   throw error;

@@ -50,7 +50,7 @@ export async function followTasks(
   if (latest.phase !== "done") throw errorOf(latest);
   if (latest.undone !== undefined || !plan?.reaches?.length) return latest;
 
-  // A leader of an earlier release records nothing, and a stop must not count as confirmed for that.
+  // A leader that still runs 0.7.0 records nothing, and a stop must not count as confirmed for that.
   const down = await api.downMachines(callOptions(context));
   return { ...latest, undone: missedBy(latest.action, plan.reaches, down) };
 }

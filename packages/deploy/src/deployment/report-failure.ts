@@ -1,8 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { ClientError } from "@flotilla/client";
-import { anySignal } from "@flotilla/internal";
 import type { DeployContext } from "../context.js";
-import { prepare } from "./reservation.js";
 
 /** The user waits for the error of the `up` meanwhile. */
 const REPORT_MS = 5_000;
@@ -32,9 +30,10 @@ export async function reportFailure(
   if (callerSignal?.aborted || (ClientError.is(error) && error.code === "unreachable")) return;
   try {
     const project = await findProject();
-    const signal = anySignal([callerSignal, AbortSignal.timeout(REPORT_MS)]);
+    const timeout = AbortSignal.timeout(REPORT_MS);
+    const signal = callerSignal ? AbortSignal.any([callerSignal, timeout]) : timeout;
     const body = { failed: true, services, ...(from !== undefined && { copy: { from } }) };
-    await prepare(context.api, project, id, body, { signal });
+    await context.api.deployments.prepare(project, id, body, { signal });
   } catch {
     // The project is new or has another deployment.
   }

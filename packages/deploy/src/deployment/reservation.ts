@@ -1,11 +1,8 @@
 import {
-  type CallOptions,
-  type Client,
   ClientError,
   isActiveDeployment,
   type PostPreparation,
 } from "@flotilla/client";
-import { anySignal } from "@flotilla/internal";
 import { callOptions, type DeployContext } from "../context.js";
 import { DeployError } from "../errors.js";
 
@@ -22,25 +19,6 @@ export interface Reservation extends AsyncDisposable {
   handOver(): void;
 }
 
-/** Sends a preparation. It is repeated without `services` for a manager of 0.5.0, which refuses them. */
-export async function prepare(
-  api: Client,
-  project: string,
-  id: string,
-  { services = [], ...body }: PostPreparation,
-  options?: CallOptions,
-): Promise<void> {
-  if (services.length > 0) {
-    try {
-      await api.deployments.prepare(project, id, { ...body, services }, options);
-      return;
-    } catch (error) {
-      if (!ClientError.is(error) || error.code !== "bad-request") throw error;
-    }
-  }
-  await api.deployments.prepare(project, id, body, options);
-}
-
 /** Reserves a project. Rejects with `deployment-in-progress` unless `after` is its newest deployment. */
 export async function reserve(
   { api, signal }: Pick<DeployContext, "api" | "signal">,
@@ -51,7 +29,7 @@ export async function reserve(
   // If a renewal or the cancellation fails, the reservation expires, which the submission reports.
   const quietly = (call: Promise<unknown>): Promise<unknown> => call.catch(() => undefined);
   try {
-    await prepare(api, project, id, body, callOptions({ signal }));
+    await api.deployments.prepare(project, id, body, callOptions({ signal }));
   } catch (error) {
     // The cluster may have received the request.
     if (signal?.aborted) await quietly(api.deployments.cancel(project, id));
@@ -85,7 +63,7 @@ export async function reserve(
     signal?.removeEventListener("abort", cancel);
   };
   return {
-    signal: anySignal([signal, lost.signal]),
+    signal: signal ? AbortSignal.any([signal, lost.signal]) : lost.signal,
     explain,
     handOver,
     async [Symbol.asyncDispose]() {

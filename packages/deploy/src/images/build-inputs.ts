@@ -38,7 +38,7 @@ export async function implicitBuildArgs(
   return args;
 }
 
-/** Returns the named contexts of a request. The field is absent if empty, for older daemons. */
+/** Returns the named contexts of a request. */
 export function sentContexts(
   contexts: Readonly<Record<string, string>> = {},
 ): Pick<PostBuild, "contexts"> {

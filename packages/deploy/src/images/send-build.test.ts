@@ -16,7 +16,7 @@ async function uploads(refuse, body = {}, content = "FROM scratch\nCOPY . /") {
     kinds.push(contextCache?.isPartial ? "partial" : contextCache ? kind : "plain");
     refuse(contextCache);
   };
-  const api = { images: { build }, machines: async () => [{ name: "n1" }] };
+  const api = { images: { build } };
   const options = { body, source, environment: { HOME }, progress: { count: (tar) => tar } };
   await sendBuild(api, options);
   await sendBuild(api, options);
@@ -33,13 +33,6 @@ it("sends everything if the builder has lost the context", async () => {
     if (base) throw new ClientError("context-not-cached", "");
   };
   expect(await uploads(refuse)).toEqual(["kept", "changes", "kept"]);
-});
-
-it("asks for an update if a release before 0.5.0 refuses the request", async () => {
-  const refuse = (contextCache) => {
-    if (contextCache) throw new ClientError("bad-request", "contextCache: Invalid key");
-  };
-  await expect(uploads(refuse)).rejects.toThrow("n1 still runs a release before 0.5.0");
 });
 
 it("sends the paths that the Dockerfile does not name if the builder needs them", async () => {

@@ -10,7 +10,6 @@ import {
 } from "@flotilla/image/build/context";
 import { replaceFile } from "@flotilla/internal/node";
 import type { Environment } from "../context.js";
-import { requireUpdated } from "../require-updated.js";
 import type { TransferObserver } from "../transfer.js";
 
 /** The builder keeps an unused context for as long. */
@@ -56,8 +55,6 @@ export async function sendBuild(api: Client, build: LocalBuild): Promise<ImageIn
       if (error.code === "context-not-cached" && previous) return sendChanges(undefined, onlyUsed);
       if (error.code === "context-incomplete" && contextCache.isPartial)
         return sendChanges(undefined, false);
-      // An outdated manager refuses the fields that it lacks.
-      if (error.code === "bad-request") await requireUpdated(api, "build the image");
       throw error;
     } finally {
       await saved;

@@ -1,11 +1,5 @@
-import type { Client, MachineInfo, SourceInfo } from "@flotilla/client";
-import { allUpDeployersHave } from "@flotilla/internal";
+import type { Client, SourceInfo } from "@flotilla/client";
 import { ifAbsent } from "../project/ownership.js";
-
-/** Tells whether all managers keep sources. One of 0.5.0 refuses a request that has such fields. */
-export function keepsSources(machines: readonly MachineInfo[]): boolean {
-  return allUpDeployersHave(machines, "sources");
-}
 
 /** Returns where and how a project was deployed, if the cluster knows that. */
 export async function fetchSourceInfo(api: Client, name: string): Promise<SourceInfo | undefined> {

@@ -23,7 +23,7 @@ import { deployedPods, withPodMembers } from "../project/pods.js";
 import type { LoadProject, Selection } from "../project/selection.js";
 import type { Snapshot } from "../project/snapshot.js";
 import { StoredFiles } from "../project/stored-files.js";
-import { refuseOutdated } from "../require-updated.js";
+import { requireSupported } from "../supported-cluster.js";
 import { readSource } from "../source/read-source.js";
 import { imagesOf } from "./copy.js";
 import type { UpSettings } from "./settings.js";
@@ -35,8 +35,8 @@ export interface ReadProject {
   readonly data: ProjectData;
   readonly services: readonly ConvertedService[];
   readonly binds: readonly PlannedBind[];
-  /** The treatments of the services' local paths, if the cluster can store them. */
-  readonly paths: readonly PathMount[] | undefined;
+  /** The treatments of the services' local paths. */
+  readonly paths: readonly PathMount[];
   /** By service, the paths in place that have changed under its running containers. */
   readonly outdatedMounts: ReadonlyMap<string, readonly string[]>;
   readonly orphans: readonly DeployedService[];
@@ -75,9 +75,9 @@ export async function readProject(
     ]),
   );
 
-  // An outdated machine would explain a failure of the other reads, so its error comes first.
+  // An unsupported machine would explain a failure of the other reads, so its error comes first.
   const machines = await api.machines();
-  refuseOutdated(machines, `deploy project ${name}`);
+  requireSupported(machines, `deploy project ${name}`);
   const [deployments, images, units, states] = await listings;
 
   // A deployed pod keeps its members of inactive profiles. Without them, it would be replaced.
@@ -165,7 +165,7 @@ function scaled(project: Project, replicas: ReadonlyMap<string, number>): Projec
     if (service === undefined || service.deploy?.mode === "global") {
       throw new DeployError("invalid-scale", `${name} is not a replicated service`);
     }
-    // The cluster checks this too, but the units of a copy, or of an early release, lack the name.
+    // The cluster checks this too, but the units of a copy, and those of some dialects, lack the name.
     if (scale > 1 && service.container_name !== undefined) {
       const message = `cannot give service ${name} a second container: only one can have the name ${service.container_name}`;
       throw new DeployError("invalid-scale", message, {

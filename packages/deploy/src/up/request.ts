@@ -1,14 +1,12 @@
 import type {
-  CheckpointPolicy,
   DeclaredHostConfig,
   UpRequest,
   WantedService,
 } from "@flotilla/client";
 import type { Service } from "@flotilla/compose";
-import { allUpDeployersHave, allUpHave } from "@flotilla/internal";
+import { managerWithout } from "@flotilla/client/internal";
 import { resourcesOf } from "../project/ownership.js";
 import { type Deployment, deploymentsOf } from "../project/pods.js";
-import { keepsSources } from "../source/recorded.js";
 import type { ReadProject } from "./read-project.js";
 import { goalOf, type UpSettings } from "./settings.js";
 
@@ -25,23 +23,17 @@ export function upRequest(read: ReadProject, settings: UpSettings): UpRequest {
     inactive,
     ...(read.isPartial && { partial: true }),
     declared: declaredServices(read),
-    ...(keepsSources(read.machines) && { source: read.source }),
-    ...(read.paths && { paths: read.paths }),
+    source: read.source,
+    paths: read.paths,
     until: goalOf(settings),
     awaited: [...(awaited ?? [])],
-    checkpointPolicy: checkpointPolicy(read),
+    checkpointPolicy: read.data.conversion.checkpoints,
     ...(settings.checkpoint !== undefined && { checkpoint: settings.checkpoint }),
     ...(settings.leaveOut && { leaveOut: settings.leaveOut }),
     ...settings.limits,
     ...(settings.copy && { copy: settings.copy }),
     ...resourcesOf(project, services),
   };
-}
-
-/** Returns the file's policy. A manager of an earlier release refuses `include`, and keeps shared data anyway. */
-function checkpointPolicy({ data, machines }: ReadProject): CheckpointPolicy {
-  const { include: _include, ...olderPolicy } = data.conversion.checkpoints;
-  return allUpDeployersHave(machines, "shared-data") ? data.conversion.checkpoints : olderPolicy;
 }
 
 /** Returns the part of the request for one service, or for a pod with all of its members. */
@@ -66,7 +58,7 @@ function wantedService(
   // A pod is rolled back as a whole, so any of its services may ask for that.
   const forceRevert =
     names.some((name) => failureActionOf(read.project.services[name]) === "rollback") &&
-    allUpDeployersHave(read.machines, "forced-reverts");
+    managerWithout(read.machines, "forced-reverts") === undefined;
 
   const recreate = recreatePolicy(names, read, settings);
   const restartTriggers = deployment.dependencies.filter((dependency) => dependency.restart);
@@ -122,15 +114,13 @@ function failureActionOf(service: Service | undefined): string | undefined {
 function declaredServices({
   project,
   data,
-  machines,
 }: ReadProject): NonNullable<UpRequest["declared"]> {
-  const takesHostConfig = allUpHave(machines, "host-config");
   const known = new Map(Object.entries({ ...data.wholeProject?.services, ...project.services }));
   return [...Object.keys(project.services), ...project.disabledServices].map((service) => {
     const definition = known.get(service);
     if (definition === undefined) return { service };
     const { profiles = [], expose: exposed = [] } = definition;
-    const hostConfig = takesHostConfig ? hostConfigOf(definition) : undefined;
+    const hostConfig = hostConfigOf(definition);
     return {
       service,
       profiles,

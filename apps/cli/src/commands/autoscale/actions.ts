@@ -1,6 +1,5 @@
 import type { Autoscaler, PutAutoscale } from "@flotilla/client";
 import { AUTOSCALE_LIMITS, formatTimeSpan } from "@flotilla/units";
-import { ifUnsupported } from "../../cluster/autoscalers.js";
 import { requireKeptSettings } from "../../cluster/kept-settings.js";
 import type { Context } from "../../command-context.js";
 import { decisionText, policyLines } from "../../descriptions/autoscaling.js";
@@ -40,7 +39,7 @@ const COLUMNS: Columns<Autoscaler> = {
 /** `flotilla autoscale ls`. */
 export async function list(context: Context): Promise<void> {
   const { output } = context;
-  await output.show(await listed(context), (all) =>
+  await output.show(await context.api.scaling.autoscalers(), (all) =>
     rowsText(all, COLUMNS, Object.keys(COLUMNS), output),
   );
 }
@@ -53,7 +52,7 @@ export async function setPolicy(
 ): Promise<void> {
   const template = templateArgument(arg);
   const changes = readChanges(options);
-  const current = (await listed(context)).find((one) => one.template === template);
+  const current = (await context.api.scaling.autoscalers()).find((one) => one.template === template);
   const merged = { ...current?.policy, ...changes };
   const { min = 1, max, cpu, memory } = merged;
   const hint = `for example: flotilla autoscale ${arg} --min 2 --max 20 --cpu 60`;
@@ -78,25 +77,11 @@ export async function setPolicy(
 /** `flotilla autoscale rm`. */
 export async function removePolicy(context: Context, arg: string): Promise<void> {
   const template = templateArgument(arg);
-  // Refuses an older daemon, whose answer would look like a missing policy.
-  await listed(context);
   await context.api.scaling.removePolicy(template);
-  const left = (await listed(context)).find((one) => one.template === template);
+  const left = (await context.api.scaling.autoscalers()).find((one) => one.template === template);
   await context.output.show({ template, result: "removed" }, () =>
     left ? `${policyLines(left).join("\n")}\n` : `${template} is no longer autoscaled\n`,
   );
-}
-
-function listed({ api }: Context): Promise<Autoscaler[]> {
-  return api.scaling.autoscalers().catch(refuseOlder);
-}
-
-function refuseOlder(error: unknown): never {
-  ifUnsupported(error);
-  throw new CliError("this version of flotillad cannot autoscale", {
-    hint: "upgrade the cluster, or use flotilla scale",
-    cause: error,
-  });
 }
 
 function templateArgument(arg: string): string {

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { DeploymentInfo, ProjectRevision, RevisionService } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
-import { refuseOlderDaemon } from "../../cluster/older-daemon.js";
 import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { shortDigest } from "../../output/short-digest.js";
@@ -38,7 +37,7 @@ const COLUMNS: Columns<Row> = {
 export async function history(invocation: Invocation): Promise<void> {
   const { api, output } = invocation.context;
   const project = await projectNameOf(invocation);
-  const revisions = await api.projects.revisions(project).catch(refuseOlderDaemon);
+  const revisions = await api.projects.revisions(project);
   const hasCheckpoints = revisions.some(({ checkpoint }) => checkpoint);
   const shown = Object.keys(COLUMNS).filter((name) => name !== "checkpoint" || hasCheckpoints);
   const rows = revisions.map((one, at) => ({ ...one, removed: removedBy(one, revisions[at - 1]) }));
@@ -48,8 +47,7 @@ export async function history(invocation: Invocation): Promise<void> {
       invocation.context.warn(harmless(printable(`warning: checkpoint ${revision}: ${problem}`)));
   }
 
-  // A manager of an early release has no deployments.
-  const deployments = await api.deployments.list(project).catch(() => []);
+  const deployments = await api.deployments.list(project);
   for (const line of refusalLines(revisions, deployments))
     invocation.context.warn(harmless(printable(line)));
 }

@@ -2,7 +2,7 @@ import { once, setMaxListeners } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { finished } from "node:stream/promises";
 import type { ClientError } from "@flotilla/client";
-import { anySignal, messageOf, sleep } from "@flotilla/internal";
+import { messageOf, sleep } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import {
   type ChoiceOptions,
@@ -67,7 +67,7 @@ export async function portForward(
   async function carry(socket: Socket, port: number): Promise<void> {
     const closed = new AbortController();
     socket.on("error", () => undefined).once("close", () => closed.abort());
-    const signal = anySignal([closed.signal, refused.signal]);
+    const signal = AbortSignal.any([closed.signal, refused.signal]);
     const upload = socket.iterator({ destroyOnReturn: false });
     for (
       const deadline = performance.now() + WAIT_MS;

@@ -16,7 +16,7 @@ import {
   type ImageOptions,
   ProjectData,
   planImages,
-  requireUpdated,
+  requireSupported,
   resourcesOf,
   StoredFiles,
   warnOfDownNetworks,
@@ -59,10 +59,10 @@ export async function provideService(
   const { service: name, unit, change } = request;
   const { context, environment } = invocation;
   const { api } = context;
-  await requireUpdated(api, `run a container of ${name}`);
-  const [stored, machines, images, units, states] = await Promise.all([
+  const machines = await api.machines();
+  requireSupported(machines, `run a container of ${name}`);
+  const [stored, images, units, states] = await Promise.all([
     StoredFiles.open(api, original.name),
-    api.machines(),
     api.images.list({ project: original.name }),
     api.units(),
     api.states(),

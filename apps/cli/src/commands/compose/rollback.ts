@@ -4,7 +4,6 @@ import type {
   RollbackRequest,
   SubmittedDeployment,
 } from "@flotilla/client";
-import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { confirm } from "../../input/confirm.js";
@@ -42,7 +41,6 @@ export async function rollback(
   if (leaveOut && !data) throw new CliError("--leave-out needs --data", { exitCode: 2 });
   const body = given === undefined ? {} : { revision: numberOption("REVISION", given) };
   const project = await projectNameOf(invocation);
-  await requireUpdated(context.api, `roll back project ${project}`);
   await refuseReturned(invocation, { name: project });
 
   const profiles = givenProfiles(invocation);

@@ -3,7 +3,7 @@
 import type { CommandScope, ServiceSelection } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
 import type { Project } from "@flotilla/compose";
-import { fetchSourceInfo, keepsSources, loadsWithoutOptions } from "@flotilla/deploy/internal";
+import { fetchSourceInfo, loadsWithoutOptions } from "@flotilla/deploy/internal";
 import { isForwarded } from "@flotilla/deploy/internal/light";
 import { messageOf } from "@flotilla/internal";
 import { printable } from "../../output/printable.js";
@@ -67,10 +67,9 @@ export function givenProfiles({ command, environment }: Invocation): string[] | 
 }
 
 /** Returns the command's own profiles. The cluster takes the other facts from the project's source. */
-async function scopeWithoutFile(invocation: Invocation): Promise<CommandScope> {
+function scopeWithoutFile(invocation: Invocation): CommandScope {
   const profiles = givenProfiles(invocation);
-  if (profiles === undefined) return {};
-  return keepsSources(await invocation.context.api.machines()) ? { profiles } : {};
+  return profiles === undefined ? {} : { profiles };
 }
 
 /** Loads the current directory's files, if they are those of the named project. */

@@ -56,7 +56,7 @@ const UNCONFIRMED = Object.entries({
   "is assigned to a machine that is down": {},
   "has failed over": FAILED_OVER,
   "loses its machine during the command": { isReported: true, diesLater: true },
-  "is led by an earlier release": { isOld: true },
+  "is led by a manager of 0.7.0": { isOld: true },
 });
 
 const CONFIRMED = Object.entries({

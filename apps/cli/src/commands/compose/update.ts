@@ -1,5 +1,4 @@
 import {
-  ClientError,
   type DeploymentInfo,
   type DeploymentPlan,
   type ImageCheck,
@@ -74,7 +73,7 @@ async function checkImages(
   services: readonly string[],
 ): Promise<ImageCheck[]> {
   const { deployments } = context.api;
-  const images = await deployments.checkImages(project, { services }).catch(explainOlderRelease);
+  const images = await deployments.checkImages(project, { services });
 
   // The first check has shown which registries the project uses, so no other login leaves this computer.
   const failed = images.filter(({ status }) => status === "failed");
@@ -82,15 +81,6 @@ async function checkImages(
   const credentials = await credentialsFor(references, environment, context);
   if (Object.keys(credentials).length === 0) return images;
   return deployments.checkImages(project, { services, credentials });
-}
-
-/** A machine without the route gives no hint, unlike one that lacks the project or a service. */
-function explainOlderRelease(error: unknown): never {
-  if (!ClientError.is(error) || error.code !== "not-found" || error.hint) throw error;
-  throw new CliError("cannot update images: the cluster's flotillad is too old", {
-    code: "update-conflict",
-    hint: "update it, or run flotilla compose up --pull always --checkpoint in the project's directory",
-  });
 }
 
 /** Throws for the first image with this status. */

@@ -84,9 +84,7 @@ async function offerLink({ api }: Context): Promise<Offer> {
     const advice = host ? [] : [`Browsers warn about the API's certificate. ${EXPOSE_ADVICE}`];
     return { link, advice };
   } catch (error) {
-    const isOlder = ClientError.is(error) && error.code === "not-found";
-    const cause = isOlder ? "the machine runs an older release" : messageOf(error);
-    return { advice: [`There is no login link for other devices: ${cause}`] };
+    return { advice: [`There is no login link for other devices: ${messageOf(error)}`] };
   }
 }
 

@@ -1,7 +1,6 @@
 import type { Consequence } from "@flotilla/client";
 import { type ContainerChange, refusalOf } from "@flotilla/client/docker";
 import { missedRequests, unconfirmedStops } from "@flotilla/client/internal";
-import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import {
   type DockerContainer,
@@ -40,8 +39,7 @@ async function change(
   const resolved = forEach(context, names, async (name) => {
     const container = getContainer(all, name);
     const isWholeUnit = all.filter(({ unit }) => unit === container.unit).every(isNamed);
-    const checked = action === "stop" ? container : await withFile(context, container);
-    const refusal = refusalOf(action, checked, isWholeUnit);
+    const refusal = refusalOf(action, container, isWholeUnit);
     if (refusal) throw new CliError(refusal.message, { hint: refusal.hint });
     await check?.(container);
     chosen.set(name, container);
@@ -50,12 +48,6 @@ async function change(
     await apply([...new Set(chosen.values())]);
     for (const name of chosen.keys()) await context.output.write(`${name}\n`);
   });
-}
-
-/** An older node's listing lacks the facts of a one-off, which then come from its file. */
-async function withFile({ api }: Context, container: DockerContainer): Promise<DockerContainer> {
-  const { isOneOff, unit } = container;
-  return isOneOff && !unit.oneOff ? { ...container, unit: await api.unit(unit.name) } : container;
 }
 
 /** `flotilla docker start`. */
@@ -68,7 +60,7 @@ export const start: Verb = (invocation, names) =>
 /** `flotilla docker stop`. */
 export const stop: Verb<{ timeout?: string }> = ({ context }, names, { timeout }) =>
   change(context, names, "stop", async (containers) => {
-    const reaches = await reachOf(context.api, containers);
+    const reaches = reachOf(containers);
     await lifecycleOf(context).change(containers, { action: "stop", ...stopTimeoutOf(timeout) });
     const down = await context.api.downMachines();
     const unconfirmed = reaches.filter((each) => unconfirmedStops([each], down).length > 0);
@@ -87,7 +79,7 @@ export const restart: Verb<{ timeout?: string }> = (invocation, names, { timeout
     await warnOfLocalEdits(invocation, "restart", containers);
 
     // A restart would begin with a stop, which the cluster stores for a machine that is down.
-    const reaches = await reachOf(context.api, containers);
+    const reaches = reachOf(containers);
     const down = await context.api.downMachines();
     const missed = reaches.filter((each) => missedRequests("restart", [each], down).length > 0);
     const reachable = containers.filter(({ name }) => !missed.some((each) => each.name === name));
@@ -134,11 +126,8 @@ export const rm: Verb<{ force?: boolean; volumes?: boolean }> = async (
     throw new CliError(message, { hint: "stop it first, or add --force" });
   }
   async function remove(containers: Containers): Promise<void> {
-    // A refusal must come before the stop.
-    if (containers.some(({ unit }) => unit.compose))
-      await requireUpdated(context.api, "remove the containers of a project");
     const running = containers.filter((one) => !isStopped(one));
-    const reaches = await reachOf(context.api, containers);
+    const reaches = reachOf(containers);
     await lifecycleOf(context).change(running, { action: "stop", stopTimeoutMs: 0 });
     const oneOffs = containers.filter(({ isOneOff }) => isOneOff);
     await removeOneOffs(context, oneOffs, volumes);

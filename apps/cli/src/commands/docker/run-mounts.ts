@@ -91,7 +91,7 @@ async function refuseMissingOnMachines(
   );
   for (const { id, name } of machines) {
     for (const path of paths) {
-      // A limited caller may not ask, and neither can one whose machine is too old.
+      // A limited caller may not ask, and a machine may have gone down.
       const answer = await api.volumes.identify({ machine: id, path }).catch(() => undefined);
       if (answer && answer.identity === undefined) refuseMissing(`${path} on ${name}`);
     }

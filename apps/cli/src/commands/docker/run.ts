@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { findNetwork } from "@flotilla/client/docker";
-import { readSnapshot, requireUpdated } from "@flotilla/deploy/internal/light";
+import { readSnapshot } from "@flotilla/deploy/internal/light";
 import { unitPrefix } from "@flotilla/internal/compose";
 import type { Context } from "../../command-context.js";
 import { checkName, containersIn, getContainer, isExpired } from "../../containers/names.js";
@@ -74,8 +74,6 @@ export const run: Verb<RunOptions> = async (invocation, [reference = "", ...comm
 /** Removes the containers with `--rm` that have exited, and checks the names in the options. */
 async function checkNames(context: Context, options: RunOptions): Promise<void> {
   const { name, link = [] } = options;
-  // The cluster refuses a name that is taken.
-  if (name) await requireUpdated(context.api, "name a container");
   const all = containersIn(await readSnapshot(context.api));
   await removeOneOffs(context, all.filter(isExpired), true);
   for (const one of [name ?? [], ...link.map((text) => text.split(":"))].flat())

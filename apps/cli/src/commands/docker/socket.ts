@@ -57,11 +57,7 @@ async function changeRights(context: Context, name: string, options: SocketOptio
     });
   }
 
-  const { users, grants } = await api.dockerSocket.get();
-  if (grants === undefined) {
-    const hint = "update it with flotilla update apply";
-    throw new CliError("cannot change grants: the cluster's release has none", { hint });
-  }
+  const { users } = await api.dockerSocket.get();
   for (const right of granted) {
     await api.dockerSocket.grant({ project, service, right });
     await output.write(`Granted ${right} to ${name}\n`);

@@ -43,10 +43,10 @@ async function settings({ api, output, warn }: Context, flags: SettingsFlags): P
     const { settings: stored } = await api.ingress.info();
     if (stored !== undefined) return stored;
     const { name, project } = await api.membership.whoami();
-    const [cause, hint] = project
-      ? [`${name} is limited to project ${project}`, "use a credential without a project"]
-      : ["this manager runs an older release", "upgrade it first"];
-    throw new CliError(`cannot read the settings of ingress: ${cause}`, { hint });
+    const cause = `${name} is limited to project ${project}`;
+    throw new CliError(`cannot read the settings of ingress: ${cause}`, {
+      hint: "use a credential without a project",
+    });
   };
   const invalid = trustedProxies?.find((range) => readAddressRange(range) === undefined);
   if (invalid !== undefined) {

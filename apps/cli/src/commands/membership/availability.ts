@@ -117,7 +117,7 @@ async function drain(
 }
 
 /**
- * Warns about the data that units with Sticky=no leave behind. A manager of 0.7.0 would also move other
+ * Warns about the data that units with Sticky=no leave behind. A manager that still runs 0.7.0 would also move other
  * units off their anonymous volumes, which requires `force`.
  */
 async function checkData(
@@ -269,7 +269,7 @@ async function oneByOne(
 interface DrainUnits {
   /** Those that must leave it: all except global and finished ones. */
   readonly present: string[];
-  /** Those that it has moved, and that are not healthy yet. An older node reports none. */
+  /** Those that it has moved, and that are not healthy yet. */
   readonly arriving: UnitInfo[];
   /** The running jobs that it lets finish. */
   readonly jobs: string[];
@@ -290,11 +290,10 @@ async function unitsOf({ api }: Context, machine: string): Promise<DrainUnits> {
   return { present, arriving, jobs };
 }
 
-/** Tells whether a unit has ended, and would not run on another machine. An older node reports no `run`. */
-function staysFinished({ run, finished, exited }: UnitInfo): boolean {
+/** Tells whether a unit has ended, and would not run on another machine. */
+function staysFinished({ run }: UnitInfo): boolean {
   if (run?.type === "succeeded") return run.as !== "local";
-  if (run?.type === "failed") return run.repeats === "never";
-  return Boolean(finished || exited);
+  return run?.type === "failed" && run.repeats === "never";
 }
 
 function whyNotUp({ name, unplaced }: UnitInfo): string {
@@ -303,11 +302,7 @@ function whyNotUp({ name, unplaced }: UnitInfo): string {
 
 /** A unit stops before the last transfer of its volume. Until that ends, only this machine has all writes. */
 async function unitsWithMovingData({ api }: Context, machine: string): Promise<string[]> {
-  const volumes = await api.volumes.list().catch((error: unknown) => {
-    // The first release has no volumes.
-    if (ClientError.is(error) && error.code === "not-found") return [];
-    throw error;
-  });
+  const volumes = await api.volumes.list();
   return volumes
     .filter((volume) => volume.machine === machine && volume.state === "moving")
     .flatMap(({ units }) => units);

@@ -1,6 +1,5 @@
 import type { ProjectDetail, ProjectGrants, ProjectInfo, ProjectLimits } from "@flotilla/client";
 import { parseSize } from "@flotilla/units";
-import { refuseOlderDaemon } from "../../cluster/older-daemon.js";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
@@ -29,23 +28,23 @@ const COLUMNS: Columns<ProjectInfo> = {
 
 /** `flotilla project ls`. */
 export async function list({ api, output }: Context): Promise<void> {
-  const projects = await api.projects.list({ folders: true }).catch(refuseOlderDaemon);
+  const projects = await api.projects.list({ folders: true });
   await output.show(projects, (all) => rowsText(all, COLUMNS, Object.keys(COLUMNS), output));
 }
 
 /** `flotilla project show`. */
 export async function show({ api, output }: Context, name: string): Promise<void> {
-  await output.show(await api.projects.get(name).catch(refuseOlderDaemon), detailText);
+  await output.show(await api.projects.get(name), detailText);
 }
 
 /** `flotilla project create`. */
 export async function create({ api, output }: Context, name: string): Promise<void> {
-  await output.show(await api.projects.create(name).catch(refuseOlderDaemon), detailText);
+  await output.show(await api.projects.create(name), detailText);
 }
 
 /** `flotilla project rm`. */
 export async function remove({ api, output }: Context, name: string): Promise<void> {
-  const { owns } = await api.projects.get(name).catch(refuseOlderDaemon);
+  const { owns } = await api.projects.get(name);
   await api.projects.remove(name);
   const existing = new Set((await api.volumes.list()).map((volume) => volume.name));
   const kept = (owns.volume ?? []).filter((volume) => existing.has(volume));
@@ -75,8 +74,8 @@ export async function changeGrants(
       exitCode: 2,
     });
   }
-  const changed = api.projects.changeGrants(name, { [verb]: grants, limits });
-  await output.show(await changed.catch(refuseOlderDaemon), detailText);
+  const changed = await api.projects.changeGrants(name, { [verb]: grants, limits });
+  await output.show(changed, detailText);
 }
 
 function cpuOption(text: string): number {

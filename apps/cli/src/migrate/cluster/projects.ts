@@ -5,7 +5,6 @@ import {
   type Client,
   composeServiceOf,
   isActiveDeployment,
-  oneOffOf,
   type UnitInfo,
 } from "@flotilla/client";
 import type { Project, Service } from "@flotilla/compose";
@@ -138,7 +137,7 @@ export async function unitsOf(api: Client, project: string): Promise<UnitInfo[]>
 
 /** Returns the Compose project of a unit, or of a container of `compose run`. */
 export function projectOfUnit(unit: UnitInfo): string | undefined {
-  const oneOff = oneOffOf(unit);
+  const { oneOff } = unit;
   return oneOff?.command === "compose" ? oneOff.project : composeServiceOf(unit)?.project;
 }
 

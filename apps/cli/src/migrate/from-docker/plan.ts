@@ -2,7 +2,6 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Project } from "@flotilla/compose";
-import { allUpHave } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import { projectOfUnit } from "../cluster/projects.js";
 import { planSpace, planVolumes, type VolumeMove } from "../data/index.js";
@@ -117,10 +116,9 @@ export async function planArrival(
   const { networks, standIns } = planNetworks(projectsOf(candidates), facts);
   const space = await planSpace(session, "from-docker", volumes, images);
 
-  const isSupported = allUpHave(await api.machines(), "kept-identities");
   const identities = new Map<string, Identities>();
   for (const { read, pairs: own } of candidates) {
-    const planned = planIdentities(read.project, own, { networks, isSupported });
+    const planned = planIdentities(read.project, own, { networks });
     identities.set(read.project.name, planned.identities);
     findings.push(...planned.rows);
   }

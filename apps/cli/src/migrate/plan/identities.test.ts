@@ -10,7 +10,7 @@ function plan(name, Networks, { service = {}, ...facts } = {}) {
   const container = dockerContainer("app/web", { Name: `/${name}`, NetworkSettings: { Networks } });
   const pair = { project: "app", service: "web", unit, container, content: "[Container]\nImage=a" };
   const project = { name: "app", services: { web: service } };
-  const all = { networks: [network], isSupported: true, ...facts };
+  const all = { networks: [network], ...facts };
   const { identities, rows } = planIdentities(project, [pair], all);
   return { kept: identities[unit], notes: rows.map(({ text }) => text) };
 }
@@ -38,7 +38,6 @@ it.each([
   ["default bridge", { bridge: { IPAddress: "172.17.0.2" } }, {}],
   ["IPv4 only", { net: { GlobalIPv6Address: "fd00::2" } }, {}],
   ["other addresses", { net: { IPAddress: "172.19.0.2" } }, {}],
-  ["needs an update", { net: { IPAddress: "172.18.0.2" } }, { isSupported: false }],
   ["fixed one", { net: { IPAddress: "172.18.0.2" } }, { networks: [{ ...network, members }] }],
 ])("names an address that is lost: %s", (reason, networks, facts) => {
   expect(plan("app-web-1", networks, facts)).toEqual({ notes: [expect.stringContaining(reason)] });

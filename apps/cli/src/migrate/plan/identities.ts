@@ -10,12 +10,10 @@ import { note, type Row, someOf } from "./rows.js";
 /** The names and addresses that a project's containers keep, by unit. */
 export type Identities = Readonly<Record<string, KeptIdentity>>;
 
-/** The facts that decide whether an address or a name can be kept. */
+/** The facts that decide whether an address can be kept. */
 export interface IdentityFacts {
   /** The networks that move. */
   readonly networks: readonly SavedNetwork[];
-  /** All machines of the cluster have the capability `kept-identities`. */
-  readonly isSupported: boolean;
 }
 
 /** Returns what a project's containers keep, and a note for each that loses a name or an address. */
@@ -29,7 +27,7 @@ export function planIdentities(
   for (const pair of pairs) {
     const { container, service, unit } = pair;
     const hasGivenName = project.services[service]?.container_name !== undefined;
-    const naming = hasGivenName ? {} : planName(pair, facts);
+    const naming = hasGivenName ? {} : planName(pair);
     const { addresses, lost } = planAddresses(container, facts);
 
     const identity = { ...(naming.kept && { name: naming.kept }), addresses };
@@ -67,19 +65,18 @@ export function identityNote(networks: readonly SavedNetwork[]): Row {
 
 function planName(
   { project, service, container, unit }: Pair,
-  { isSupported }: IdentityFacts,
 ): { kept?: string; replacement?: string } {
   const name = nameOf(container);
   const generated = unit.replace(/\.service$/, "").replace("@", "-");
   if (name === generated) return {};
   // After a gap in Docker's numbers, another replica has or will get this name.
   const isOfOtherReplica = name.replace(/\d+$/, "") === `${project}-${service}-`;
-  return isSupported && !isOfOtherReplica ? { kept: name } : { replacement: generated };
+  return isOfOtherReplica ? { replacement: generated } : { kept: name };
 }
 
 function planAddresses(
   { NetworkSettings }: DockerContainer,
-  { networks, isSupported }: IdentityFacts,
+  { networks }: IdentityFacts,
 ): { addresses: Record<string, string>; lost: string[] } {
   const addresses: Record<string, string> = {};
   const lost: string[] = [];
@@ -90,7 +87,7 @@ function planAddresses(
     if (!address || IPAMConfig?.IPv4Address) continue;
 
     const saved = networks.find(({ network }) => network.Name === name);
-    const obstacle = isSupported ? obstacleTo(address, name, saved) : "a machine needs an update";
+    const obstacle = obstacleTo(address, name, saved);
     if (obstacle === undefined) addresses[name] = address;
     else lost.push(`${address} (${obstacle})`);
   }

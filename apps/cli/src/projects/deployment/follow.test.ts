@@ -63,7 +63,7 @@ it.each(["failed", "reverted"])("names the edited paths of a service that is %s"
 
 it.each([
   ["refuses clients", ["starting"], { isOngoing: true, cause: "slow-start" }, true],
-  ["may be migrating on an older machine", ["unhealthy"], undefined, true],
+  ["may be migrating", ["unhealthy"], undefined, true],
   ["is within the wait", ["starting"], undefined, false],
   ["has another replica", ["unhealthy", "healthy"], undefined, false],
 ])(

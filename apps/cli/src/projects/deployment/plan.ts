@@ -1,6 +1,5 @@
 import type { Consequence, DeploymentPlan, DeploymentRequest } from "@flotilla/client";
 import { acceptOptions } from "@flotilla/client/internal";
-import { requireUpdated } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 import { printWarning } from "../../output/warnings.js";
@@ -9,12 +8,11 @@ import { printWarning } from "../../output/warnings.js";
  * Asks the cluster what a request would do. Commands plan before they submit, because a submission
  * would create a project that does not exist.
  */
-export async function fetchPlan(
+export function fetchPlan(
   { api }: Context,
   project: string,
   request: DeploymentRequest,
 ): Promise<DeploymentPlan> {
-  await requireUpdated(api, `change project ${project}`);
   return api.deployments.plan(project, request);
 }
 

@@ -233,7 +233,7 @@ function isDownWhileAwaited(
   const own = containers.filter((container) => container.service === service);
   const statuses = own.map(({ status }) => status);
   if (statuses.includes("healthy") || statuses.includes("running")) return false;
-  // Older machines report no refusals.
+  // A patient service may be migrating its data, even before a refusal is known.
   if (patient && statuses.includes("unhealthy")) return true;
 
   const refusal = refusals.find((each) => each.service === service);

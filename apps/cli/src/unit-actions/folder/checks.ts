@@ -1,19 +1,7 @@
 /** The checks that `start`, `deploy` and their plans apply to a prepared folder. */
 import type { Client, PlanRequest } from "@flotilla/client";
-import { requireUpdated } from "@flotilla/deploy/internal/light";
-import { allUpDeployersHave } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import type { PreparedFolder } from "../../folder-plan/prepare.js";
-
-/** Throws unless every manager can deploy a folder. */
-export async function requireFolderProjects(api: Client, directory: string): Promise<void> {
-  await requireUpdated(api, `deploy ${directory}`);
-  if (allUpDeployersHave(await api.machines(), "folder-projects")) return;
-  throw new CliError(`cannot deploy ${directory}: a manager still runs a release before 0.7.0`, {
-    code: "update-conflict",
-    hint: "first run flotilla update apply",
-  });
-}
 
 /** Throws if the cluster uses other files than the folder. */
 export function refuseEdits(directory: string, { units, removed }: PreparedFolder): void {

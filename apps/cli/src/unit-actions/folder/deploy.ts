@@ -14,7 +14,8 @@ import { follow } from "../../projects/deployment/follow.js";
 import { acceptPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { muted } from "../../projects/muted.js";
 import { type DesireOptions, report } from "../desire.js";
-import { refuseEdits, refuseStranded, requireFolderProjects } from "./checks.js";
+import { refuseEdits, refuseStranded } from "./checks.js";
+import { requireSupported } from "@flotilla/deploy/internal/light";
 import { folderDataInDocker } from "./docker-volumes.js";
 import { folderPlanText, pathsText } from "./plan-text.js";
 import { type DeploySettings, deployRequest, startRequest } from "./request.js";
@@ -71,7 +72,7 @@ async function submitFolder(
   directory: string,
   intent: Intent,
 ): Promise<SubmittedFolder> {
-  await requireFolderProjects(context.api, directory);
+  requireSupported(await context.api.machines(), `deploy ${directory}`);
   const folder = await interruptibly(async (signal) => {
     await using ticket = queueTicket(deployContext(context, { signal }), folderNameOf(directory));
     for (;;) {

@@ -2,7 +2,8 @@ import type { PlanRequest, PlanResult } from "@flotilla/client";
 import type { Context } from "../../command-context.js";
 import { prepareFolder } from "../../folder-plan/prepare.js";
 import { printConsequences } from "../../projects/deployment/plan.js";
-import { placementRequest, refuseEdits, requireFolderProjects } from "./checks.js";
+import { placementRequest, refuseEdits } from "./checks.js";
+import { requireSupported } from "@flotilla/deploy/internal/light";
 import { folderDataInDocker } from "./docker-volumes.js";
 import { folderPlanText, pathsText } from "./plan-text.js";
 import { DEPLOY, deployRequest, startRequest } from "./request.js";
@@ -36,7 +37,7 @@ async function requestOf(
   { replace }: { readonly replace: boolean },
 ): Promise<PlanRequest> {
   if (verb === "start" || verb === "deploy") {
-    await requireFolderProjects(context.api, directory);
+    requireSupported(await context.api.machines(), `deploy ${directory}`);
     const prepared = await prepareFolder(context, directory, {
       replace: replace || verb === "deploy",
     });

@@ -43,8 +43,8 @@ export async function destroyFolder(
   const { api } = context;
   const names = members.filter(({ pod }) => pod === undefined).map(({ name }) => name);
   const project = folderNameOf(directory);
-  // While a manager runs 0.6.0, a folder has no project.
-  const projects = (await api.projects.list({ folders: true }).catch(ifAbsent)) ?? [];
+  // A folder whose units were submitted without a deployment has no project.
+  const projects = await api.projects.list({ folders: true });
   const hasProject = projects.some(({ name, isFolder }) => name === project && isFolder);
   if (!hasProject) return destroy(context, names, options);
 
