@@ -5,7 +5,7 @@ import type { Connection } from "./connection.js";
 /** The node waits for the cluster key or for the receiver, in milliseconds. */
 const SLOW_MS = 40_000;
 
-/** Calls for alerts. Older nodes reject them with the code `not-found`. */
+/** Calls for alerts. */
 export class AlertClient {
   readonly #connection: Connection;
 

@@ -36,8 +36,7 @@ export function isActiveDeployment({ phase }: Pick<DeploymentInfo, "phase">): bo
 }
 
 /**
- * Calls for deployments, which the cluster runs without the caller. Older nodes reject them with the
- * code `not-found`.
+ * Calls for deployments, which the cluster runs without the caller.
  *
  * @example
  * ```ts

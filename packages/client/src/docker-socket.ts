@@ -8,7 +8,7 @@ import type {
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
 
-/** Calls for the Docker socket that containers mount. Older nodes reject them with `not-found`. */
+/** Calls for the Docker socket that containers mount. */
 export class DockerSocketClient {
   readonly #connection: Connection;
 

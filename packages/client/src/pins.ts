@@ -1,5 +1,3 @@
-import type { Capability } from "@flotilla/internal";
-
 /** A stored unit file ends in this header, one line for each pin, and the pins' requirements. */
 const HEADER = "[X-Flotilla-Pins]";
 const PIN = "Pin=";
@@ -12,8 +10,8 @@ const REQUIREMENT_LINE = new RegExp(`^${REQUIREMENT}\\S+$`);
 /** Machine metadata whose key starts with this is derived from its architecture and capabilities. */
 export const MACHINE_FACT_PREFIX = "flotilla.";
 
-/** The machine capability that each kind of reference requires. */
-const CAPABILITIES: ReadonlyMap<string, Capability> = new Map([
+/** The machine capability that each kind of reference requires. Stored unit files have these names. */
+const CAPABILITIES: ReadonlyMap<string, string> = new Map([
   ["image", "containers"],
   ["aci", "aci"],
   ["addresses", "network-addresses"],

@@ -18,7 +18,7 @@ import type { Connection } from "./connection.js";
 /** A rollback checks the images of all services before it responds, in milliseconds. */
 const ROLLBACK_MS = 600_000;
 
-/** Calls for projects. Older nodes reject them with the code `not-found`. */
+/** Calls for projects. */
 export class ProjectClient {
   readonly connection: Connection;
 

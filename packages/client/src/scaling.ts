@@ -6,7 +6,7 @@ import type { Connection } from "./connection.js";
 /** Each new instance is validated and pinned before the response, in milliseconds. */
 const SCALE_MS = 600_000;
 
-/** Calls for the number of instances. Older nodes reject them with the code `not-found`. */
+/** Calls for the number of instances. */
 export class ScalingClient {
   readonly connection: Connection;
 

@@ -1,4 +1,5 @@
 import { createReadStream } from "node:fs";
+import { decodeText } from "@flotilla/internal";
 import { ComposeError, type SourceLocation } from "./errors.js";
 import { LIMITS } from "./limits.js";
 import type { Warning } from "./model/project.js";
@@ -34,7 +35,7 @@ export class Session {
     );
   }
 
-  /** Reads a text file. Returns it without a byte order mark and with LF line ends. */
+  /** Reads a UTF-8 file. Returns it without a byte order mark and with LF line ends. */
   async read(file: string, options: ReadOptions): Promise<string> {
     const { role, location } = options;
     this.spend("files", 1, location);
@@ -56,7 +57,9 @@ export class Session {
     }
     const bytes = Buffer.concat(chunks);
     this.contents.set(options.content === undefined ? file : "-", bytes);
-    const text = decode(bytes).replaceAll(/\r\n?/g, "\n");
+    const failure = (message: string, hint: string): ComposeError =>
+      new ComposeError("syntax", message, { location, hint });
+    const text = decodeText(bytes, `${role} ${file}`, failure).replaceAll(/\r\n?/g, "\n");
     this.spend("characters", text.length, location);
     return text;
   }
@@ -84,29 +87,6 @@ function readError(file: string, options: ReadOptions, cause: NodeJS.ErrnoExcept
     location,
     hint: "give the path of a readable file",
     cause,
-  });
-}
-
-/** Stands for bytes that could not be decoded. No valid text has a lone surrogate. */
-const INVALID_BYTES = "\udffd";
-
-/** Windows PowerShell redirects output as UTF-16 with a byte order mark. */
-function decode(bytes: Buffer): string {
-  const mark = bytes.toString("hex", 0, 2);
-  const encoding = mark === "fffe" ? "utf-16le" : mark === "feff" ? "utf-16be" : "utf-8";
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    return new TextDecoder(encoding).decode(bytes).replaceAll("\ufffd", INVALID_BYTES);
-  }
-}
-
-/** Refuses text that was decoded from invalid bytes. Comments may contain such bytes. */
-export function checkEncoding(text: string, location: SourceLocation): void {
-  if (!/\p{Surrogate}/u.test(text)) return;
-  throw new ComposeError("syntax", "the text is not valid UTF-8", {
-    location,
-    hint: `save ${location.file} as UTF-8`,
   });
 }
 

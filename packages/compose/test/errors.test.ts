@@ -74,8 +74,14 @@ describe("an error names the file, the line and a fix", () => {
     [
       { "compose.yaml": Buffer.from(web("hostname: é"), "latin1") },
       "syntax",
-      "yaml:4: the text is not valid UTF-8",
+      "compose.yaml is not UTF-8 text (line 4)",
     ],
+    [
+      { "compose.yaml": web(""), ".env": Buffer.from("\ufeffA=1\n", "utf16le") },
+      "syntax",
+      ".env is not UTF-8 text (line 1)",
+    ],
+    [{ "compose.yaml": web('hostname: "\\ud800"') }, "syntax", "yaml:4: an escape sequence"],
     [
       { "compose.yaml": web(""), "compose.override.yaml": "services:\n  web:\n    prots: []\n" },
       "unknown-key",

@@ -204,11 +204,6 @@ me'
 it.each<[string, (text: string, name: string) => string | Uint8Array]>([
   ["CRLF", (text) => text.replaceAll("\n", "\r\n")],
   ["a byte order mark", (text) => `\ufeff${text}`],
-  ["UTF-16", (text) => Buffer.from(`\ufeff${text}`, "utf16le")],
-  [
-    "a Latin-1 comment",
-    (text) => Buffer.concat([Buffer.from("# é\n", "latin1"), Buffer.from(text)]),
-  ],
   [
     "version:",
     (text, name) => (/yaml$/.test(name) && !/^version/.test(text) ? `version: 3.8\n${text}` : text),

@@ -52,10 +52,10 @@ export {
 export { type LoadProject, type Selection, selectServices } from "./project/selection.js";
 export { readSnapshot, type Snapshot } from "./project/snapshot.js";
 export { StoredFiles } from "./project/stored-files.js";
-export { requireSupported } from "./supported-cluster.js";
 export { pathInProject, portablePath } from "./source/paths.js";
 export { readSource } from "./source/read-source.js";
 export { fetchSourceInfo, loadsWithoutOptions } from "./source/recorded.js";
+export { requireSupported } from "./supported-cluster.js";
 export type { TransferObserver } from "./transfer.js";
 export { checkPlan, plannedDeployments } from "./up/check-plan.js";
 export { checkConfinement } from "./up/confinement.js";

@@ -27,10 +27,10 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
 };
 
 /**
- * The commands that each release added. A new command never makes an earlier abbreviation
- * ambiguous.
+ * The commands that win an ambiguous abbreviation, in groups of falling priority. A new command thus
+ * never changes the meaning of an abbreviation.
  */
-const RELEASED_VERBS = [
+const PREFERRED_VERBS = [
   "cat cluster completion context cordon deploy destroy discovery doctor drain events exec explain " +
     "fd-forward help journal kv list-machines list-unit-files list-units load logs member plan " +
     "promote raft rebalance restart rollback rollout scale services ssh start status stop submit " +
@@ -57,9 +57,9 @@ export function withFullVerb(program: Command, argv: readonly string[]): string[
     .createHelp()
     .visibleCommands(program)
     .flatMap((command) => namesOf(command).find((name) => name.startsWith(word)) ?? []);
-  const earliest = RELEASED_VERBS.map((verbs) => begun.filter((name) => verbs.includes(name))).find(
-    (names) => names.length > 0,
-  );
+  const earliest = PREFERRED_VERBS.map((verbs) =>
+    begun.filter((name) => verbs.includes(name)),
+  ).find((names) => names.length > 0);
   const [verb, ...others] = earliest?.length === 1 ? earliest : begun;
   if (verb === undefined) return [...argv];
   if (others.length === 0) return argv.with(at, verb);

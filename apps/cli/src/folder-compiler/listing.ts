@@ -1,7 +1,7 @@
 import { accessSync, constants, readdirSync, statSync } from "node:fs";
 import { basename, extname, join, resolve } from "node:path";
 import { QUADLET_TYPES, UNIT_TYPES } from "@flotilla/units";
-import { readUnitText } from "../unit-files/unit-file-limit.js";
+import { readUnmarkedText } from "../unit-files/unit-file-limit.js";
 
 const TYPES: ReadonlySet<string> = new Set([...UNIT_TYPES, ...QUADLET_TYPES]);
 
@@ -33,8 +33,7 @@ export function entriesOf(directory: string): string[] {
 
 /** Reads a file with LF and without a byte order mark. Another editor must not make a new version of a unit. */
 export function readPlainText(path: string): string {
-  const text = readUnitText(path).replace(/^\uFEFF/, "");
-  return text.replaceAll(/\r\n?/g, "\n");
+  return readUnmarkedText(path).replaceAll(/\r\n?/g, "\n");
 }
 
 /** As {@link readPlainText}, for a file that may have nothing to do with the folder. It never throws. */

@@ -56,7 +56,7 @@ export async function applyMachineEnvFiles(
     // A unit with a new text restarts, and so reads its files.
     if (contentOf(unit) !== deployed.get(unit.name.name)?.source) continue;
     for (const { path, unit: name } of doubts) {
-      unchecked.set(path, (unchecked.get(path) ?? new Set()).add(name));
+      unchecked.getOrInsert(path, new Set()).add(name);
     }
   }
 

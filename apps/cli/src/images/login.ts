@@ -1,11 +1,12 @@
 import { readFile } from "node:fs/promises";
-import { text } from "node:stream/consumers";
+import { buffer } from "node:stream/consumers";
 import { requested } from "@flotilla/client/internal";
 import { DOCKER_HUB, parseServer } from "@flotilla/image/reference";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { prompt } from "../input/prompt.js";
+import { userText } from "../user-text.js";
 
 /** Options of `image login`. */
 export interface LoginOptions {
@@ -40,7 +41,7 @@ export async function login(
   }
   const username = options.username ?? (await ask("Username: ", { echo: true }));
   const password = options.passwordStdin
-    ? (await text(process.stdin)).replace(/^\ufeff|\r?\n$/g, "")
+    ? userText(await buffer(process.stdin), "the password").replace(/\r?\n$/, "")
     : (options.password ?? (await ask("Password: ", { echo: false })));
   if (username === "" || password === "") throw usage("the username or password is empty");
   await api.images.login(registry, { username, password });

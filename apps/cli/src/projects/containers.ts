@@ -1,10 +1,5 @@
 import { constants } from "node:os";
-import {
-  type Client,
-  containerName,
-  type UnitInfo,
-  type UnitStateInfo,
-} from "@flotilla/client";
+import { type Client, containerName, type UnitInfo, type UnitStateInfo } from "@flotilla/client";
 import { runStatus } from "@flotilla/client/status";
 import {
   type DeployedService,

@@ -37,7 +37,7 @@ export function shortNameOf(service: string, unit: string): string {
   return replica === undefined ? service : `${service}-${replica}`;
 }
 
-/** Returns the name to print for a container of a plan or a deployment. Older nodes send only the short one. */
+/** Returns the name to print for a container of a plan or a deployment. */
 export function shownName(container: {
   readonly name: string;
   readonly containerName?: string;

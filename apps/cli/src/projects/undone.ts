@@ -1,6 +1,6 @@
 // Ends a command that has done what it could, but not all that was asked.
 
-import type { Client, Consequence, ReachedContainer } from "@flotilla/client";
+import type { Consequence, ReachedContainer } from "@flotilla/client";
 import { DeployError, requireDone } from "@flotilla/deploy/internal/light";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";

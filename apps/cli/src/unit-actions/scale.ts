@@ -1,5 +1,4 @@
-import type { Client, Consequence, ScalePlan, UnitInfo } from "@flotilla/client";
-import { ClientError } from "@flotilla/client";
+import type { Client, Consequence, UnitInfo } from "@flotilla/client";
 import { secondWriter } from "@flotilla/client/internal";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import type { UnitContext } from "../cluster-units/outcome.js";

@@ -15,7 +15,7 @@ import {
   unitDropIns,
 } from "@flotilla/units";
 import { CliError } from "../errors.js";
-import { checkUnitSize, limitedFileSystem, readUnitText } from "./unit-file-limit.js";
+import { checkUnitSize, limitedFileSystem, readUnmarkedText } from "./unit-file-limit.js";
 
 /** A unit and the local folder in which its drop-in folders lie. */
 export interface DropInOwner {
@@ -86,7 +86,7 @@ function headingOf(path: string): string {
 }
 
 function checkedText(name: string, path: string): string {
-  const file = parseUnitFile(readUnitText(path).replace(/^\uFEFF/, ""), { file: path });
+  const file = parseUnitFile(readUnmarkedText(path), { file: path });
   const start = file.nodes.find(({ kind }) => kind === "section")?.start ?? file.text.length;
   // Once appended, a setting before the first section would belong to the previous file's last one.
   const problems = checkDropIn(name, file).filter(

@@ -2,6 +2,7 @@ import { closeSync, openSync, readSync } from "node:fs";
 import type { UnitFileSystem } from "@flotilla/units";
 import { nodeFileSystem } from "@flotilla/units/node";
 import { CliError } from "../errors.js";
+import { userText } from "../user-text.js";
 
 /** No larger file fits a request to the API, and checking takes about 0.4 s per MiB. */
 const BYTES_MAX = 4 * 1024 * 1024;
@@ -44,12 +45,14 @@ export function limitedFileSystem(options: { readonly root?: string } = {}): Uni
   return nodeFileSystem({ ...options, beforeRead: checkUnitSize });
 }
 
-/** As {@link readUnitBytes}, decoded. A byte order mark is kept. */
+/** As {@link readUnitBytes}, decoded and without a byte order mark. */
+export function readUnmarkedText(path: string): string {
+  return userText(readUnitBytes(path), path, "bad-unit");
+}
+
+/** As {@link readUnmarkedText}, but keeps a byte order mark, which is part of a unit's hash. */
 export function readUnitText(path: string): string {
   const bytes = readUnitBytes(path);
-  try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch (error) {
-    throw new CliError(`${path}: not UTF-8`, { code: "bad-unit", cause: error });
-  }
+  userText(bytes, path, "bad-unit");
+  return bytes.toString();
 }

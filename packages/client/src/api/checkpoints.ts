@@ -7,10 +7,7 @@ export interface CheckpointPolicy {
   readonly keep?: number;
   /** The volumes and host paths to leave out. */
   readonly exclude?: readonly string[];
-  /**
-   * The volumes and host paths to keep although units outside the project write to them. The managers
-   * need the capability `shared-data`.
-   */
+  /** The volumes and host paths to keep although units outside the project write to them. */
   readonly include?: readonly string[];
 }
 

@@ -36,7 +36,7 @@ export interface DockerSocketUser {
   readonly unit: string;
   /** Its Compose service. */
   readonly service?: string;
-  /** The project of that service. Older nodes leave it out. */
+  /** The project of that service. */
   readonly project?: string;
   readonly access: DockerAccess;
   /** The rights that an admin has given to its service. `access` includes their effect. */

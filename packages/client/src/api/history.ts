@@ -43,7 +43,7 @@ export interface History {
   readonly series: readonly HistorySeries[];
   /** Some series were left out. */
   readonly truncated: boolean;
-  /** The machines whose part is missing, because they are down, do not answer or are too old. */
+  /** The machines whose part is missing, because they are down or do not answer. */
   readonly silent: readonly { readonly machine: string; readonly name: string }[];
 }
 

@@ -32,7 +32,7 @@ export interface ImageDetail extends ImageInfo {
   readonly layers: readonly { readonly digest: string; readonly size: number }[];
   /** The OCI `config` object: Entrypoint, Cmd, Env, Labels and so on. */
   readonly config: Readonly<Record<string, unknown>>;
-  /** The notes of its builder, each empty if the image has none. Older nodes leave it out. */
+  /** The notes of its builder, each empty if the image has none. */
   readonly origin?: {
     readonly author: string;
     readonly comment: string;

@@ -157,11 +157,11 @@ export interface IngressProxy {
   /** Listen addresses, `[IP]:PORT`. */
   readonly http: string;
   readonly https: string;
-  /** Caddy has yet to load a new or changed route, or a first certificate. Absent on older nodes. */
+  /** Caddy has yet to load a new or changed route, or a first certificate. */
   readonly loading?: boolean;
   /** The reason why Caddy does not have the current configuration. */
   readonly error?: string;
-  /** The code of `error`, such as `ingress-port-taken`. Absent on older nodes. */
+  /** The code of `error`, such as `ingress-port-taken`. */
   readonly errorCode?: string;
 }
 
@@ -171,7 +171,7 @@ export interface IngressInfo {
   readonly routes: readonly IngressRoute[];
   readonly proxies: readonly IngressProxy[];
   readonly acme: AcmeSettings;
-  /** Absent on older nodes, and for a caller that is limited to a project. */
+  /** Absent for a caller that is limited to a project. */
   readonly settings?: IngressSettings;
   /** The root certificate (PEM) of the ingress CA. Absent until a host name has needed it. */
   readonly internalCa?: string;

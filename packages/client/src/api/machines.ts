@@ -16,7 +16,7 @@ export interface MachineInfo {
   readonly availability: Availability;
   /** The total resources available to its units. */
   readonly capacity: MachineCapacity;
-  /** CPU architecture as OCI names it, such as `amd64`. Absent on machines of the first release. */
+  /** CPU architecture as OCI names it, such as `amd64`. */
   readonly architecture?: string;
   /** Features that units may require, such as `containers` and `secrets`. */
   readonly capabilities?: readonly string[];

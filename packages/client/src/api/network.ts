@@ -112,7 +112,6 @@ export interface NetworkInfo {
   readonly machines: readonly NetworkMachine[];
   readonly attachments: readonly NetworkAttachment[];
   readonly services: readonly NetworkService[];
-  /** Earlier releases leave it out. */
   readonly networks?: readonly NamedNetwork[];
 }
 

@@ -50,7 +50,7 @@ export interface SideEffect {
    * - `stays`: the unit remains on a machine that is drained
    * - `stops`: the unit stops or restarts with one that it depends on, or moves to its volume's standby
    * - `abandons`: the unit starts on another machine without the data of an anonymous volume (only
-   *   from a manager of 0.7.0 or earlier)
+   *   from a manager that still runs 0.7.0)
    * - `data`: other data remains on a machine
    */
   readonly kind: "stays" | "stops" | "abandons" | "data";

@@ -43,7 +43,7 @@ export interface MachineReport {
     readonly renewBy?: number;
   }[];
   readonly units: readonly UnitUsage[];
-  /** Listeners on the network that lack authentication or encryption. Absent on older machines. */
+  /** Listeners on the network that lack authentication or encryption. Absent for a limited caller. */
   readonly exposedListeners?: readonly {
     /** The listener's option, such as `listen-client`. */
     readonly option: string;
@@ -52,7 +52,7 @@ export interface MachineReport {
     readonly problem: string;
     readonly hint: string;
   }[];
-  /** The daemon's `FLOTILLA_*` variables that set nothing. Absent on older machines. */
+  /** The daemon's `FLOTILLA_*` variables that set nothing. */
   readonly unknownVariables?: readonly { readonly name: string; readonly suggestion?: string }[];
   /** Results of the machine's own checks. Present only in the reports that `doctor` collects. */
   readonly findings?: readonly Finding[];

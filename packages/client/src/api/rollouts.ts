@@ -53,7 +53,7 @@ export interface RolloutFailure {
 /** The progress of a rolling update. */
 export interface RolloutInfo {
   readonly name: string;
-  /** The number of its version in the history. Older nodes leave it out. */
+  /** The number of its version in the history. */
   readonly revision?: number;
   readonly phase: "running" | "paused" | "done" | "failed" | "reverting" | "reverted";
   readonly reason: string;

@@ -57,7 +57,7 @@ export interface JournalQuery {
   readonly follow?: boolean;
   /** Skip lines before this time, in milliseconds since the epoch. */
   readonly since?: number;
-  /** Only the lines of the container whose unit file has this hash. Older machines ignore it. */
+  /** Only the lines of the container whose unit file has this hash. */
   readonly hash?: string;
   /** Resume after the line with this cursor. */
   readonly after?: number;

@@ -87,7 +87,7 @@ export interface SecretRoutes {
   "PUT /flotilla/v1/secret-key": { role: "admin"; takes: SecretKey; gives: null };
   /** Returns the state of the cluster key's rotation. */
   "GET /flotilla/v1/secret-key/rotation": { role: "admin"; gives: KeyRotation };
-  /** Starts to replace the cluster key, unless that is in progress; 409 if a manager is too old. */
+  /** Starts to replace the cluster key, unless that is in progress. */
   "POST /flotilla/v1/secret-key/rotation": { role: "admin"; gives: KeyRotation };
   /** Abandons a lost cluster key; 409 if a manager has it. Every secret must be set again. */
   "DELETE /flotilla/v1/secret-key": { role: "admin"; gives: null };

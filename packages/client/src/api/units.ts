@@ -17,7 +17,7 @@ export interface UnitInfo {
   readonly hash: string;
   /**
    * Distinguishes a container from earlier ones with the same name and hash, as after a rollback. Absent
-   * for other units, and if an older node has created it.
+   * for other units, and for a container whose stored record has none.
    */
   readonly generation?: number | undefined;
   readonly desired: DesiredState;
@@ -27,32 +27,29 @@ export interface UnitInfo {
   readonly global: boolean;
   /** The ID of the machine that the unit is scheduled to. */
   readonly target?: string;
-  /**
-   * The IDs of the machines that run it, or may because they went down before they reported its end.
-   * Absent on older nodes.
-   */
+  /** The IDs of the machines that run it, or may because they went down before they reported its end. */
   readonly mayRunOn?: readonly string[];
   /** Why the unit has no machine although it needs one. */
   readonly unplaced?: string;
-  /** Present if a draining machine has moved it away, and it is not healthy on another. Absent on older nodes. */
+  /** Present if a draining machine has moved it away, and it is not healthy on another. */
   readonly arrival?: {
     /** The ID of the draining machine. */
     readonly from: string;
     /** The drain still waits for it. False if it is failing, or has taken more than five minutes. */
     readonly isAwaited: boolean;
   };
-  /** Present while it is updated, restarted or moved, until it is healthy again or has failed. Absent on older nodes. */
+  /** Present while it is updated, restarted or moved, until it is healthy again or has failed. */
   readonly replacing?: boolean;
-  /** Present if it is meant to exit: a batch job, or a run of a timer's job. Absent on older nodes. */
+  /** Present if it is meant to exit: a batch job, or a run of a timer's job. */
   readonly job?: boolean;
   /**
    * A dependency that it waits for in vain, because that is stopped or has failed: a unit, or a service of
-   * its project. Absent on older nodes.
+   * its project.
    */
   readonly blockedBy?: string;
-  /** Present if it is a running job, whose end the drain of its machine waits for. Absent on older nodes. */
+  /** Present if it is a running job, whose end the drain of its machine waits for. */
   readonly delaysDrain?: boolean;
-  /** Whether the unit runs, and why not. Absent on older nodes. */
+  /** Whether the unit runs, and why not. */
   readonly run?: UnitRun;
   /** Present if a batch unit has completed and will not run again. */
   readonly finished?: boolean;
@@ -62,22 +59,22 @@ export interface UnitInfo {
   readonly exited?: boolean;
   /** The project and service that the unit belongs to. With `folder`, the service is the unit itself. */
   readonly compose?: { readonly project: string; readonly service: string };
-  /** The name of the folder that it was started from. Absent on older nodes. */
+  /** The name of the folder that it was started from. */
   readonly folder?: string;
   /**
    * The `container_name` of its Compose service, the name that it has kept from Docker, or Podman's name for
-   * a folder's container. Absent on older nodes.
+   * a folder's container.
    */
   readonly containerName?: string;
-  /** The image of a container unit, as its file names it. Absent on older nodes. */
+  /** The image of a container unit, as its file names it. */
   readonly image?: string;
   /** Its container has the logging driver `none`, so the journal keeps none of its output. */
   readonly discardsOutput?: boolean;
-  /** The URLs that its labels or variables declare for Traefik, caddy-docker-proxy or nginx-proxy. Absent for the role `read`, and on older nodes. */
+  /** The URLs that its labels or variables declare for Traefik, caddy-docker-proxy or nginx-proxy. Absent for the role `read`. */
   readonly sites?: readonly string[];
   /** The pod that the unit is a container of, such as `web-pod@1.service`. */
   readonly pod?: string;
-  /** Present for a container of a `run` command. Absent on older nodes: see `oneOffOf`. */
+  /** Present for a container of a `run` command. */
   readonly oneOff?: OneOff;
 }
 
@@ -123,17 +120,14 @@ export interface UnitStateInfo {
    * Present if the machine has started the unit, whatever the result. Absent if it is only loaded.
    */
   readonly launched?: boolean;
-  /** The run of a global unit on this machine. Absent for other units, and on older nodes. */
+  /** The run of a global unit on this machine. Absent for other units. */
   readonly run?: UnitRun;
   /**
    * Present if the unit has health checks. `unready` means that it is alive but should not receive
    * traffic.
    */
   readonly health?: "starting" | "healthy" | "unready" | "unhealthy";
-  /**
-   * The number of its consecutive crashes, until it has stayed up long enough to count as working again.
-   * Absent on older nodes.
-   */
+  /** The number of its consecutive crashes, until it has stayed up long enough to count as working again. */
   readonly recentCrashes?: number;
   /** The result of a start job that did not succeed, such as `dependency` or `canceled`. */
   readonly notStarted?: string;
@@ -143,7 +137,7 @@ export interface UnitStateInfo {
   readonly progress?: string;
   /** The settings of its container that the machine could not apply as they are. */
   readonly warnings?: readonly Warning[];
-  /** Absent for other units than containers, and on older nodes. */
+  /** Absent for other units than containers. */
   readonly container?: ContainerHistory;
 }
 
@@ -157,7 +151,7 @@ export interface ContainerHistory {
   /** Its latest exit, also if it runs again. A signal counts as 128 plus its number. */
   readonly exitCode?: number;
   readonly finishedAt?: number;
-  /** The latest OOM kill of one of its processes, or 0 if there was none. Older machines leave it out. */
+  /** The latest OOM kill of one of its processes, or 0 if there was none. */
   readonly oomKilledAt?: number;
 }
 
@@ -289,7 +283,7 @@ export interface Explanation {
   readonly standbys?: readonly UnitStandby[];
   /** For a waiting unit: what each machine pool does about it. */
   readonly pools?: readonly { readonly pool: string; readonly reason: string }[];
-  /** The last five machines that the unit has left, newest first. Absent on older nodes. */
+  /** The last five machines that the unit has left, newest first. */
   readonly departures?: readonly Departure[];
 }
 

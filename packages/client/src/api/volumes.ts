@@ -276,7 +276,7 @@ export interface MoveResult {
   readonly machineName: string;
   readonly units: string[];
   readonly volumes: string[];
-  /** Those of the volumes whose data came from another copy. Earlier releases leave it out. */
+  /** Those of the volumes whose data came from another copy. */
   readonly copied?: string[];
   /** The data that a relocation or an import has set aside: a path of the machine, or an orphaned copy as `NAME@ID`. */
   readonly kept?: string;

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
+import { decodeText } from "@flotilla/internal";
 import { ClientError } from "../index.js";
 
 /** Environment variables, such as `process.env`. */
@@ -35,17 +36,22 @@ export function contextsPath(environment: Environment): string {
 /** Reads the contexts file. A missing file means no contexts; an unreadable one is an error. */
 export function readContexts(environment: Environment): Contexts {
   const path = contextsPath(environment);
-  let text: string;
+  let bytes: Uint8Array;
   try {
-    text = readFileSync(path, "utf8");
+    bytes = readFileSync(path);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return { contexts: {} };
     throw new ClientError("bad-contexts-file", `${path}: ${(error as Error).message}`, {
       cause: error,
     });
   }
+  const text = decodeText(
+    bytes,
+    path,
+    (message, hint) => new ClientError("bad-contexts-file", message, { hint }),
+  );
   try {
-    const { current, contexts } = JSON.parse(text.replace(/^\uFEFF/, "")) as Contexts;
+    const { current, contexts } = JSON.parse(text) as Contexts;
     return { ...(current === undefined ? {} : { current }), contexts: { ...contexts } };
   } catch (error) {
     throw new ClientError("bad-contexts-file", `${path}: ${(error as Error).message}`, {

@@ -5,10 +5,7 @@ import type { Service } from "../model/service.js";
 import { type ServiceContext, sortedEntries, useAddition } from "./context.js";
 import type { Report } from "./report.js";
 
-const IGNORED = {
-  unsupported: "ignored until all machines are updated",
-  "not-allowed": "ignored: only an admin can give a network a subnet",
-};
+const NOT_ALLOWED = "ignored: only an admin can give a network a subnet";
 
 const isIpv6Pool = ({ subnet = "" }: { readonly subnet?: string }): boolean => subnet.includes(":");
 
@@ -104,10 +101,9 @@ export function addressOptions(context: ServiceContext, key: string): string[] {
     unit.refuse(path, "several replicas cannot share an address", "remove it, or run one replica");
   }
   const isNeeded = hasUplink(network) || Object.values(project.services).some(hasFixedAddress);
-  const { subnets = "supported" } = options;
-  const isOmitted = pool !== "" && subnets !== "supported" && !isNeeded;
-  if (isOmitted) report.warn(["networks", key, "ipam"], IGNORED[subnets], "harmless");
-  // The releases without subnets refused macvlan and ipvlan.
+  const isOmitted = pool !== "" && options.subnets === "not-allowed" && !isNeeded;
+  if (isOmitted) report.warn(["networks", key, "ipam"], NOT_ALLOWED, "harmless");
+  // No unit of a dialect without subnets is on a macvlan or ipvlan network.
   const hasPool =
     pool !== "" && !isOmitted && (hasUplink(network) || useAddition(context, "subnets"));
   return [...(ip ? [`ip=${ip}`] : []), ...(mac ? [`mac=${mac}`] : []), ...(hasPool ? [pool] : [])];

@@ -27,7 +27,7 @@ export function writeAutoUpdate(context: ServiceContext): void {
   const setting = own ?? projectSetting(project);
   if (setting === undefined || !hasRegistryTag(service)) return;
 
-  // An empty value overrides the cluster's setting. Earlier releases read it as no setting.
+  // An empty value overrides the cluster's setting.
   if (setting === "off") unit.raw("X-Compose.AutoUpdate", "", PATH);
   else if ("calendar" in setting) unit.plain("X-Compose.AutoUpdate", format(setting), PATH);
 }

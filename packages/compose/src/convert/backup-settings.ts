@@ -18,8 +18,7 @@ interface Policy {
 type Setting = Omit<BackupSetting, "target">;
 
 const FREEZE = "backup=freeze";
-const UNSUPPORTED =
-  "the method freeze and the command before need flotilla compose up, and a cluster whose machines are all updated";
+const UNSUPPORTED = "the method freeze and the command before need flotilla compose up";
 
 /**
  * Moves a mount's backup options into the service's `backups`, where a change restarts nothing. Returns
@@ -34,7 +33,7 @@ export function takeBackupSettings(context: ServiceContext, policy: Policy): rea
   const capture = captureSetting(context, policy, isExternal);
   const isOverridden = (option: string): boolean =>
     option.startsWith("backup=") && lastValue(policy.options, "backup") === "freeze";
-  // No unit file can have these: earlier releases would reject it.
+  // VolumePolicy= has no words for these, so only the service's settings can hold them.
   const options = policy.options.filter(
     (one) => !one.startsWith("before=") && one !== FREEZE && !isOverridden(one),
   );

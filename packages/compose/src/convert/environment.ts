@@ -6,7 +6,7 @@ import { type ServiceContext, sortedEntries } from "./context.js";
 const VARIABLE_BYTES_MAX = 128 * 1024;
 
 const EXPOSED =
-  "values from env_file and variables are stored in clear, because a machine is too old or cannot hold secrets";
+  "values from env_file and variables are stored in clear, because a machine cannot hold secrets";
 
 /** Converts `environment`. Values from outside the Compose file go into one secret of the service. */
 export function writeEnvironment(context: ServiceContext): void {

@@ -113,9 +113,7 @@ function byDeployedUnit(services: readonly WrittenService[]): Map<string, Writte
   const groups = new Map<string, WrittenService[]>();
   for (const service of services) {
     const { unit } = service.converted.pod ?? service.converted;
-    const members = groups.get(unit) ?? [];
-    members.push(service);
-    groups.set(unit, members);
+    groups.getOrInsert(unit, []).push(service);
   }
   return groups;
 }

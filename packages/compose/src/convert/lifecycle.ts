@@ -37,7 +37,7 @@ export function writeHealth({ service, mode, dialect, unit }: ServiceContext): v
   if (retries) unit.raw("Container.HealthRetries", retries, ["healthcheck", "retries"]);
   const startIntervalMs = durationMs(healthcheck.start_interval);
   if (startIntervalMs > 0 && dialect.format >= 3) {
-    // Quadlet has no such key, and earlier managers refuse unknown keys from limited callers.
+    // Quadlet has no such key.
     const label = `flotilla.start-interval-ms=${startIntervalMs}`;
     unit.raw("Container.Label", label, ["healthcheck", "start_interval"]);
   }

@@ -28,7 +28,7 @@ export function writeLogging(context: ServiceContext): void {
   for (const name of Object.keys(others)) unit.ignore([...OPTIONS, name], JOURNAL);
   const bytes = bytesOf(`${givenSize ?? LOCAL.size}`);
   const files = Number(givenFiles ?? (driver === "local" ? LOCAL.files : 1));
-  // Earlier releases deployed a file with any value here, so a bad one is not refused.
+  // A deployed project may have any value here, so a bad one is not refused.
   if (!isPositive(bytes)) {
     unit.warn(
       [...OPTIONS, "max-size"],
@@ -42,7 +42,7 @@ export function writeLogging(context: ServiceContext): void {
       "harmless",
     );
   } else if (useAddition(context, "log-limits")) {
-    // Earlier machines refuse LogOpt=, and earlier managers refuse unknown keys from limited callers.
+    // Deployed units have these labels, so LogOpt= in their place would replace their containers.
     unit.raw("Container.Label", `flotilla.log-max-size=${bytes}`, [...OPTIONS, "max-size"]);
     unit.raw("Container.Label", `flotilla.log-max-file=${files}`, [...OPTIONS, "max-file"]);
   }

@@ -61,8 +61,8 @@ export class PodWriter {
     for (const name of names) {
       const owner = networkOwner(project, name, owners);
       if (owner === name) continue;
-      const pod = pods.get(owner) ?? new PodWriter(project, owner, report);
-      pods.set(owner, pod).set(name, pod);
+      const pod = pods.getOrInsertComputed(owner, () => new PodWriter(project, owner, report));
+      pods.set(name, pod);
     }
     if (pods.size > 0) checkJobsWithinPods(names, (name) => pods.get(name)?.owner, context);
     return pods;

@@ -13,7 +13,7 @@ export interface ConvertOptions extends MountOptions {
   /**
    * The place of values from `env_file` and of interpolated values in `environment`: a `secret` of the
    * service, or the `unit` file (the default). `unsupported` is `unit` with a warning, for a cluster that
-   * has older machines; a deployed service that has such a secret keeps it.
+   * has a machine without support for secrets; a deployed service that has such a secret keeps it.
    */
   readonly privateVariables?: "secret" | "unit" | "unsupported" | undefined;
   /**
@@ -22,11 +22,8 @@ export interface ConvertOptions extends MountOptions {
    * command `before` are always in `backups`, except that `unsupported` drops them with a warning.
    */
   readonly backupSettings?: "service" | "unit" | "unsupported" | undefined;
-  /**
-   * A subnet that no address needs is ignored with `unsupported`, for a cluster that has older machines,
-   * and with `not-allowed`, for a limited credential.
-   */
-  readonly subnets?: "supported" | "unsupported" | "not-allowed" | undefined;
+  /** With `not-allowed`, for a limited credential, a subnet that no address needs is ignored. */
+  readonly subnets?: "supported" | "not-allowed" | undefined;
   /** By name: the restrictions that external networks have in the projects that define them. */
   readonly externalNetworks?: ReadonlyMap<string, NetworkRestrictions> | undefined;
 }

@@ -69,7 +69,7 @@ export class UnitWriter {
     this.raw(key, composeValue(value), from);
   }
 
-  /** Keeps the unit off machines without a capability. An earlier release would ignore its keys. */
+  /** Keeps the unit off machines without a capability. The line is part of its text, so it stays once it is written. */
   requires(capability: string, from: KeyPath): void {
     this.once("X-Fleet.MachineMetadata", `flotilla.${capability}=yes`, from);
   }

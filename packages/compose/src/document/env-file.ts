@@ -1,5 +1,5 @@
 import { ComposeError, type SourceLocation } from "../errors.js";
-import { checkEncoding, type Session } from "../session.js";
+import type { Session } from "../session.js";
 import { interpolateText, type Lookup } from "./interpolate.js";
 import { outsideScalar, type Scalar } from "./node.js";
 
@@ -84,7 +84,6 @@ export function parseEnvFile(
     }
     const value = take(/[=:]/y) === "" ? source.lookup(name) : takeValue(name, at);
     if (value === undefined) continue;
-    checkEncoding(value, at);
     session.spend("values", 1, at);
     variables.set(name, outsideScalar(value, at));
   }

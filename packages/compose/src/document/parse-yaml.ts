@@ -1,7 +1,7 @@
 import * as yaml from "yaml";
 import { ComposeError, type ComposeErrorCode, type SourceLocation } from "../errors.js";
 import { LIMITS } from "../limits.js";
-import { checkEncoding, type Session } from "../session.js";
+import type { Session } from "../session.js";
 import { suggest } from "../suggest.js";
 import { type Dict, dict, isNull, list, type Node, scalar, sizeOf } from "./node.js";
 import { resolvePlain } from "./plain-scalar.js";
@@ -127,7 +127,12 @@ class Reader {
   #scalar({ value, type, tag }: yaml.Scalar.Parsed, at: SourceLocation): Node {
     // The parser turns `!!merge <<` into a symbol.
     const text = typeof value === "symbol" ? "<<" : String(value ?? "");
-    checkEncoding(text, at);
+    if (!text.isWellFormed()) {
+      throw new ComposeError("syntax", "an escape sequence stands for no Unicode character", {
+        location: at,
+        hint: "write the character itself, or its code point as in \\U0001F600",
+      });
+    }
     const isTyped = /^tag:yaml.org,2002:(int|float|bool|null)$/.test(tag ?? "");
     const isPlain = type === "PLAIN" && (tag === undefined || tag === "!override");
     return isPlain || isTyped ? { kind: "scalar", at, ...resolvePlain(text) } : scalar(text, at);

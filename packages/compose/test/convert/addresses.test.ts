@@ -69,10 +69,10 @@ it.each([
   await expect(convert(web(keys, rest))).rejects.toThrow(message);
 });
 
-it("leaves out a subnet that older machines cannot serve, unless an address needs it", async () => {
-  const older = (keys: string) => convert(web(keys, HOME), {}, { subnets: "unsupported" });
-  expect((await older("networks: [home]")).of("web").content).toContain("Network=shop_home\n");
-  expect((await older(FIXED)).of("web").content).toContain("subnet=172.20.0.0/24");
+it("leaves out a subnet that a limited credential may not choose, unless an address needs it", async () => {
+  const limited = (keys: string) => convert(web(keys, HOME), {}, { subnets: "not-allowed" });
+  expect((await limited("networks: [home]")).of("web").content).toContain("Network=shop_home\n");
+  expect((await limited(FIXED)).of("web").content).toContain("subnet=172.20.0.0/24");
 });
 
 /** The output of commit bf76287f for {@link PUBLISHED}. */

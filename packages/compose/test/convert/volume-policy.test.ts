@@ -103,10 +103,10 @@ it("leaves backup settings in a deployed unit that has them", async () => {
   expect(again).toMatchObject({ content, backups: [{ target: "/a", before: "flush" }] });
 });
 
-it("warns that an older cluster cannot freeze, and refuses bad settings", async () => {
-  const old = await stored("{ backup: freeze }", { backupSettings: "unsupported" });
-  expect([old.backups, old.content.includes("VolumePolicy")]).toEqual([undefined, false]);
-  expect(JSON.stringify(old.notices)).toContain("the method freeze and the command before need");
+it("warns that a unit file alone cannot freeze, and refuses bad settings", async () => {
+  const alone = await stored("{ backup: freeze }", { backupSettings: "unsupported" });
+  expect([alone.backups, alone.content.includes("VolumePolicy")]).toEqual([undefined, false]);
+  expect(JSON.stringify(alone.notices)).toContain("the method freeze and the command before need");
   await expect(stored("{ backup: { before: ' ' } }")).rejects.toThrow("expected a command line");
   await expect(stored("{ backup: { method: freeze, command: x } }")).rejects.toThrow(
     "only the method dump",

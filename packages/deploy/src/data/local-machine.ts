@@ -1,7 +1,7 @@
 import { stat } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
+import { markPromiseAsHandled } from "node:util";
 import { type Client, ClientError, type MachineInfo } from "@flotilla/client";
-import { readAhead } from "@flotilla/internal";
 import { isWindowsPath } from "@flotilla/internal/node";
 
 /**
@@ -24,7 +24,8 @@ export async function localMachine(
   const { dev, ino } = await stat(directory, { bigint: true });
   const identify = ({ id }: MachineInfo): Promise<string | undefined> =>
     identityOn(api, id, directory);
-  const identities = new Map(near.map((machine) => [machine, readAhead(identify(machine))]));
+  const identities = new Map(near.map((machine) => [machine, identify(machine)]));
+  for (const identity of identities.values()) markPromiseAsHandled(identity);
 
   // Several machines share a computer in a trial cluster. The one that responds comes first.
   const { machine: responding } = await api.cluster();

@@ -1,8 +1,4 @@
-import {
-  ClientError,
-  isActiveDeployment,
-  type PostPreparation,
-} from "@flotilla/client";
+import { ClientError, isActiveDeployment, type PostPreparation } from "@flotilla/client";
 import { callOptions, type DeployContext } from "../context.js";
 import { DeployError } from "../errors.js";
 

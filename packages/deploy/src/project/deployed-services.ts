@@ -17,7 +17,7 @@ export function deployedServices(
   const byService = new Map<string, UnitInfo[]>();
   for (const unit of units) {
     if (unit.compose?.project !== project) continue;
-    byService.set(unit.compose.service, [...(byService.get(unit.compose.service) ?? []), unit]);
+    byService.getOrInsert(unit.compose.service, []).push(unit);
   }
   return new Map(
     [...byService].map(([service, own]) => {

@@ -39,7 +39,7 @@ export function withPodMembers(
 function byPod(members: readonly { service: string; pod: string | undefined }[]): string[][] {
   const pods = new Map<string, string[]>();
   for (const { service, pod } of members) {
-    if (pod !== undefined) pods.set(pod, [...(pods.get(pod) ?? []), service]);
+    if (pod !== undefined) pods.getOrInsert(pod, []).push(service);
   }
   return [...pods.values()];
 }

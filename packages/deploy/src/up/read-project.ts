@@ -1,3 +1,4 @@
+import { markPromiseAsHandled } from "node:util";
 import type {
   DeploymentInfo,
   ImageInfo,
@@ -8,7 +9,6 @@ import type {
 } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import { readAhead } from "@flotilla/internal";
 import type { DeployContext } from "../context.js";
 import { ProjectData } from "../data/index.js";
 import { type JobFiles, readJobFiles } from "../data/job-inputs.js";
@@ -23,8 +23,8 @@ import { deployedPods, withPodMembers } from "../project/pods.js";
 import type { LoadProject, Selection } from "../project/selection.js";
 import type { Snapshot } from "../project/snapshot.js";
 import { StoredFiles } from "../project/stored-files.js";
-import { requireSupported } from "../supported-cluster.js";
 import { readSource } from "../source/read-source.js";
+import { requireSupported } from "../supported-cluster.js";
 import { imagesOf } from "./copy.js";
 import type { UpSettings } from "./settings.js";
 
@@ -65,15 +65,15 @@ export async function readProject(
   const { api } = context;
   const { name } = loaded.project;
   // The stored files take two round trips, and only the conversion needs them.
-  const stored = readAhead(StoredFiles.open(api, name));
-  const listings = readAhead(
-    Promise.all([
-      api.deployments.list(name),
-      imagesOf(api, name, settings.copy?.from),
-      api.units(),
-      api.states(),
-    ]),
-  );
+  const stored = StoredFiles.open(api, name);
+  const listings = Promise.all([
+    api.deployments.list(name),
+    imagesOf(api, name, settings.copy?.from),
+    api.units(),
+    api.states(),
+  ]);
+  markPromiseAsHandled(stored);
+  markPromiseAsHandled(listings);
 
   // An unsupported machine would explain a failure of the other reads, so its error comes first.
   const machines = await api.machines();

@@ -1,10 +1,6 @@
-import type {
-  DeclaredHostConfig,
-  UpRequest,
-  WantedService,
-} from "@flotilla/client";
-import type { Service } from "@flotilla/compose";
+import type { DeclaredHostConfig, UpRequest, WantedService } from "@flotilla/client";
 import { managerWithout } from "@flotilla/client/internal";
+import type { Service } from "@flotilla/compose";
 import { resourcesOf } from "../project/ownership.js";
 import { type Deployment, deploymentsOf } from "../project/pods.js";
 import type { ReadProject } from "./read-project.js";
@@ -111,10 +107,7 @@ function failureActionOf(service: Service | undefined): string | undefined {
 }
 
 /** Lists every service with its profiles and exposed ports. A rollback needs those of inactive ones too. */
-function declaredServices({
-  project,
-  data,
-}: ReadProject): NonNullable<UpRequest["declared"]> {
+function declaredServices({ project, data }: ReadProject): NonNullable<UpRequest["declared"]> {
   const known = new Map(Object.entries({ ...data.wholeProject?.services, ...project.services }));
   return [...Object.keys(project.services), ...project.disabledServices].map((service) => {
     const definition = known.get(service);

@@ -52,7 +52,9 @@ export async function setPolicy(
 ): Promise<void> {
   const template = templateArgument(arg);
   const changes = readChanges(options);
-  const current = (await context.api.scaling.autoscalers()).find((one) => one.template === template);
+  const current = (await context.api.scaling.autoscalers()).find(
+    (one) => one.template === template,
+  );
   const merged = { ...current?.policy, ...changes };
   const { min = 1, max, cpu, memory } = merged;
   const hint = `for example: flotilla autoscale ${arg} --min 2 --max 20 --cpu 60`;

@@ -20,6 +20,7 @@ import type { Environment } from "../../options/global-options.js";
 import { spanOption } from "../../options/span-option.js";
 import type { Output } from "../../output/output.js";
 import { printable } from "../../output/printable.js";
+import { userText } from "../../user-text.js";
 
 export interface GenerateFlags {
   readonly image: "flotilla" | "cloud-init";
@@ -114,7 +115,7 @@ function imageOf({ image, archiveUrl, archiveSha256 }: GenerateFlags): GenerateO
 
 async function keysOf({ sshKeys: path }: GenerateFlags): Promise<string[]> {
   if (path === undefined) return [];
-  const text = new TextDecoder().decode((await readSource({ type: "file", path })).content);
+  const text = userText((await readSource({ type: "file", path })).content, path);
   const keys = text.split("\n").map((line) => line.trim());
   return keys.filter((line) => line !== "" && !line.startsWith("#"));
 }

@@ -21,7 +21,7 @@ export async function readSelection(
     return { scope: { active: await allServices(invocation, await projectNameOf(invocation)) } };
   }
   const file = await selectingFile(invocation, names);
-  const scope = file ? scopeOf(file) : await scopeWithoutFile(invocation);
+  const scope = file ? scopeOf(file) : scopeWithoutFile(invocation);
   return { ...(names.length > 0 && { services: names }), scope };
 }
 

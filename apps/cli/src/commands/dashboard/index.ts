@@ -1,5 +1,4 @@
 import { spawn } from "node:child_process";
-import { ClientError } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../../command-context.js";

@@ -8,6 +8,7 @@ import type { Environment } from "../../options/global-options.js";
 import { assignments } from "../../options/repeatable-options.js";
 import { hasProcess, machineOf } from "../../projects/containers.js";
 import { type CpOptions, cp as copy } from "../../projects/cp.js";
+import { userText } from "../../user-text.js";
 import DETACH_SCRIPT from "./detach.sh?raw";
 import type { Verb } from "./verb.js";
 
@@ -58,9 +59,10 @@ export async function variablesOf(
 ): Promise<Record<string, string>> {
   const lines: string[] = [];
   for (const file of envFile) {
-    const text = await readFile(file, "utf8").catch((error: unknown) => {
+    const bytes = await readFile(file).catch((error: unknown) => {
       throw new CliError(`--env-file: ${messageOf(error)}`, { cause: error });
     });
+    const text = userText(bytes, file);
     lines.push(...text.split(/\r?\n/).map((line) => line.trimStart()));
   }
   return assignments([...lines.filter((line) => /^[^#]/.test(line)), ...env], environment);

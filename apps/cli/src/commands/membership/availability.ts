@@ -1,6 +1,5 @@
 import {
   type Availability,
-  ClientError,
   type MachineInfo,
   type Rebalancing,
   type UnitInfo,

@@ -7,6 +7,7 @@ import { CliError } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
 import { numberOption } from "../../options/number-option.js";
 import { spanOption } from "../../options/span-option.js";
+import { userText } from "../../user-text.js";
 import { limitsText } from "./actions.js";
 import { type Flags, PROVIDERS } from "./providers.js";
 
@@ -92,7 +93,7 @@ function labelsOf(text: string): Record<string, string> {
 }
 
 async function keysOf(path: string): Promise<string[]> {
-  const text = new TextDecoder().decode((await readSource({ type: "file", path })).content);
+  const text = userText((await readSource({ type: "file", path })).content, path);
   const lines = text.split("\n").map((line) => line.trim());
   return lines.filter((line) => line !== "" && !line.startsWith("#"));
 }

@@ -155,11 +155,9 @@ const REBOOT_STATUS = 133;
 class Emergency {
   readonly #print: Print;
   #first: EmergencyAction | undefined;
-  #take: () => void = () => undefined;
+  readonly #request = Promise.withResolvers<void>();
   /** Resolves when the first action is requested. */
-  readonly taken = new Promise<void>((resolve) => {
-    this.#take = resolve;
-  });
+  readonly taken = this.#request.promise;
 
   constructor(print: Print) {
     this.#print = print;
@@ -169,7 +167,7 @@ class Emergency {
     if (this.#first !== undefined) return;
     this.#first = action;
     this.#print(`flotilla: ${action.reason}: ${action.action}`);
-    this.#take();
+    this.#request.resolve();
   }
 
   /** Whether units are killed instead of being stopped in order. */

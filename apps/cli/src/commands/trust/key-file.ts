@@ -1,6 +1,7 @@
 import { createReadStream } from "node:fs";
 import { messageOf } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
+import { userText } from "../../user-text.js";
 
 const KEY_BYTES_MAX = 64 * 1024;
 
@@ -16,7 +17,7 @@ export async function readKeyFile(path: string): Promise<string> {
     throw new CliError(`cannot read the key ${path}: ${messageOf(error)}`);
   }
   // A binary OpenPGP packet has its high bit set, as has only the byte order mark of a text key.
-  if ((bytes[0] ?? 0) < 0x80 || bytes[0] === 0xef) return new TextDecoder().decode(bytes);
+  if ((bytes[0] ?? 0) < 0x80 || bytes[0] === 0xef) return userText(bytes, path);
   const { readOpenPgpKeys } = await import("@flotilla/image/aci");
   return (await readOpenPgpKeys(bytes)).map(({ key }) => key).join("");
 }

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { UpdateStatus } from "@flotilla/client";
+import { requireSupported } from "@flotilla/deploy/internal/light";
 import { writeRelease } from "@flotilla/update";
 import type { Context } from "../../command-context.js";
 import { chooseSource, releaseVersion, type SourceOptions } from "../../distribution/source.js";
@@ -33,6 +34,8 @@ export async function apply(
   const { api, output } = context;
   const policy = policyOf(options);
   const [before, machines] = await Promise.all([api.updates.status(), api.machines()]);
+  // An archive may be the release that such a cluster has to pass through.
+  if (!options.archive?.length) requireSupported(machines, "update the cluster");
   const architectures = new Set(machines.flatMap(({ architecture }) => architecture ?? []));
   const sources = [...architectures].sort().map((architecture) => ({
     architecture,

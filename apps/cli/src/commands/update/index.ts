@@ -11,6 +11,7 @@ import { spanOption } from "../../options/span-option.js";
 import { withFormat } from "../../output/format-option.js";
 import { table } from "../../output/table.js";
 import { bytes, longTime } from "../../output/times.js";
+import { userText } from "../../user-text.js";
 import type { ApplyOptions } from "./apply.js";
 import { type PolicyOptions, policyOf, STORED_FORMAT, withPolicy } from "./policy-options.js";
 import { followUpdate, statusText } from "./progress.js";
@@ -112,7 +113,7 @@ function addReleases(add: Add, context: ContextOf): void {
   add("trust <file>", "accept releases that this public key verifies").action(
     async (file: string, _: unknown, command: Command) => {
       const { api, output } = context(command);
-      const text = await readFile(file, "utf8").catch(unreadable(file));
+      const text = userText(await readFile(file).catch(unreadable(file)), file);
       // A private key must not leave this computer, even to be refused.
       if (text.includes("PRIVATE KEY")) {
         throw new CliError(`${file} is a private key`, { hint: "give the .pub file", exitCode: 2 });

@@ -1,12 +1,7 @@
 // Applies the operations of `flotilla compose` to a project, without their output.
 
 import { createHash } from "node:crypto";
-import {
-  type Client,
-  composeServiceOf,
-  isActiveDeployment,
-  type UnitInfo,
-} from "@flotilla/client";
+import { type Client, composeServiceOf, isActiveDeployment, type UnitInfo } from "@flotilla/client";
 import type { Project, Service } from "@flotilla/compose";
 import type { UpSettings } from "@flotilla/deploy/internal";
 import {

@@ -63,9 +63,10 @@ export function identityNote(networks: readonly SavedNetwork[]): Row {
   );
 }
 
-function planName(
-  { project, service, container, unit }: Pair,
-): { kept?: string; replacement?: string } {
+function planName({ project, service, container, unit }: Pair): {
+  kept?: string;
+  replacement?: string;
+} {
   const name = nameOf(container);
   const generated = unit.replace(/\.service$/, "").replace("@", "-");
   if (name === generated) return {};

@@ -27,8 +27,7 @@ export function takeInventory(
   for (const container of all) {
     const project = projectOf(container);
     if (project === undefined) lone.push(container);
-    else if (!moved.includes(project))
-      byProject.set(project, [...(byProject.get(project) ?? []), container]);
+    else if (!moved.includes(project)) byProject.getOrInsert(project, []).push(container);
   }
 
   const projects = new Map(

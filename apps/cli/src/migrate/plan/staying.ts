@@ -59,7 +59,7 @@ function containerRows(
   for (const container of staying) {
     const [owner, name] = [ownerOf(container, holdings), nameOf(container)];
     if (covered.includes(owner) || covered.includes(name)) continue;
-    byOwner.set(owner, [...(byOwner.get(owner) ?? []), name]);
+    byOwner.getOrInsert(owner, []).push(name);
   }
 
   const reasonOf = (owner: string): string => {
@@ -86,7 +86,7 @@ function volumeRows(holdings: Holdings): Row[] {
     const project = Labels?.["com.docker.compose.project"];
     if (covered.has(Name) || moved.includes(project ?? "")) continue;
     if (project === undefined || withContainers.has(project)) others.push(Name);
-    else ofDownProjects.set(project, [...(ofDownProjects.get(project) ?? []), Name]);
+    else ofDownProjects.getOrInsert(project, []).push(Name);
   }
 
   const rows = [...ofDownProjects].map(([project, names]) =>

@@ -2,6 +2,7 @@
 import { isActiveDeployment, type SubmittedDeployment, type UpRequest } from "@flotilla/client";
 import { isOvertaken, type QueueTicket } from "@flotilla/client/internal";
 import { queueTicket, reportFailure, reserve } from "@flotilla/deploy/internal";
+import { requireSupported } from "@flotilla/deploy/internal/light";
 import type { UnitContext } from "../../cluster-units/outcome.js";
 import { withTheirContainers } from "../../cluster-units/pod-arguments.js";
 import { limitOf } from "../../cluster-units/wait.js";
@@ -15,7 +16,6 @@ import { acceptPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { muted } from "../../projects/muted.js";
 import { type DesireOptions, report } from "../desire.js";
 import { refuseEdits, refuseStranded } from "./checks.js";
-import { requireSupported } from "@flotilla/deploy/internal/light";
 import { folderDataInDocker } from "./docker-volumes.js";
 import { folderPlanText, pathsText } from "./plan-text.js";
 import { type DeploySettings, deployRequest, startRequest } from "./request.js";

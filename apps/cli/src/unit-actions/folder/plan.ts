@@ -1,9 +1,9 @@
 import type { PlanRequest, PlanResult } from "@flotilla/client";
+import { requireSupported } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import { prepareFolder } from "../../folder-plan/prepare.js";
 import { printConsequences } from "../../projects/deployment/plan.js";
 import { placementRequest, refuseEdits } from "./checks.js";
-import { requireSupported } from "@flotilla/deploy/internal/light";
 import { folderDataInDocker } from "./docker-volumes.js";
 import { folderPlanText, pathsText } from "./plan-text.js";
 import { DEPLOY, deployRequest, startRequest } from "./request.js";

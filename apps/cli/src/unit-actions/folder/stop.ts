@@ -1,6 +1,5 @@
 /** `stop` and `destroy` of a folder. They go by the cluster's units, so they work whatever the files say now. */
 import type { Client } from "@flotilla/client";
-import { ifAbsent } from "@flotilla/deploy/internal/light";
 import type { UnitContext } from "../../cluster-units/outcome.js";
 import { CliError } from "../../errors.js";
 import { Graph } from "../../folder-compiler/graph.js";

@@ -42,7 +42,7 @@ export interface ImageCheck {
   readonly deployed?: string;
   /** The registry's digest. Present if the status is `available`. */
   readonly latest?: string;
-  /** The versions of `deployed` and `latest`. Older machines report none. */
+  /** The versions of `deployed` and `latest`. */
   readonly versions?: VersionChange;
   /** A deployment of the project has failed with `latest`. */
   readonly hasFailed?: boolean;
@@ -59,6 +59,6 @@ export interface ImageUpdate {
   /** The digests before and after the update. */
   readonly from: string;
   readonly to: string;
-  /** Absent in a plan, and in the deployments of earlier releases. */
+  /** Absent in a plan, and in a deployment whose stored record lacks it. */
   readonly versions?: VersionChange;
 }

@@ -46,7 +46,7 @@ export interface ServicePlan {
   readonly recreateReason?: string;
   /** The timer that is set, started or stopped. */
   readonly timer?: string;
-  /** It runs to completion. Only an `up` and a rollback say so, and earlier releases do not. */
+  /** It runs to completion. Only an `up` and a rollback say so. */
   readonly isJob?: boolean;
   /** Present if the service is one unit of a folder, and has no replicas. */
   readonly unit?: string;
@@ -60,7 +60,7 @@ export interface ServicePlan {
 export interface PlannedContainer {
   /** Its name within the project, such as `web-2`. */
   readonly name: string;
-  /** Docker Compose's name, such as `shop-web-2`. Absent on older nodes. */
+  /** Docker Compose's name, such as `shop-web-2`. */
   readonly containerName?: string;
   /** The name under which its progress is reported. For a one-off container, that is its own. */
   readonly service: string;
@@ -73,7 +73,7 @@ export interface PlannedContainer {
 export interface ReachedContainer {
   /** Its name within the project, such as `web-2`. */
   readonly name: string;
-  /** Docker Compose's name, such as `shop-web-2`. Absent on older nodes. */
+  /** Docker Compose's name, such as `shop-web-2`. */
   readonly containerName?: string;
   readonly unit: string;
   /** Their IDs. */

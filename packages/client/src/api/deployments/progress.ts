@@ -25,7 +25,7 @@ export type ContainerStatus =
 export interface ContainerProgress {
   /** Its name within the project, such as `web-2`. */
   readonly name: string;
-  /** Docker Compose's name, such as `shop-web-2`. Absent on older nodes. */
+  /** Docker Compose's name, such as `shop-web-2`. */
   readonly containerName?: string;
   readonly service: string;
   readonly unit: string;
@@ -151,10 +151,10 @@ export interface DeploymentInfo {
   readonly warnings: readonly Warning[];
   /**
    * The requested work that it could not do, although it is `done`. A client must not report a success unless
-   * its user accepts each. Absent in any other phase, and in the deployments of earlier releases.
+   * its user accepts each. Absent in any other phase, and if a leader that runs 0.7.0 has ended it.
    */
   readonly undone?: readonly Consequence[];
-  /** The services that have refused clients so far. At its end, each is a warning too. Older machines report none. */
+  /** The services that have refused clients so far. At its end, each is a warning too. */
   readonly refusals?: readonly ServiceRefusal[];
   /** The revision that a rollback restores. */
   readonly restores?: number;

@@ -31,14 +31,14 @@ export interface ServiceUpdate {
   readonly strict?: boolean;
   /**
    * A replica that is created or started must stay healthy for `healthyMs` too, and fails once it keeps
-   * crashing. The managers need the capability `folder-projects`.
+   * crashing.
    */
   readonly monitorsStarts?: boolean;
 }
 
 /**
  * A service, or a pod that stands for several. Its file names the project and service in [X-Compose]. A file
- * that names the project in [X-Folder] is a service of its own, and needs the capability `folder-projects`.
+ * that names the project in [X-Folder] is a service of its own.
  */
 export interface WantedService {
   /** A template or a global unit. In a folder, it is any unit. */
@@ -64,13 +64,13 @@ export interface WantedService {
   readonly scaled?: boolean;
   /** The services after whose update or restart this one is restarted. */
   readonly restartsAfter?: readonly string[];
-  /** The backup settings that the file does not have. Managers need the capability `live-capture`. */
+  /** The backup settings that the file does not have. */
   readonly backups?: readonly MountBackup[];
   /** `always` replaces containers that are unchanged. `never` keeps those that differ, and refuses to add to them. */
   readonly recreate?: "always" | "never";
-  /** Runs a job again that has completed. Managers need the capability `deployment-queue`. */
+  /** Runs a job again that has completed. */
   readonly rerun?: boolean;
-  /** A digest of a job's local files, to record with its result. Managers need the capability `declarations`. */
+  /** A digest of a job's local files, to record with its result. */
   readonly files?: string;
 }
 
@@ -82,41 +82,40 @@ export interface UpRequest {
   readonly remove?: readonly string[];
   /**
    * Deployed services to stop first, and to remove once all others are ready. If one of those fails instead,
-   * the whole change is undone. The managers need the capability `folder-projects`.
+   * the whole change is undone.
    */
   readonly retire?: readonly string[];
   /**
    * Looks the tags of the services' images up as their `Pull=` says, so that one which has moved updates its
-   * service. A plan does not. The managers need the capability `folder-projects`.
+   * service. A plan does not.
    */
   readonly lookUpTags?: boolean;
   /** Services in these pods that are neither started again nor waited for. */
   readonly inactive?: readonly string[];
   /**
    * The project declares more services than these. Paths that a failed deployment has left closed then
-   * stay closed. The managers need the capability `route-holds`.
+   * stay closed.
    */
   readonly partial?: boolean;
   /**
    * Every service of the Compose file, also those of inactive profiles. Each has its
-   * `profiles` if the client knows them. The managers need the capability `declarations`.
+   * `profiles` if the client knows them.
    */
   readonly declared?: readonly {
     readonly service: string;
     readonly profiles?: readonly string[];
     /** The entries of `expose`, if it has `profiles` here. */
     readonly exposed?: readonly string[];
-    /** Like `exposed`. The managers need the capability `host-config`. */
+    /** Like `exposed`. */
     readonly hostConfig?: DeclaredHostConfig;
   }[];
   /**
    * The local paths that these services mount. Their treatments are stored once the deployment has
-   * succeeded. The managers need the capability `path-treatments`.
+   * succeeded.
    */
   readonly paths?: readonly PathMount[];
   /**
-   * The state that containers must reach. `created` leaves new ones stopped. `launched` waits for no start,
-   * and needs the capability `folder-projects`. Default: `ready`.
+   * The state that containers must reach. `created` leaves new ones stopped. `launched` waits for no start. Default: `ready`.
    */
   readonly until?: "created" | "launched" | "started" | "ready";
   /** Services that must be `ready` even if `until` is `started`, besides those that others wait for. */
@@ -140,10 +139,7 @@ export interface UpRequest {
   readonly checkpointPolicy?: CheckpointPolicy;
   /** Makes the project a copy. A project that is one stays one without it. */
   readonly copy?: CopyRequest;
-  /**
-   * The files that the services were converted from, to keep with the revision. It requires `declared`.
-   * The managers need the capability `sources`.
-   */
+  /** The files that the services were converted from, to keep with the revision. It requires `declared`. */
   readonly source?: ProjectSource;
 }
 
@@ -177,7 +173,7 @@ export interface RollbackRequest {
   readonly revertProtection?: boolean;
   /**
    * The active profiles. A service of another is restored only if it is in use. Default: the
-   * `defaultProfiles` of the project's source. The managers need the capability `declarations`.
+   * `defaultProfiles` of the project's source.
    */
   readonly profiles?: readonly string[];
 }
@@ -186,10 +182,7 @@ export interface RollbackRequest {
 export interface CommandScope {
   /** Its active services. Default: those of the project's source, or all if it has none. */
   readonly active?: readonly string[];
-  /**
-   * Without `active`: the profiles to activate in the project's source. Default: its `defaultProfiles`.
-   * The managers need the capability `sources`.
-   */
+  /** Without `active`: the profiles to activate in the project's source. Default: its `defaultProfiles`. */
   readonly profiles?: readonly string[];
   /** Its services whose profiles are not active. */
   readonly inactive?: readonly string[];
@@ -201,10 +194,7 @@ export interface CommandScope {
 export interface ServiceSelection {
   /** The named services. Default: the active ones, as in {@link CommandScope.active}. */
   readonly services?: readonly string[];
-  /**
-   * Makes the cluster select as Docker Compose does, and refuse unknown names. The managers need the
-   * capability `selection`.
-   */
+  /** Makes the cluster select as Docker Compose does, and refuse unknown names. */
   readonly scope?: CommandScope;
 }
 
@@ -216,13 +206,12 @@ export interface LifecycleRequest extends ServiceSelection {
   readonly action: "start" | "stop" | "restart";
   /**
    * Only these containers or one-offs, as with Docker's commands for containers: no dependency is started,
-   * and no schedule changes. The managers need the capability `selection`.
+   * and no schedule changes.
    */
   readonly units?: readonly string[];
   /**
    * For `start`: the containers have run under another engine. As after a reboot, they wait for their
    * dependencies, unless those are stopped. The `completed` units are recorded as such, and do not run.
-   * The managers need the capability `sources`.
    */
   readonly resume?: {
     readonly completed: readonly string[];

@@ -37,7 +37,7 @@ export interface KillRequest extends ServiceSelection {
 export interface KilledContainer {
   /** Its name within the project, such as `web-2`. */
   readonly name: string;
-  /** Docker Compose's name, such as `shop-web-2`. Absent on older nodes. */
+  /** Docker Compose's name, such as `shop-web-2`. */
   readonly containerName?: string;
   readonly unit: string;
   /** The ID of its machine. */
@@ -73,7 +73,7 @@ export interface PostPreparation {
    * keeps the last one that worked. The project must exist.
    */
   readonly failed?: boolean;
-  /** Make a new project that of a folder of units. The managers need the capability `folder-projects`. */
+  /** Make a new project that of a folder of units. */
   readonly folder?: boolean;
   /**
    * The services that count as failed if the `up` is never submitted. A later `up` of them ends that
@@ -106,7 +106,7 @@ export interface SubmittedDeployment {
 
 /** Routes for deployments. `:name` is the project. The client chooses `:id`, such as a UUID. */
 export interface DeploymentRoutes {
-  /** Lists a project's last deployments, oldest first; 404 while a manager is too old to run them. */
+  /** Lists a project's last deployments, oldest first. */
   "GET /flotilla/v1/deployments/:name": { role: "read"; gives: DeploymentInfo[] };
   /** Plans a deployment. It changes nothing. */
   "POST /flotilla/v1/deployments/:name/plan": {
@@ -128,7 +128,7 @@ export interface DeploymentRoutes {
   };
   /**
    * Lists the IDs of the machines that each service could run on, by its unit, whatever their load and
-   * wherever its data is. It changes nothing. The managers need the capability `selection`.
+   * wherever its data is. It changes nothing.
    */
   "POST /flotilla/v1/deployments/:name/machines": {
     role: "deploy";

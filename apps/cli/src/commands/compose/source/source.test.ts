@@ -47,12 +47,9 @@ services:\r
   tool: { build: { context: ., secrets: [npm] }, profiles: [tools], env_file: tool.env }\r
 secrets: { key: { file: key.bin }, npm: { file: npmrc } }\r
 configs: { site: { file: "étc/my site.conf" } }`,
-    "compose.override.yaml": Buffer.from(
-      "# caf\xe9\nservices: { web: { label_file: labels } }",
-      "latin1",
-    ),
+    "compose.override.yaml": "# café\nservices: { web: { label_file: labels } }",
     "base.yaml": "services: { base: { image: web:$TAG } }",
-    ".env": Buffer.from("\ufeffTAG=2\r\nCOMPOSE_PROFILES=a, b\r\n", "utf16le"),
+    ".env": "\ufeffTAG=2\r\nCOMPOSE_PROFILES=a, b\r\n",
     "db/compose.yaml": "services: { db: { image: $DB } }",
     "db/.env": "DB=postgres",
     "étc/my site.conf": "",

@@ -1,3 +1,4 @@
+import { markPromiseAsHandled } from "node:util";
 import type { SubmittedDeployment } from "@flotilla/client";
 import { requested } from "@flotilla/client/internal";
 import {
@@ -10,7 +11,6 @@ import {
   type UpOutcome,
   type UpSettings,
 } from "@flotilla/deploy/internal";
-import { readAhead } from "@flotilla/internal";
 import { pauseWarning } from "../../../projects/checkpoints.js";
 import { ProgressPrinter } from "../../../projects/deployment/follow.js";
 import { warnOfOmittedEdits } from "../../../projects/edits/warnings.js";
@@ -37,7 +37,8 @@ export class UpPrinter implements UpObserver, Disposable {
   /** Reads the summary's endpoints during the planning. They are used only if nothing changes. */
   onRead(read: ReadProject): void {
     this.#read = read;
-    this.#endpoints = readAhead(readEndpoints(this.#invocation.context.api, read.services));
+    this.#endpoints = readEndpoints(this.#invocation.context.api, read.services);
+    markPromiseAsHandled(this.#endpoints);
   }
 
   onChecked(planned: PlannedUp): Promise<void> {
