@@ -44,7 +44,7 @@ export function helpTopic(argv: readonly string[]): HelpTopic | undefined {
   return /^(help|--help|-h) (--all|-a)$/.test(words) ? "all" : undefined;
 }
 
-/** Released commands that have a preferred spelling. */
+/** Commands that have a preferred spelling. */
 export const SPELLINGS: Readonly<Record<string, string>> = {
   "list-machines": "machine ls",
   cordon: "machine cordon",

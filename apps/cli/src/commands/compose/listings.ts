@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
 import { isServiceContainer, type ProcessInfo, splitPins } from "@flotilla/client";
-import { ifAbsent, readSnapshot, replicaOf } from "@flotilla/deploy/internal";
+import { readSnapshot, replicaOf } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../options/number-option.js";
 import { printable } from "../../output/printable.js";
@@ -43,10 +43,7 @@ export async function ls(
   if (!filter.startsWith("name=")) {
     throw new CliError(`cannot filter by "${filter}"`, { hint: "use name=TEXT", exitCode: 2 });
   }
-  const [snapshot, known = []] = await Promise.all([
-    readSnapshot(api),
-    api.projects.list().catch(ifAbsent),
-  ]);
+  const [snapshot, known] = await Promise.all([readSnapshot(api), api.projects.list()]);
   const filesByProject = new Map(known.map(({ name, source }) => [name, source?.composeFiles]));
   const names = new Set(snapshot.units.flatMap(({ compose }) => compose?.project ?? []));
   const projects = [...names].sort().flatMap((name) => {

@@ -7,7 +7,6 @@ import type { UpSettings } from "@flotilla/deploy/internal";
 import {
   checkPlan,
   deployedFiles,
-  ifAbsent,
   type PlannedUp,
   planUp,
   queueTicket,
@@ -149,7 +148,7 @@ export async function signatureOf(api: Client, project: string): Promise<string>
 
 /** Cancels the deployment that an interrupted command has left, so that the next need not wait for it. */
 async function cancelDeployments(api: Client, project: string): Promise<void> {
-  const deployments = (await api.deployments.list(project).catch(ifAbsent)) ?? [];
+  const deployments = await api.deployments.list(project);
   for (const { id } of deployments.filter(isActiveDeployment))
     await api.deployments.cancel(project, id);
 }

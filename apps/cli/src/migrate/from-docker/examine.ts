@@ -83,7 +83,7 @@ export async function examine(session: Session, name: string, survey: Survey): P
     ...unitStates(pairs, read.services),
     volumes: { ...written?.volumes, ...declaredVolumesOf(read) },
     ...networkRolesOf(read.project),
-    ...planSocketAccess(read.project, containers, (await api.dockerSocket.get()).grants ?? []),
+    ...planSocketAccess(read.project, containers, (await api.dockerSocket.get()).grants),
     images: [],
   };
   return { moved, definition, location, read, pairs, filesProblem };

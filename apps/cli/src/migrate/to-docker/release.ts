@@ -1,6 +1,5 @@
 // Gives up moved projects that Flotilla no longer runs, without copying their data to Docker.
 import { isActiveDeployment } from "@flotilla/client";
-import { ifAbsent } from "@flotilla/deploy/internal/light";
 import { withDetails } from "../../containers/details.js";
 import { listMovableContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
@@ -107,7 +106,7 @@ async function requireDown(
   projects: readonly { readonly name: string }[],
 ): Promise<void> {
   for (const { name } of projects) {
-    const deployments = (await api.deployments.list(name).catch(ifAbsent)) ?? [];
+    const deployments = await api.deployments.list(name);
     const units = await unitsOf(api, name);
     if (units.length === 0 && !deployments.some(isActiveDeployment)) continue;
     throw new CliError(`cannot release ${name}: it is deployed in Flotilla`, {

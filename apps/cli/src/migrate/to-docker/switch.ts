@@ -95,10 +95,8 @@ export async function closeDeparture(session: Session, move: Departure): Promise
 
 /** Returns the IDs of the projects' recent deployments that may have started containers. */
 export async function startsOf({ api }: Session, { projects }: Departure): Promise<string[]> {
-  const lists = await Promise.all(
-    projects.map(({ name }) => api.deployments.list(name).catch(ifAbsent)),
-  );
-  const starts = lists.flatMap((list = []) =>
+  const lists = await Promise.all(projects.map(({ name }) => api.deployments.list(name)));
+  const starts = lists.flatMap((list) =>
     list.filter(({ action }) => action !== "stop" && action !== "down"),
   );
   return starts.map(({ id }) => id);

@@ -1,6 +1,6 @@
 import { requested } from "@flotilla/client/internal";
 import type { Project } from "@flotilla/compose";
-import { ifAbsent, portablePath } from "@flotilla/deploy/internal";
+import { portablePath } from "@flotilla/deploy/internal";
 import { printable } from "../../output/printable.js";
 import type { Invocation } from "../invocation.js";
 import { type ComposeOptions, loadComposeProject } from "../load-project.js";
@@ -14,7 +14,7 @@ export async function warnOfOtherDirectory(
   const { projectName } = command.optsWithGlobals<ComposeOptions>();
   if (!projectName && !environment["COMPOSE_PROJECT_NAME"]) return;
 
-  const projects = (await context.api.projects.list().catch(ifAbsent)) ?? [];
+  const projects = await context.api.projects.list();
   const target = projects.find((project) => project.name === name);
   if (target?.revision === undefined) return;
   if (target.source?.directory === portablePath(directory)) return;

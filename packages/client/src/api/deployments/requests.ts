@@ -115,7 +115,8 @@ export interface UpRequest {
    */
   readonly paths?: readonly PathMount[];
   /**
-   * The state that containers must reach. `created` leaves new ones stopped. `launched` waits for no start. Default: `ready`.
+   * The state that containers must reach. `created` leaves new ones stopped.
+   * `launched` waits for no start. Default: `ready`.
    */
   readonly until?: "created" | "launched" | "started" | "ready";
   /** Services that must be `ready` even if `until` is `started`, besides those that others wait for. */
