@@ -44,6 +44,15 @@ it("rejects with the signal's reason while the cluster does not answer, and repo
   expect(prepare).not.toHaveBeenCalled();
 });
 
+it("refuses a cluster that has a machine before 0.7.0, before it waits for any other answer", async () => {
+  const machines = async () => [{ name: "n1", capabilities: ["data-map"] }];
+  const client = { ...hungClient().client, machines };
+  await expect(deployProject(client, { directory: projectWith(VALID) })).rejects.toMatchObject({
+    code: "update-conflict",
+    message: expect.stringContaining("n1 runs a release before 0.7.0"),
+  });
+});
+
 it("takes variables only from its options, and aborts with the error of an event handler", async () => {
   const directory = projectWith(
     "services: { web: { image: localhost/app, command: $PATH $GIVEN } }",

@@ -161,12 +161,15 @@ it("reports two voters, but not a voter and a learner", () => {
   ).toEqual([]);
 });
 
-it("fails for the plain store URL of a machine that reports no listeners", () => {
-  const at = (url: string) => findingsOf({}, [{ name: "n1", clientUrls: [url] }]);
-  expect(at("http://10.0.0.1:2379")).toEqual([
-    expect.stringMatching(/^error: .*open to the network/),
+it("fails for a listener that is open to the network, and warns of an unencrypted one", () => {
+  const exposedListeners = [
+    { open: true, problem: "the store is open", hint: "" },
+    { open: false, problem: "the API is not encrypted", hint: "" },
+  ];
+  expect(findingsOf({ exposedListeners })).toEqual([
+    "error: the store is open",
+    "warning: the API is not encrypted",
   ]);
-  expect([...at("https://10.0.0.1:2379"), ...at("http://127.0.0.1:2379")]).toEqual([]);
 });
 
 it("reports a certificate that renews itself only once the renewal is overdue", () => {
@@ -255,8 +258,8 @@ it("reports a lost quorum if a learner still names the lost voter as its leader"
 
 it("does not blame the network for a machine that is starting", () => {
   const reason = "n3: this node has not loaded the cluster state yet";
-  const all = diagnose(cluster, { reports: [], silent: [{ machine: "m", name: "n3", reason }] });
-  expect(all).toMatchObject([
+  const silent = [{ machine: "m", name: "n3", reason, isStarting: true }];
+  expect(diagnose(cluster, { reports: [], silent })).toMatchObject([
     { what: expect.stringMatching(/^is starting/), hint: expect.stringMatching(/^wait/) },
   ]);
 });
