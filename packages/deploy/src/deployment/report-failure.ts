@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { ClientError } from "@flotilla/client";
 import type { DeployContext } from "../context.js";
+import { namedServices } from "./reservation.js";
 
 /** The user waits for the error of the `up` meanwhile. */
 const REPORT_MS = 5_000;
@@ -32,7 +33,11 @@ export async function reportFailure(
     const project = await findProject();
     const timeout = AbortSignal.timeout(REPORT_MS);
     const signal = callerSignal ? AbortSignal.any([callerSignal, timeout]) : timeout;
-    const body = { failed: true, services, ...(from !== undefined && { copy: { from } }) };
+    const body = {
+      failed: true,
+      ...namedServices(services),
+      ...(from !== undefined && { copy: { from } }),
+    };
     await context.api.deployments.prepare(project, id, body, { signal });
   } catch {
     // The project is new or has another deployment.
