@@ -1,8 +1,7 @@
-import { rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, it } from "vitest";
-import { FLOTILLA, waitFor } from "../../src/index.js";
-import { hasRelease, releasedBuild } from "../compatibility/release.js";
+import { waitFor } from "../../src/index.js";
 import { BUSYBOX, canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
 import { canRunStandby, SLOWLY, settled } from "../standby/support.js";
 import { untilFinished } from "../support.js";
@@ -151,40 +150,6 @@ it.runIf(canRun)("changes routes without restarting", { timeout: 900_000 }, asyn
   expect((await get("web")).body).toMatch(new RegExp(`^${firstStart}.+\n$`));
   expect(await compose("exec", "-T", "web", "cat", "/data/runs")).toBe("ran\n");
 });
-
-it.runIf(canRun && hasRelease)(
-  "recreates while a machine runs 0.5.0, and keeps that container afterwards",
-  { timeout: 900_000 },
-  async () => {
-    const { cluster, compose, up, processes } = await startShop({ machines: 1 });
-    const bin = join(cluster.root, "bin");
-    symlinkSync(join(await releasedBuild("4d61a1c0"), "bin"), bin);
-    const old = await cluster.addMachine("n2", [], bin);
-    await old.join((await cluster.api.membership.createJoinToken({ role: "worker" })).token);
-    const deploy = (more, ...options) => {
-      const extension = { ingress: [route("web", more)], machine: "n2" };
-      return up({ services: { web: { ...server([]), "x-flotilla": extension } } }, ...options);
-    };
-    const status = async () => {
-      const curl = ["curl", "-so/dev/null", "-w%{http_code}", "-HHost:web.test", old.ip];
-      return (await cluster.onClient(...curl)).stdout;
-    };
-
-    await deploy({});
-    const plan = await deploy({ allow: "192.0.2.1" });
-    expect(plan).toContain("recreated, because machine n2 is not updated yet");
-    expect(await status()).toBe("403");
-    const before = await processes();
-
-    rmSync(bin);
-    symlinkSync(dirname(FLOTILLA), bin);
-    await old.restartDaemon();
-    expect(await compose("up")).toContain("is up to date");
-    expect(await deploy({}, "--accept=unprotected-route")).toContain("in place");
-    expect(await status()).toBe("200");
-    expect(await processes()).toEqual(before);
-  },
-);
 
 it.runIf(canRunStandby)("changes a standby without restarting", { timeout: 900_000 }, async () => {
   const { cluster, up, processes } = await startShop({ machines: 2, flags: ["--ingress=false"] });

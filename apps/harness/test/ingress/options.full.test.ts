@@ -13,9 +13,8 @@ import { type Listener, request } from "./requests.js";
 const ANN = "ann:$2y$04$rl18llXy1.eDhJZi8/QIJ.QY/HByZWjEuRuNKDVc/U6ZmsyclBG5m";
 const BOB = "bob:$2y$04$FglqvzA.LH.65No9b2b1oubcnh/yU3TLUCahW3zjQA0yEhqrcVDdS";
 const ADMIN = "http://shop.test/admin";
-const GUARD = "flotilla-ingress-guard.service";
 
-// The cases build on each other. The second worker starts with the previous release.
+// The cases build on each other. The second worker starts with 0.7.0.
 describe.runIf(canRunIngress && hasRelease)("route options in a cluster", () => {
   let site: Site;
   let manager: Machine;
@@ -53,7 +52,7 @@ ${rules.map((rule) => `Ingress=${rule.replace("PORT", `${port}`)} tls=off`).join
     manager = await site.local("manager", ...listen(proxies[0]));
     worker = await site.local("worker", ...listen(proxies[1]));
     const { flags } = await site.local("older", ...listen(proxies[2]));
-    const bin = join(await releasedBuild("b23d775c"), "bin");
+    const bin = join(await releasedBuild(), "bin");
     older = site.add("older", { bin, flags: flags.slice(1) });
     await manager.init();
     const token = async () =>
@@ -65,28 +64,19 @@ ${rules.map((rule) => `Ingress=${rule.replace("PORT", `${port}`)} tls=off`).join
 
   afterAll(() => site?.[Symbol.asyncDispose]());
 
-  it("protects a path on new machines, and closes it on an older one", async () => {
+  it("protects a path on all machines", async () => {
     const rules = ["shop.test/admin PORT basic-auth=users", "www.test redirect=http://shop.test"];
     await expect(start("admin", ports[1], ...rules)).rejects.toThrow("secret users does not exist");
     await manager.api.secrets.set("secret", "users", `${ANN}\n\n`);
     await start("admin", ports[1], ...rules);
-    await answers(ADMIN, {}, 401, 401, 503);
-    await answers(ADMIN, login("ann:secret"), 200, 200, 503);
-    await answers("http://www.test", {}, 308, 308, 404);
+    await answers(ADMIN, {}, 401, 401, 401);
+    await answers(ADMIN, login("ann:secret"), 200, 200, 200);
+    await answers("http://www.test", {}, 308, 308, 308);
     await answers("http://shop.test", {}, 200, 200, 200);
-    expect((await finding("ingress-release-too-old")).where).toBe("older");
     expect(await manager.ok("ingress", "ls")).toMatch(/\/admin\s.*\sbasic-auth\n.*redirect to/s);
   });
 
-  it("does not protect a route that an older machine would keep serving", async () => {
-    const content =
-      "[Service]\nExecStart=/bin/true\n[X-Flotilla]\nIngress=shop.test 1 allow=::1 tls=off\n";
-    await expect(manager.api.putRollout("web.service", { content })).rejects.toThrow(
-      "cannot protect shop.test: older serves it with an older release",
-    );
-  });
-
-  it("stays closed while that machine is upgraded", async () => {
+  it("stays protected while the machine of 0.7.0 is updated", async () => {
     const seen = new Set();
     let isOver = false;
     const visits = (async () => {
@@ -97,15 +87,13 @@ ${rules.map((rule) => `Ingress=${rule.replace("PORT", `${port}`)} tls=off`).join
       await older.daemon.exited;
       const upgraded = site.add("upgraded", { flags: [] });
       upgraded.start(`--data-dir=${older.data}`);
+      await waitFor("the new daemon", () => older.api.machines());
       await answers(ADMIN, login("ann:secret"), 200, 200, 200);
-      await waitFor("no guard", async () =>
-        (await manager.api.units()).every(({ name }) => name !== GUARD),
-      );
     } finally {
       isOver = true;
       await visits;
     }
-    expect([...seen].filter(Boolean).sort()).toEqual([401, 503]);
+    expect([...seen].filter(Boolean).sort()).toEqual([401]);
   });
 
   it("follows the secret without a restart, and closes the route without a valid one", async () => {

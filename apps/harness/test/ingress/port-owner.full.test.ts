@@ -1,13 +1,8 @@
-import { rmSync, symlinkSync } from "node:fs";
-import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
-import { describe, expect, it, onTestFinished } from "vitest";
-import { FLOTILLA } from "../../src/index.js";
-import { RealProcess } from "../../src/process/real-process.js";
-import { hasRelease, releasedBuild } from "../compatibility/release.js";
+import { describe, expect, it } from "vitest";
 import { script, testProject } from "../compose/test-project.js";
 import { canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
-import { temporaryDirectory, untilFinished } from "../support.js";
+import { untilFinished } from "../support.js";
 import { canRunIngress } from "./pebble.js";
 
 const HOST = "flotilla.test";
@@ -17,14 +12,9 @@ const PROXY = script("echo my sites >/etc/index.html; exec httpd -f -p 80 -h /et
   ports: ["80:80", "443:443"],
 });
 
-const routeOf = (host: string) => ({
-  content: `[Service]\nExecStart=/bin/true\n[X-Flotilla]\nIngress=${host} 1 tls=off\n`,
-  desired: "inactive",
-});
-
-async function startServer(bin?: string) {
+async function startServer() {
   const cluster = untilFinished(
-    await startNetworkCluster({ machines: 1, bin, flags: ["--machine-ttl=10"] }),
+    await startNetworkCluster({ machines: 1, flags: ["--machine-ttl=10"] }),
   );
   await cluster.loadBusybox();
   const [server] = cluster.machines;
@@ -35,41 +25,8 @@ async function startServer(bin?: string) {
     cluster,
     server,
     proxy,
-    page,
     servesSites: () => waitFor("the user's sites", async () => (await page()) === "my sites\n"),
-    conflict: () =>
-      waitFor("the finding", async () => {
-        const { findings } = await cluster.api.doctor();
-        return findings.find(({ what }) => what.includes("a project publishes"));
-      }),
   };
-}
-
-/** Starts a server with 0.6.0. `update` restarts its daemon with this build. */
-async function startReleasedServer() {
-  const bin = join(temporaryDirectory(), "bin");
-  symlinkSync(join(await releasedBuild("fdec1d889"), "bin"), bin);
-  const started = await startServer(bin);
-  async function update() {
-    rmSync(bin);
-    symlinkSync(join(FLOTILLA, ".."), bin);
-    await started.server.restartDaemon();
-  }
-  return { ...started, update };
-}
-
-/** Returns all that `flotilla dashboard` prints. */
-async function dashboardOutput(server): Promise<string> {
-  const [command, ...args] = [...server.host.enter, process.execPath, FLOTILLA];
-  const dashboard = new RealProcess({
-    command,
-    args: [...args, "dashboard", "--no-open"],
-    env: server.env,
-    log: join(server.home, "dashboard.log"),
-  });
-  onTestFinished(() => dashboard.stop());
-  await waitFor("the advice", () => /Other devices|Login link/.test(dashboard.output()));
-  return dashboard.output();
 }
 
 describe.runIf(canRunNetworkCluster && canRunIngress)(
@@ -125,59 +82,6 @@ describe.runIf(canRunNetworkCluster && canRunIngress)(
       await waitFor("Caddy to stop", async () => (await cluster.api.states()).length === 0);
       await proxy.ok("up", "-d");
       await servesSites();
-    });
-
-    it.runIf(hasRelease)("gets it back from a failed expose of 0.6.0, and keeps it", async () => {
-      const { cluster, server, proxy, page, servesSites, conflict, update } =
-        await startReleasedServer();
-      await proxy.ok("up", "-d");
-      expect((await cluster.flotilla(...EXPOSE)).stderr).toContain("the cluster keeps trying");
-      await proxy.ok("stop");
-      await waitFor("Caddy to take port 80", async () => (await page()).includes("No route"));
-
-      await update();
-      expect((await conflict()).hint).toContain(`expose ${HOST} --via proxy/proxy`);
-      await proxy.ok("start");
-      await servesSites();
-      const printed = await dashboardOutput(server);
-      expect(printed).toContain(`Other devices cannot reach ${HOST}`);
-      expect(printed).not.toContain("#login=");
-
-      await cluster.powerOff();
-      await cluster.powerOn();
-      await conflict();
-      await servesSites();
-
-      await cluster.ok("dashboard", "expose", HOST, "--via", "proxy/proxy");
-      await waitFor("the end of ingress", async () => {
-        const { findings } = await cluster.api.doctor();
-        return !findings.some(({ code }) => code.startsWith("ingress"));
-      });
-      await expect(cluster.api.put("site.service", routeOf(HOST))).rejects.toThrow(
-        "is the dashboard's host name",
-      );
-    });
-
-    it.runIf(hasRelease)("is reported after an update if it would stop the routes", async () => {
-      const { cluster, proxy, page, update } = await startReleasedServer();
-      await proxy.ok("up", "-d");
-      await proxy.ok("stop");
-      await cluster.api.put("site.service", routeOf("site.test"));
-      await waitFor("Caddy to take port 80", async () => (await page()).includes("No route"));
-
-      await update();
-      async function outage() {
-        const { findings } = await cluster.api.doctor();
-        return findings.find(({ what }) => what.includes("will go down at the next reboot"));
-      }
-      expect(await waitFor("the finding", outage)).toMatchObject({
-        severity: "error",
-        hint: expect.stringContaining("flotilla compose -p proxy down proxy"),
-      });
-      expect(await page()).toContain("No route");
-
-      await cluster.ok("compose", "-p", "proxy", "down", "proxy");
-      await waitFor("the end of the finding", async () => (await outage()) === undefined);
     });
   },
 );

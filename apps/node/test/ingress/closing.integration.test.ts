@@ -23,6 +23,7 @@ import { ingressResolver } from "../../src/features/ingress/resolver.js";
 import { ingressInfo } from "../../src/features/ingress/status.js";
 import { usersGuard } from "../../src/features/ingress/users-guard.js";
 import { Vault } from "../../src/features/secrets/vault.js";
+import { DASHBOARD_UNIT, GUARD_UNIT } from "../../src/state/units/reserved-units.js";
 import { consequencesOf, resolveUnit } from "../../src/state/units/unit-resolver.js";
 import { startImageState } from "../support/image-state.js";
 import { HTPASSWD } from "./caddy.js";
@@ -35,13 +36,21 @@ async function cluster() {
   return { ...state, routes: new ClusterRoutes(state.view, state.models) };
 }
 
-it("refuses options while a manager has an older release, and keeps them off older workers", async () => {
-  const { view, routes, put } = await cluster();
+it("pins only the files whose routes have options", async () => {
+  const { view, routes } = await cluster();
   const submit = (rule) => resolveUnit([ingressResolver(view, routes)], "a.service", file(rule));
   expect(await submit("a.test 1 allow=::1")).toContain("flotilla.ingress-options=yes");
-  await put("secretManager", "m1", { publicKey: "", embedded: true });
-  await expect(submit("a.test 1 allow=::1")).rejects.toThrow("manager m1 runs an older release");
   expect(await submit("a.test 1")).toBe(file("a.test 1"));
+});
+
+it("ignores the guard unit that 0.7.0 stores, which has routes without their protection", async () => {
+  const { routes, put } = await cluster();
+  await put("unit", GUARD_UNIT, { content: file("a.test/admin 1"), hash: "guard" });
+  await put("unit", "a.service", { content: file("a.test/admin 80 allow=::1"), hash: "a" });
+  expect(routes.table()).toMatchObject({
+    routes: [{ rule: { allow: ["::1/128"] }, claims: [{ unit: "a.service" }] }],
+    conflicts: [],
+  });
 });
 
 it("protects a global unit's route as soon as one machine gets the protected file", async () => {
@@ -361,6 +370,22 @@ it.runIf(canWriteToRun)(
   },
 );
 
+it.runIf(canWriteToRun)(
+  "gives a unit its port back if Caddy serves only the dashboard",
+  async () => {
+    const state = await cluster();
+    await state.put("unit", DASHBOARD_UNIT, { content: file("ui.test 1"), hash: "d" });
+    const { port, record, config } = await startProxy(state, { trustedCa: () => undefined });
+    await waitFor("the routes", () => record()?.routes);
+    expect(config()).toContain(`:${port}`);
+
+    await state.put("unit", "proxy.service", publisher(`${port}:80`));
+    const { hint } = await waitFor("the problem", () => record().problem);
+    expect(hint).toContain("expose ui.test --via proxy.service");
+    expect(config()).not.toContain(`:${port}`);
+  },
+);
+
 it.runIf(canWriteToRun)("reports that a running unit gets Caddy's requests", async () => {
   const state = await cluster();
   const { put } = state;
@@ -422,7 +447,7 @@ it.runIf(canWriteToRun)(
 );
 
 it.runIf(canWriteToRun)(
-  "gives a Caddy of 0.5.0 gates at the first replacement, with a time limit for each request",
+  "gives an adopted Caddy its gates at the first replacement, with a time limit for each request",
   async () => {
     const state = await cluster();
     await state.put("unit", "a.service", { content: file("a.test 1"), hash: "a" });

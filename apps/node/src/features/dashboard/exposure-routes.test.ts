@@ -35,7 +35,7 @@ const CONTENT = dashboardUnit({ host: "other.test", tls: "auto", scheme: "https"
 async function startExposed() {
   const state = await startImageState("m1");
   const { view, models, put } = state;
-  const capabilities = ["ingress", "dashboard-access", "dashboard-proxy", "network"];
+  const capabilities = ["ingress", "network"];
   const api = "https://127.0.0.1:1";
   await put("machine", "m1", { ...view.machines.get("m1").value, api, capabilities });
   const routes = new ClusterRoutes(view, models);
@@ -248,11 +248,6 @@ describe("the user's own proxy", () => {
       await expect(admin.dashboard.expose({ host: "b.test", ...request })).rejects.toThrow(message);
     }
     expect(view.revision).toBe(revision);
-
-    await put("machine", "m2", { ...view.machines.get("m1").value, id: "m2", capabilities: [] });
-    await expect(admin.dashboard.expose({ host: "b.test", via: "external" })).rejects.toThrow(
-      "runs an older release",
-    );
   });
 });
 
@@ -284,7 +279,7 @@ it("refuses the unit on the other routes that write or destroy units", async () 
   expect((await admin.dashboard.info()).host).toBe("a.test");
 });
 
-it("ignores a limited caller's unit that an older manager has stored under the name", async () => {
+it("ignores a limited caller's unit that is stored under the name", async () => {
   const { admin, routes, put } = await startExposed();
   expect(routes.backends(routes.table().routes[0])).toHaveLength(1);
   const content = withPins(CONTENT, { [CONFINED_PIN]: "required" });

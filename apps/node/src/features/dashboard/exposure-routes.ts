@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { PutDashboard, PutDashboardResult, Warning } from "@flotilla/client";
-import { harmless, requested } from "@flotilla/client/internal";
-import { hasCapability } from "@flotilla/internal";
+import { requested } from "@flotilla/client/internal";
 import { DASHBOARD_PORT } from "@flotilla/network";
 import { parseUnitName } from "@flotilla/units";
 import * as v from "valibot";
@@ -118,7 +117,7 @@ async function exposeThroughIngress(
   }
   const content = dashboardUnit({ host, tls, scheme });
   const { warnings } = checkFile(parseUnitName(DASHBOARD_UNIT), content);
-  warnings.push(...checkProxies(view));
+  requireProxy(view);
   const obstacle = await ingress.findPortObstacle();
   if (obstacle !== undefined) throw portRefusal(obstacle, host);
 
@@ -176,17 +175,11 @@ function portRefusal(obstacle: PortObstacle, host: string): NodeError {
   });
 }
 
-/** Throws if no machine can run Caddy. Returns a warning for each one that cannot serve the dashboard. */
-function checkProxies(view: ClusterView): Warning[] {
-  const proxies = upMachinesWith(view, "ingress");
-  if (proxies.length === 0) {
+/** Throws NodeError if no machine can run Caddy. */
+function requireProxy(view: ClusterView): void {
+  if (upMachinesWith(view, "ingress").length === 0) {
     throw new NodeError("bad-request", "cannot expose the dashboard: no machine can run Caddy", {
       hint: "install Caddy, then restart flotillad as root without --ingress=false; or name your own proxy with --via",
     });
   }
-  return proxies
-    .filter((machine) => !hasCapability(machine, "dashboard-access"))
-    .map(({ name }) =>
-      harmless(`${name} runs an older release, and does not serve the dashboard's host name`),
-    );
 }

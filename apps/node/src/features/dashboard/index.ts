@@ -1,4 +1,3 @@
-import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Ingress, ingressFeature } from "../ingress/index.js";
 import { type Network, networkFeature } from "../network/index.js";
@@ -7,7 +6,7 @@ import { exposureRoutes } from "./exposure-routes.js";
 import { loginRoutes } from "./login-routes.js";
 import { ProxyListener } from "./own-proxy/listener.js";
 import { reservedHostResolver } from "./own-proxy/reserved-host.js";
-import { DASHBOARD_KINDS, ownProxyOf } from "./records.js";
+import { DASHBOARD_KINDS } from "./records.js";
 
 interface Needs {
   readonly ingress: Ingress;
@@ -19,11 +18,6 @@ export const dashboardFeature: FeatureDefinition<Feature, Needs> = {
   name: "dashboard",
   kinds: DASHBOARD_KINDS,
   needs: { ingress: ingressFeature, network: networkFeature },
-  capabilityUsers: {
-    "dashboard-access": ({ units }) =>
-      units.has(DASHBOARD_UNIT) ? ["the dashboard's host name"] : [],
-    "dashboard-proxy": (view) => (ownProxyOf(view) ? ["the dashboard's proxy"] : []),
-  },
   open: openDashboard,
 };
 
@@ -33,7 +27,6 @@ async function openDashboard(
 ): Promise<Feature> {
   const listener = network.machine && new ProxyListener(context, network.machine);
   return {
-    capabilities: ["dashboard-access", "dashboard-proxy"],
     resolver: reservedHostResolver(context.view),
     start({ router, api, resolvers }) {
       exposureRoutes(router, { ...context, ingress, listener, resolvers, scheme: api.scheme });

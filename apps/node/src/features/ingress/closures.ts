@@ -75,9 +75,7 @@ function consequencesByOwner(
     const owner = ownerOf(file.name);
     const closure = view.records.ingressClosure.get(owner)?.value;
     if (closure === undefined) continue;
-    const known = byOwner.get(owner) ?? [];
-    known.push(...closureConsequences(file, closure));
-    byOwner.set(owner, known);
+    byOwner.getOrInsert(owner, []).push(...closureConsequences(file, closure));
   }
   return byOwner;
 }

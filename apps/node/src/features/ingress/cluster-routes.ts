@@ -211,6 +211,7 @@ export class ClusterRoutes {
   #claimsOf(name: string): readonly Claim[] {
     const unit = this.#view.units.get(name)?.value;
     if (!unit?.content.includes("Ingress") || !isValidUnitName(name)) return [];
+    // Releases up to 0.7.0 store this unit. Its file repeats protected routes without their options.
     if (name === GUARD_UNIT) return [];
     const inFile = (file: { hash: string; content: string }): Claim[] =>
       ownClaims(name, claimsIn(name, file.content, this.#models.get(name, file)));

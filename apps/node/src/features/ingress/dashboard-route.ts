@@ -4,7 +4,6 @@
 import type { IngressBackend } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import { isConfined } from "../../state/capabilities/confined.js";
-import { upMachinesWith } from "../../state/capabilities/queries.js";
 import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 
@@ -30,7 +29,7 @@ Ingress=${route.host} 1 ${options.join(" ")}
 `;
 }
 
-/** Tells whether a unit is the dashboard's. A manager up to 0.5.0 lets a limited caller take its name. */
+/** Tells whether a unit is the dashboard's. A store from up to 0.5.0 may have a confined unit of that name. */
 export function isDashboardUnit(view: ClusterView, unit: string): boolean {
   return unit === DASHBOARD_UNIT && !isConfined(view.units.get(unit)?.value.content ?? "");
 }
@@ -38,7 +37,7 @@ export function isDashboardUnit(view: ClusterView, unit: string): boolean {
 /** Returns the APIs of the live managers that can serve the dashboard's route. */
 export function dashboardBackends(view: ClusterView, rule: IngressRule): IngressBackend[] {
   const isSecure = rule.protocol === "https";
-  return upMachinesWith(view, "dashboard-access").flatMap(({ id, api, worker }) => {
+  return [...view.machines.values()].flatMap(({ value: { id, api, worker } }) => {
     if (worker) return [];
     const { protocol, hostname, port } = new URL(api);
     if (isSecure !== (protocol === "https:")) return [];

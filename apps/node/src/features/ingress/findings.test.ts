@@ -71,7 +71,7 @@ it.each([{ leaving: true }, { health: "starting" }, { hash: "old" }, { active: "
 it("reports a Caddy that drops headers which another one passes", () => {
   const { view, put, findings } = cluster();
   put(view.records.ingressProxy, "m", { dropsUnderscores: true });
-  put(view.records.ingressProxy, "older-flotillad", {});
+  put(view.records.ingressProxy, "unconfigured", {});
   expect(findings()).toEqual([]);
   put(view.records.ingressProxy, "other", { dropsUnderscores: false });
   expect(findings()).toEqual(["warning ingress-headers-differ n1"]);

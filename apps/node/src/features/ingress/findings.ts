@@ -13,8 +13,6 @@ import { LEGO_DOWNLOAD } from "./certificates/lego.js";
 import { dnsFor, wantedBy } from "./certificates/wanted.js";
 import { type Claim, ownerText } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
-import { olderMachines, UPGRADE_HINT } from "./older-machines.js";
-import { isReadableByOlder } from "./protection.js";
 import { PROXY_SETTINGS } from "./records.js";
 import { type Route, routeName, rulesByHost } from "./route-table.js";
 import { certificateOf, whyClosed } from "./status.js";
@@ -34,7 +32,7 @@ export function ingressFindings(
     ...proxyFindings(view),
     ...nextStartFindings(view),
     ...headerFindings(view),
-    ...versionFindings(view, all),
+    ...versionFindings(view),
     ...all.flatMap((route) => closedFindings(view, routes, route)),
     ...conflicts.map(({ claim, message, hint }): KnownFinding => {
       const what = `${composeServiceOf(claim) ? "a route" : "Ingress="} is ignored: ${message}`;
@@ -111,21 +109,9 @@ function headerFindings(view: ClusterView): KnownFinding[] {
   }));
 }
 
-function versionFindings(view: ClusterView, routes: readonly Route[]): KnownFinding[] {
+function versionFindings(view: ClusterView): KnownFinding[] {
   const settings = view.records.ingressProxySettings.get(PROXY_SETTINGS)?.value;
-  const isNeeded =
-    settings?.trustedProxies?.[0] !== undefined ||
-    routes.some(({ rule }) => !isReadableByOlder(rule));
-  const releases = (isNeeded ? olderMachines(view) : []).map(
-    (where): KnownFinding => ({
-      severity: "warning",
-      code: "ingress-release-too-old",
-      where,
-      what: "its release serves no route that has options, and knows no trusted proxies",
-      hint: UPGRADE_HINT,
-    }),
-  );
-  const caddies = [...view.records.ingressProxy]
+  return [...view.records.ingressProxy]
     .filter(([, { value }]) => settings?.proxyProtocol && value.knowsProxies === false)
     .map(
       ([id]): KnownFinding => ({
@@ -136,7 +122,6 @@ function versionFindings(view: ClusterView, routes: readonly Route[]): KnownFind
         hint: `install Caddy 2.8 or newer, then run flotilla restart ${INGRESS_UNIT}`,
       }),
     );
-  return [...releases, ...caddies];
 }
 
 function closedFindings(view: ClusterView, routes: ClusterRoutes, route: Route): KnownFinding[] {

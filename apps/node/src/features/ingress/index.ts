@@ -21,7 +21,6 @@ import { MachineAddresses } from "./addresses/machine-addresses.js";
 import { ADDRESS_KINDS } from "./addresses/records.js";
 import { addressRoutes } from "./addresses/routes.js";
 import { addressEvents, addressFindings } from "./addresses/status.js";
-import { usersOfHolds, usersOfOptions } from "./capability-users.js";
 import { CertificateStore } from "./certificates/certificate-store.js";
 import { Issuer } from "./certificates/issuer.js";
 import { Lego } from "./certificates/lego.js";
@@ -31,8 +30,6 @@ import { acceptLaunch } from "./closures.js";
 import { ClusterRoutes } from "./cluster-routes.js";
 import { CertificateController } from "./controller/certificate-controller.js";
 import { claimsController } from "./controller/claims-controller.js";
-import { guardUnit } from "./controller/guard-unit.js";
-import { keyStamps } from "./controller/key-stamps.js";
 import { loginController } from "./controller/login-controller.js";
 import { ProxyUnitController } from "./controller/proxy-unit-controller.js";
 import { revocationController } from "./controller/revocation-controller.js";
@@ -118,7 +115,6 @@ export const ingressFeature: FeatureDefinition<Ingress, Needs> = {
   kinds: { ...INGRESS_KINDS, ...ADDRESS_KINDS },
   followers: INGRESS_FOLLOWERS,
   needs: { secrets: secretsFeature, network: networkFeature, projects: projectsFeature },
-  capabilityUsers: { "ingress-options": usersOfOptions, "route-holds": usersOfHolds },
   open: openIngress,
 };
 
@@ -210,7 +206,7 @@ async function openIngress(
       keepAcmeSecrets,
       SECRET_VALUE_GUARDS.contribute(usersGuard(routes, mayUse)),
     ],
-    capabilities: ["ingress-options", "route-holds", ...(proxy ? (["ingress"] as const) : [])],
+    capabilities: proxy ? ["ingress"] : [],
     metrics: metrics && (() => metrics.render()),
     hooks: proxy ? [proxy.hook] : [],
     proxyDrain(unit) {
@@ -268,7 +264,6 @@ async function openIngress(
       const issuer = new Issuer({ view, projectOfSecret, certificates, read, lego });
       const controller = new CertificateController({ view, routes, log, certificates, issuer });
       closing.signal.addEventListener("abort", () => controller.close());
-      engine.addController("ingress guard", guardUnit({ store, keys, view, routes }));
       engine.addController("ingress claims", claimsController({ store, keys, view, routes }));
       const logins = loginController({ store, keys, view, routes, read, mayUse });
       engine.addController("ingress logins", logins);
@@ -276,7 +271,6 @@ async function openIngress(
       engine.addController("ingress revocations", revocations);
       engine.addController("ingress proxy", new ProxyUnitController({ store, keys, view, routes }));
       engine.addController("ingress certificates", controller);
-      engine.addController("ingress key stamps", keyStamps(context));
     },
     async close() {
       closing.abort();

@@ -63,17 +63,11 @@ function isCoveredBy(range: string, ranges: readonly string[]): boolean {
   });
 }
 
-/** Returns the options that release b23d775c does not know. */
+/** Returns a rule's options: all but its address, port, certificate, `strip` and `shared`. */
 export function optionsOf(rule: IngressRule): IngressOptions {
   const { host: _, path: _p, port: _n, tls: _t, secrets: _s, ...flags } = rule;
   const { strip: _strip, shared: _shared, ...options } = flags;
   return options;
-}
-
-/** Tells whether release b23d775c can read a rule. If not, it ignores the whole unit. */
-export function isReadableByOlder(rule: IngressRule): boolean {
-  const isAcmeWildcard = rule.tls === "acme" && rule.host.startsWith("*");
-  return !isAcmeWildcard && Object.keys(optionsOf(rule)).length === 0;
 }
 
 /** Tells whether `outer` would get the requests of `inner` if that did not exist. */

@@ -16,7 +16,7 @@ export const NOT_GRANTED = "is not granted to the project";
 const storedKey = fields({
   /** The ID of the value, such as `ingress:shop.example.com/9f2c1a7e`. */
   id: v.string(),
-  /** The ID of the cluster key that encrypted it. After a reset of that key it is replaced. */
+  /** The ID of the cluster key that first encrypted it, which may be retired. After a reset of the key it is replaced. */
   sealedWith: v.string(),
 });
 
@@ -140,7 +140,7 @@ const schemas = {
     dropsUnderscores: v.exactOptional(v.boolean()),
     /** This version of Caddy has the PROXY protocol. */
     knowsProxies: v.exactOptional(v.boolean()),
-    /** The `routesDigest` of Caddy's configuration, or empty before the first. Earlier releases lack it. */
+    /** The `routesDigest` of Caddy's configuration, or empty before the first. */
     routes: v.exactOptional(v.string()),
     problem: v.exactOptional(ProblemSchema),
     /** The reason why Caddy will serve nothing after its next start, although it listens now. */

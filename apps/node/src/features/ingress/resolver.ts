@@ -1,11 +1,10 @@
 import { type Consequence, composeServiceOf, INGRESS_UNIT, type Pins } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import type { IngressRule, UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import { instancesOf } from "../../state/units/instances.js";
 import { parseUnit } from "../../state/units/unit-models.js";
-import type { NamedFile, ResolveRequest, UnitResolver } from "../../state/units/unit-resolver.js";
+import type { NamedFile, UnitResolver } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { currentVersion, referenceOf } from "../secrets/index.js";
 import { newBypasses, withOpenPorts } from "./bypasses.js";
@@ -15,17 +14,16 @@ import { launchConsequences } from "./closures.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { deployedExposures } from "./exposure.js";
 import { readHtpasswd } from "./htpasswd.js";
-import { olderMachines, requireCurrentManagers, UPGRADE_HINT } from "./older-machines.js";
 import { changedProtection, openedPaths } from "./opened-paths.js";
 import type { FindObstacle } from "./ports/cluster-check.js";
 import { checkNewRoutes } from "./ports/new-route-check.js";
 import { checkPublishedPorts } from "./ports/resolver.js";
-import { isProtected, isReadableByOlder } from "./protection.js";
+import { optionsOf } from "./protection.js";
 import { projectBypasses, reopenedPortsOfUnit } from "./reopenings.js";
 import { conflictError, rivalsOf } from "./route-fence.js";
-import { buildRoutes, routeName } from "./route-table.js";
+import { buildRoutes } from "./route-table.js";
 
-/** Keeps a unit with route options away from machines that cannot read it. */
+/** Marks a unit with route options. It is part of stored files, so a change would replace their containers. */
 const OPTIONS_PIN = "ingress:options";
 
 /** Decrypts a stored value. */
@@ -86,7 +84,7 @@ export function ingressResolver(
     const found = conflict();
     if (found !== undefined) throw conflictError(found, request.project);
     if (findObstacle !== undefined) await checkNewRoutes(view, routes, findObstacle, request);
-    return optionPins(view, routes, { ...request, name: subject }, rules);
+    return optionPins(view, rules);
   };
   return Object.assign(resolve, {
     changedProtection: (files: readonly NamedFile[]) => changedProtection(routes, files),
@@ -163,28 +161,14 @@ async function checkUsers(
   }
 }
 
-function optionPins(
-  view: ClusterView,
-  routes: ClusterRoutes,
-  { name, pins, warn }: ResolveRequest,
-  rules: readonly IngressRule[],
-): Pins {
-  if (rules.every(isReadableByOlder)) return {};
-  const [older] = olderMachines(view);
-  if (pins[OPTIONS_PIN] === undefined) {
-    requireCurrentManagers(view, "bad-unit", `${name}: cannot use route options`);
-    const closing = rules.filter(isProtected).map(routeName);
-    const open = routes
-      .table()
-      .routes.find(({ rule }) => !isProtected(rule) && closing.includes(routeName(rule)));
-    // That machine would keep sending requests to the instances that are not replaced yet.
-    if (older !== undefined && open !== undefined) {
-      const message = `${name}: cannot protect ${routeName(open.rule)}: ${older} serves it with an older release`;
-      throw new NodeError("bad-unit", message, { hint: UPGRADE_HINT });
-    }
-    if (older)
-      warn?.(harmless(`${older} runs an older release, and does not serve the routes of ${name}`));
-  }
+function needsOptionsPin(rule: IngressRule): boolean {
+  const isAcmeWildcard = rule.tls === "acme" && rule.host.startsWith("*");
+  return isAcmeWildcard || Object.keys(optionsOf(rule)).length > 0;
+}
+
+function optionPins(view: ClusterView, rules: readonly IngressRule[]): Pins {
+  if (!rules.some(needsOptionsPin)) return {};
+
   // Compose removes its uploads unless they are pinned. Other secrets change without a restart.
   const uploads = uploadsOf(rules).map((secret) => referenceOf("secret", secret));
   const versions = uploads.map((reference) => [reference, currentVersion(view, reference)]);

@@ -14,7 +14,6 @@ import type { Lego } from "./certificates/lego.js";
 import { tryProvider } from "./certificates/try-provider.js";
 import { ACME_SETTINGS, secretProblem } from "./certificates/wanted.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
-import { requireCurrentManagers } from "./older-machines.js";
 import { PROXY_SETTINGS } from "./records.js";
 import { ingressInfo } from "./status.js";
 
@@ -126,14 +125,11 @@ function checkAcme(
   { directory, eab, dns }: Records["ingressSettings"],
   { view, projectOfSecret }: IngressRoutesOptions,
 ): void {
-  if (eab || dns) {
+  if ((eab || dns) && directory === undefined) {
     const what = `cannot use ${dns ? "DNS-01" : "external account binding"}`;
-    if (directory === undefined) {
-      throw new NodeError("bad-request", `${what}: no ACME directory is configured`, {
-        hint: "add --directory",
-      });
-    }
-    requireCurrentManagers(view, "bad-request", what);
+    throw new NodeError("bad-request", `${what}: no ACME directory is configured`, {
+      hint: "add --directory",
+    });
   }
   for (const secret of [eab?.secret, dns?.credentials].flatMap((one) => one ?? [])) {
     const problem = secretProblem(view, secret, projectOfSecret);

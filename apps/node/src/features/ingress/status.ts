@@ -36,7 +36,7 @@ export function ingressInfo(view: ClusterView, routes: ClusterRoutes, now: numbe
       return { host, path, owners, backends, ...(certificate && { certificate }), ...options };
     }),
     proxies: [...view.records.ingressProxy].map(([machine, { value }]) => {
-      const { http, https, problem, routes: loaded = digest } = value;
+      const { http, https, problem, routes: loaded } = value;
       return {
         machine,
         http,
@@ -66,7 +66,7 @@ export function outdatedProxies(view: ClusterView, routes: ClusterRoutes): strin
 
   const digest = routesDigest(view, all);
   const outdated = [...view.records.ingressProxy].filter(([, { value }]) => {
-    const { routes: loaded = digest, problem } = value;
+    const { routes: loaded, problem } = value;
     const hasNeverListened = loaded === "" && problem?.code === "ingress-port-taken";
     return loaded !== digest && !hasNeverListened;
   });

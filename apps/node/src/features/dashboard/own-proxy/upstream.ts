@@ -6,7 +6,6 @@ import { DASHBOARD_PORT, gatewayAddress } from "@flotilla/network";
 import { attachmentOf } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { isConfined } from "../../../state/capabilities/confined.js";
-import { upMachinesWithout } from "../../../state/capabilities/queries.js";
 import { runnableModel } from "../../../state/placement/cluster-state.js";
 import type { MachineRecord } from "../../../state/records.js";
 import type { FeatureContext } from "../../feature.js";
@@ -21,11 +20,6 @@ type Upstream = Omit<PutDashboardResult, "host">;
 /** Returns the address to which the user's proxy must forward. Throws NodeError if it would have none. */
 export function findUpstream(via: string, options: UpstreamOptions): Upstream {
   const { view, models } = options;
-  const older = upMachinesWithout(view, "dashboard-proxy").find(({ worker }) => !worker);
-  if (older !== undefined) {
-    const hint = "finish the update with flotilla update apply";
-    throw refusal(via, `${older.name} runs an older release`, hint);
-  }
   if (via === EXTERNAL) return apiUpstream(options);
 
   const [unit] = proxyUnits(options, via);

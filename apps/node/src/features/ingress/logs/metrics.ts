@@ -105,12 +105,11 @@ export class RequestMetrics {
   }
 
   #add(name: string, status: number, seconds: number): void {
-    const counts = this.#counts.get(name) ?? {
+    const counts = this.#counts.getOrInsertComputed(name, () => ({
       byStatus: new Map(),
       buckets: BOUNDS.map(() => 0),
       seconds: 0,
-    };
-    this.#counts.set(name, counts);
+    }));
     counts.byStatus.set(status, (counts.byStatus.get(status) ?? 0) + 1);
     counts.seconds += seconds;
     for (const [i, bound] of BOUNDS.entries()) if (seconds <= bound) counts.buckets[i]!++;

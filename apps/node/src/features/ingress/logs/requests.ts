@@ -45,10 +45,7 @@ export function readRequest(line: string, machine: string): IngressRequest | und
 export function routeFinder(
   routes: readonly Route[],
 ): (request: Pick<IngressRequest, "host" | "path">) => Route | undefined {
-  const byHost = new Map<string, Route[]>();
-  for (const route of routes) {
-    byHost.set(route.rule.host, [...(byHost.get(route.rule.host) ?? []), route]);
-  }
+  const byHost = Map.groupBy(routes, ({ rule }) => rule.host);
   return ({ host, path }) => {
     const decoded = path.replace(/%([0-7][\da-f])/gi, (_, hex: string) =>
       String.fromCharCode(Number.parseInt(hex, 16)),

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { collect } from "./routes.js";
 
 it("does not replay the log of a machine that returns while it is followed", async () => {
-  const machine = { value: { name: "n1", capabilities: ["ingress-options"] } };
+  const machine = { value: { name: "n1" } };
   const proxies = new Map();
   const view = { machines: new Map([["m", machine]]), records: { ingressProxy: proxies } };
   const requests = [{ time: Date.now() - 1_000, path: "/earlier" }];

@@ -7,7 +7,6 @@ import type { Peers } from "../../../api/peers.js";
 import { numberOption } from "../../../api/query.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import { isUpWith } from "../../../state/capabilities/queries.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { hostCovers } from "../protection.js";
@@ -34,7 +33,7 @@ const LOCAL = "POST /flotilla/v1/local/ingress-log";
 const LINES_MAX = 10_000;
 /** Reading both files of a log takes a few seconds on a slow machine. */
 const READ_MS = 15_000;
-/** In a cursor, this name has the time of the first call. Older managers pass it on as a machine's. */
+/** In a cursor, this name has the time of the first call. */
 const BEGAN = "began";
 
 const Selection = v.object({
@@ -99,9 +98,6 @@ export async function collect(
   const errors: string[] = [];
   const ask = async (machine: string): Promise<void> => {
     const { name = machine } = view.machines.get(machine)?.value ?? {};
-    if (!isUpWith(view, machine, "ingress-options")) {
-      throw new Error(`${name}: its release keeps no access log`);
-    }
     const body = { ...selection, from: positions.get(machine) };
     const answer = await peers.open(machine, { route: LOCAL, body, signal, timeoutMs: READ_MS });
     const { requests, position, hasGap } = JSON.parse(await readText(answer)) as Part;

@@ -8,10 +8,7 @@ const LOGGER = /"logger":"http\.log\.access\.([\da-f-]+)"/;
 
 /** Returns the name of each host's logger. The units outside all Compose projects count as one project. */
 export function loggerNames(routes: readonly Route[]): Map<string, string> {
-  const byHost = new Map<string, Route[]>();
-  for (const route of routes) {
-    byHost.set(route.rule.host, [...(byHost.get(route.rule.host) ?? []), route]);
-  }
+  const byHost = Map.groupBy(routes, ({ rule }) => rule.host);
   const names = new Map<string, string>();
   for (const [host, own] of byHost) {
     const isWhole = own.some(({ rule }) => rule.path === "/");

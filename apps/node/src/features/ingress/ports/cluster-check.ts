@@ -43,7 +43,7 @@ export async function findClusterObstacle(
   const own = await proxy?.findObstacle(needs).catch(() => undefined);
   if (proxy !== undefined && own === undefined) return undefined;
 
-  // A machine that is older or does not answer may be able to serve.
+  // A machine that does not answer may be able to serve.
   const obstacles = await Promise.all(
     machines.map(({ id }) => (id === machineId ? own : ask(id).catch(() => undefined))),
   );

@@ -13,7 +13,7 @@ export type PortOwnersOptions = Pick<FeatureContext, "view" | "models" | "planne
 /** A unit that declares one of Caddy's addresses. */
 export interface PortOwner {
   readonly address: string;
-  /** Absent in the answer of an older machine. */
+  /** Absent in the answer of a 0.7.0 machine. */
   readonly unit?: string;
   /** Such as `service traefik of project proxy`. */
   readonly description: string;

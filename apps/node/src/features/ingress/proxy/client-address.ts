@@ -99,7 +99,7 @@ function walkBack(isTrusted: object, choose: (address: string) => object): objec
   ];
 }
 
-/** Older versions match only the first entry of X-Forwarded-For, so the header is reduced to one. */
+/** Older versions of Caddy match only the first entry of X-Forwarded-For, so the header is reduced to one. */
 function olderRoutes(trusted: readonly string[]): object[] {
   const result = [
     { handler: "vars", client_ip: FORWARDED_FOR },

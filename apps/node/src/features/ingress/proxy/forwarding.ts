@@ -32,7 +32,7 @@ const WAITING_MAX = 4_096;
 const RESENDS_MAX = 2;
 
 /**
- * Older versions close the body after a failed dial, so the retry fails. This placeholder replaces it
+ * Older Caddys close the body after a failed dial, so the retry fails. This placeholder replaces it
  * with a copy in memory, here for bodies below 100 kB. After forward authentication or a wait it would
  * destroy the body, because Caddy continues with a copy of the request.
  */

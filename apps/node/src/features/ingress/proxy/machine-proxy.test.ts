@@ -89,7 +89,7 @@ it("trusts the cluster's current CAs for the dashboard's route, and for no other
   await expect.poll(settings).toEqual(new Set([unverified, '{"root_ca_pool":["BBBB"]}']));
 });
 
-it("keeps the last backend in a Caddy of 0.5.0 until its requests can wait", async () => {
+it("keeps the last backend in an adopted Caddy without gates until its requests can wait", async () => {
   const cluster = await startBackupState();
   await cluster.unit("web", "", "Ingress=shop.test 80 tls=off");
   const routes = new ClusterRoutes(cluster.view, cluster.models);

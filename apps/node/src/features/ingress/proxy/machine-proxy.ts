@@ -90,8 +90,8 @@ interface Session extends CaddyTraits {
   served?: ReadonlyMap<string, Route>;
   thumbprint?: string | undefined;
   /**
-   * An earlier release has configured it so. A reload can reset requests, and an update must not, so
-   * this stays until the cluster fails to get a certificate.
+   * Caddy was adopted with such a configuration: see {@link hasOnlyHttpChallenges}. A reload can reset
+   * requests, and an update must not, so this stays until the cluster fails to get a certificate.
    */
   onlyHttpChallenges: boolean;
   /** For the same reason, this stays until a route changes or its backend is replaced. */
@@ -192,7 +192,7 @@ export class MachineProxy {
     return this.#pid === 0 ? "Caddy is not running" : this.#problem?.message;
   }
 
-  /** The directory of the access log. A unit that an older release created can write only to tmpfs. */
+  /** The directory of the access log. A stored unit without `LogsDirectory=` can write only to tmpfs. */
   get logDirectory(): string {
     const content = this.#options.view.units.get(INGRESS_UNIT)?.value.content;
     return content?.includes("\nLogsDirectory=") === false ? this.#paths.home : this.#paths.logs;
@@ -428,8 +428,8 @@ export class MachineProxy {
   }
 
   /**
-   * Closes Caddy's listeners if it has a unit's port only for the dashboard, as after a failed `expose`
-   * of 0.6.0. A Caddy that serves applications keeps its ports until it stops, and reports the conflict.
+   * Closes Caddy's listeners if it has a unit's port only for the dashboard, which a store from up to
+   * 0.6.0 allows. A Caddy that serves applications keeps its ports until it stops, and reports the conflict.
    */
   async #returnPorts(session: Session): Promise<void> {
     if (this.#onlyDashboardHost() === undefined) return;

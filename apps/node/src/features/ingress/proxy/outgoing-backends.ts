@@ -7,8 +7,8 @@ const KEEP_MS_MAX = 2_000;
 const OVERLAP_MS = 200;
 
 /**
- * Keeps a route's last backends while Caddy loads its first configuration with gates. The configuration
- * of 0.5.0 would answer 503 without them, and they serve for at least a second after they have left.
+ * Keeps a route's last backends while Caddy loads its first configuration with gates. An adopted
+ * one that lacks gates would answer 503 without them, and they serve for at least a second after they have left.
  */
 export class OutgoingBackends {
   readonly #deadlines = new WaitDeadlines(KEEP_MS_MAX);
