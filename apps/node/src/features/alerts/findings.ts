@@ -8,8 +8,8 @@ export function alertFindings(view: ClusterView): KnownFinding[] {
   if (alertReceiver.size === 0) return [];
   const severity = "warning";
   if (sendersOf(view).length === 0) {
-    const what = "no alerts are sent: no running manager supports them and has the cluster key";
-    const hint = "upgrade the managers, or run flotilla secret key import";
+    const what = "no alerts are sent: no running manager has the cluster key";
+    const hint = "start a manager that has the key, or run flotilla secret key import";
     return [{ severity, code: "alerts-stopped", where: "cluster", what, hint }];
   }
   return [...alertState].flatMap(([name, { value }]): KnownFinding[] => {

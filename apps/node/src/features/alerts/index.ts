@@ -30,10 +30,6 @@ export const alertsFeature: FeatureDefinition<Feature, Needs> = {
   name: "alerts",
   kinds: ALERT_KINDS,
   needs: { secrets: secretsFeature },
-  capabilityUsers: {
-    alerts: ({ records }) =>
-      [...records.alertReceiver.keys()].map((name) => `alert receiver ${name}`),
-  },
   open: openAlerts,
 };
 
@@ -103,7 +99,6 @@ async function openAlerts(
   if (member.isWorker) outages.setReceivers([]);
 
   return {
-    capabilities: member.isWorker ? [] : ["alerts"],
     checks: { cluster: () => alertFindings(view) },
     start(started) {
       running = started;

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Announcement, Finding } from "@flotilla/client";
-import { hasCapability } from "@flotilla/internal";
 import { backgroundTask } from "../../background-task.js";
 import { withLimit } from "../../limited.js";
 import { encodeRecord } from "../../state/records.js";
@@ -21,7 +20,7 @@ const STORE_MS = 3_000;
 export function sendersOf(view: ClusterView): string[] {
   return keyHolders(view)
     .flatMap(({ id }) => view.machines.get(id) ?? [])
-    .filter(({ value }) => hasCapability(value, "alerts"))
+    .filter(({ value }) => !value.worker)
     .sort((a, b) => a.createRevision - b.createRevision)
     .map(({ value }) => value.id);
 }
@@ -38,7 +37,7 @@ export interface SenderOptions
 
 /**
  * Runs doctor's checks and sends the alerts, while this machine is the first of {@link sendersOf}.
- * That is not the engine's leader, because a missing or older engine must be reported too.
+ * That is not the engine's leader, because a missing engine must be reported too.
  *
  * The state in memory counts, and the store has a copy for the next sender. So a store that refuses
  * writes neither stops nor repeats alerts.

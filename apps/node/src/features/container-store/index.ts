@@ -1,5 +1,3 @@
-import { harmless } from "@flotilla/client/internal";
-import { hasCapability } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { NodeError } from "../../errors.js";
 import { withLimit } from "../../limited.js";
@@ -59,7 +57,7 @@ async function openContainerStore(context: FeatureContext, { network }: Needs): 
   };
 }
 
-/** Every manager does this, because the engine's leader may be an older version. */
+/** Every manager does this, so a store gets its quota even while the engine has no leader. */
 function maintainQuotas({ member, view, models, keys }: FeatureContext, log: Logger) {
   const limiter = member.member?.limits;
   if (limiter === undefined) return undefined;
@@ -89,8 +87,8 @@ function maintainQuotas({ member, view, models, keys }: FeatureContext, log: Log
   };
 }
 
-function storeResolver({ adapted, view }: FeatureContext): UnitResolver {
-  return async ({ name, model: { flotilla, container }, warn }) => {
+function storeResolver({ adapted }: FeatureContext): UnitResolver {
+  return async ({ name, model: { flotilla, container } }) => {
     if (flotilla.store === undefined) return {};
     const refuse = (cause: string, hint: string): never => {
       throw new NodeError("bad-unit", `${name}: Store= ${cause}`, { hint });
@@ -108,17 +106,6 @@ function storeResolver({ adapted, view }: FeatureContext): UnitResolver {
       refuse(
         "needs the embedded store",
         "an external etcd has no quotas; give the unit a user of that etcd",
-      );
-    }
-    const lacking = [...view.machines].filter(
-      ([id, { value }]) =>
-        view.records.member.get(id)?.value.role === "manager" && !hasCapability(value, "store"),
-    );
-    for (const [, { value }] of lacking) {
-      warn?.(
-        harmless(
-          `${name}: manager ${value.name} lacks Store=; if it runs an older Flotilla, it refuses the requests of containers on workers`,
-        ),
       );
     }
     return { [`store:${flotilla.store}`]: "required", "network:container": "required" };

@@ -2,7 +2,6 @@ import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
-import { upMachinesWithout } from "../../state/capabilities/queries.js";
 import { encodeRecord } from "../../state/records.js";
 import type { FeatureContext } from "../feature.js";
 import { isProjectName, type ProjectLeftovers } from "../projects/index.js";
@@ -20,9 +19,7 @@ const Grant = v.strictObject({
 export function grantRoutes(router: Router, { store, keys, view }: Parts): void {
   router.on("POST /flotilla/v1/docker-socket/grant", async ({ request, response }) => {
     const grant = checked(Grant, await readJson(request));
-    const { project, service, right } = grant;
-    requireCapableMachines(view, `grant ${right} to ${project}/${service}`);
-
+    const { project, service } = grant;
     const record = encodeRecord("dockerGrant", { project, service });
     const { revision } = await store.put(keys.of("dockerGrant", grantName(grant)), record);
     await view.reaches(revision);
@@ -53,13 +50,4 @@ export function grantLeftovers({ store, keys, view }: Parts): ProjectLeftovers {
       }
     },
   };
-}
-
-/** The service may move to any machine, and an older one would ignore the grant. */
-function requireCapableMachines(view: Parts["view"], operation: string): void {
-  for (const machine of upMachinesWithout(view, "docker-grants")) {
-    const message = `cannot ${operation}: ${machine.name} runs a release without grants`;
-    const hint = "finish the update with flotilla update apply";
-    throw new NodeError("update-conflict", message, { hint });
-  }
 }

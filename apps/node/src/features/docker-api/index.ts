@@ -15,7 +15,6 @@ import { SECRET_CONSUMERS, type Secrets, secretsFeature } from "../secrets/index
 import { volumesFeature } from "../volumes/index.js";
 import { type DockerClient, MACHINE_CLIENT } from "./access/clients.js";
 import { containerDeputy } from "./access/deputy.js";
-import { listGrants } from "./access/grants.js";
 import { socketResolver } from "./access/resolver.js";
 import { grantedValues } from "./access/variables.js";
 import type { DockerApi } from "./endpoints/docker-api.js";
@@ -24,7 +23,7 @@ import { DOCKER_API_FOLLOWERS } from "./followers.js";
 import { grantLeftovers, grantRoutes } from "./grant-routes.js";
 import { SocketHook } from "./hook.js";
 import { proxyDrain } from "./proxy-drain.js";
-import { DOCKER_API_KINDS, settingOf } from "./records.js";
+import { DOCKER_API_KINDS } from "./records.js";
 import { Refusals } from "./refusals.js";
 import { socketRoutes } from "./routes.js";
 import { MachineSocket } from "./sockets/machine-socket.js";
@@ -50,12 +49,6 @@ export const dockerApiFeature: FeatureDefinition<Feature, Needs> = {
     secrets: secretsFeature,
     volumes: volumesFeature,
   },
-  capabilityUsers: {
-    "docker-api": (view) =>
-      settingOf(view) === "auto" ? [] : ["flotilla docker socket --use flotilla"],
-    "docker-grants": (view) =>
-      listGrants(view).map(({ project, service }) => `the grant to ${project}/${service}`),
-  },
   open: openDockerApi,
 };
 
@@ -71,10 +64,7 @@ async function openDockerApi(
     machine: { id: machineId, name: config.name },
     now: Date.now,
   });
-  let markStarted: (running: RunningParts) => void = () => undefined;
-  const started = new Promise<RunningParts>((resolve) => {
-    markStarted = resolve;
-  });
+  const { promise: started, resolve: markStarted } = Promise.withResolvers<RunningParts>();
   // Most machines never get a request, and need not load the endpoints.
   let api: Promise<DockerApi> | undefined;
   async function loadApi(): Promise<DockerApi> {
@@ -119,7 +109,6 @@ async function openDockerApi(
   const choice = { view, models, peers, machineId, runsDocker };
   let drainOf: ProxyDrain | undefined;
   return {
-    capabilities: ["docker-api", "docker-grants", "host-config"],
     containerHost: images.runtime
       ? { runtime: images.runtime, hasAppArmor: hasAppArmor() }
       : undefined,

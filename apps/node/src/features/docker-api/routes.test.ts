@@ -16,9 +16,7 @@ it.each([
   ["a revision that had Flotilla's", { "docker-api:ci": "flotilla" }, true, "control", "cluster"],
   ["a limited caller's revision", { [CONFINED_PIN]: "ci" }, true, "control", "project"],
 ])("plans the socket of %s", async (_, pins, hasDocker, access, scope) => {
-  const machines = new Map([
-    ["m1", { value: { id: "m1", capabilities: ["docker-api", "data-map"] } }],
-  ]);
+  const machines = new Map([["m1", { value: { id: "m1" } }]]);
   const view = {
     machines,
     units: new Map(),

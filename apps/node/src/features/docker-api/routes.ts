@@ -27,12 +27,7 @@ import {
   scopeOf,
   socketMountOf,
 } from "./access/mount.js";
-import {
-  type ChoiceOptions,
-  choosePin,
-  ENGINE_ROUTE,
-  requireUpdatedManagers,
-} from "./access/resolver.js";
+import { type ChoiceOptions, choosePin, ENGINE_ROUTE } from "./access/resolver.js";
 import { SETTINGS_NAME, settingOf, USES } from "./records.js";
 import { readUsage, USAGE_ROUTE } from "./view/usage.js";
 
@@ -67,7 +62,6 @@ export function socketRoutes(router: Router, parts: Parts): void {
     })
     .on("PUT /flotilla/v1/docker-socket", async ({ request, response }) => {
       const settings = checked(Settings, await readJson(request));
-      if (settings.use === "flotilla") requireUpdatedManagers(view, "switch the socket");
       const record = encodeRecord("dockerSocket", settings);
       await view.reaches(
         (await store.put(keys.of("dockerSocket", SETTINGS_NAME), record)).revision,

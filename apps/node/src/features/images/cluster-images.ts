@@ -10,7 +10,6 @@ import type {
 } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
-import { upMachinesWith } from "../../state/capabilities/queries.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { aciImport } from "./aci-import.js";
 import { chooseBuilder } from "./builds/choose-builder.js";
@@ -94,7 +93,7 @@ export class ClusterImages {
     const image = await service.run("resolve", request, options);
     if (platform === undefined) checkPlatform(view, reference, image.platforms);
     const location = { ...catalog.locate(image.digest), origin: reference };
-    // Their image services start during the download. An older machine refuses the job.
+    // Their image services start during the download.
     const targets = catalog.replicas(image.digest).candidates.slice(0, REPLICA_ATTEMPTS);
     for (const target of targets) runOn(target, "wake", null, {}).catch(() => undefined);
     await local.download(location, { ...options, credentials: body.credentials });
@@ -191,7 +190,7 @@ export class ClusterImages {
   async prune(all: boolean, options: JobOptions): Promise<ImageRemoval> {
     const { view, writer } = this.#options;
     const removed = await writer.prune(all);
-    const machines = upMachinesWith(view, "images").map(({ id }) => id);
+    const machines = [...view.machines.keys()];
     return this.#collect(removed, machines, { prune: { buildCache: all } }, options);
   }
 

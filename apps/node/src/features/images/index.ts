@@ -53,7 +53,6 @@ import { trustRoutes } from "./routes/trust-routes.js";
 import { type ImageTags, imageTags } from "./tags.js";
 import { createTrust } from "./trust/create-trust.js";
 import { trustFindings } from "./trust/findings.js";
-import { policyOf, signatureConstraint } from "./trust/policy.js";
 import { TRUST_KINDS } from "./trust/records.js";
 import { startUpkeep } from "./upkeep.js";
 
@@ -121,18 +120,12 @@ export const imagesFeature: FeatureDefinition<Images, Needs> = {
   name: "images",
   kinds: { ...IMAGE_KINDS, ...TRUST_KINDS },
   followers: IMAGE_FOLLOWERS,
-  constraint: { ...signatureConstraint, storedData: onlyCopies, references: imageClaims },
+  constraint: { storedData: onlyCopies, references: imageClaims },
   needs: {
     secrets: secretsFeature,
     network: networkFeature,
     names: namesFeature,
     projects: projectsFeature,
-  },
-  capabilityUsers: {
-    trust(view) {
-      const { keys, requireSignatures } = policyOf(view);
-      return keys.length > 0 || requireSignatures ? ["the policy for image signatures"] : [];
-    },
   },
   open: openImages,
 };
@@ -182,10 +175,7 @@ async function openImages(
     directory: settings.directory,
     askManager: member.isWorker ? (...request) => askLeaderToPull(context, ...request) : undefined,
   });
-  let markStarted = (): void => undefined;
-  const started = new Promise<void>((resolve) => {
-    markStarted = resolve;
-  });
+  const { promise: started, resolve: markStarted } = Promise.withResolvers<void>();
   const directory = settings.containers;
   const engine = await openEngineImages(context, { service, local, log });
   const inEngine = engine !== undefined;
@@ -278,7 +268,7 @@ async function openImages(
       },
     }),
     runtime: inEngine ? undefined : oci,
-    capabilities: available ? containerCapabilities(inEngine) : ["images"],
+    capabilities: available ? containerCapabilities(inEngine) : [],
     hooks: [engine?.around(containers.hook) ?? containers.hook],
     resolver: (request) => resolver.resolve(request),
     checks: {
@@ -440,11 +430,16 @@ function serviceSettings(
 
 /** Returns the capabilities of a machine that can run containers. */
 function containerCapabilities(inEngine: boolean): Capability[] {
-  const capabilities: Capability[] = ["images", "containers", "trust", "quadlet-keys"];
-  capabilities.push("build-options", "context-cache", "partial-contexts");
-  if (inEngine) return [...capabilities, "docker-engine"];
+  if (inEngine) return ["containers", "docker-engine"];
 
-  capabilities.push("aci", "pods", "cgroup-options", "container-hooks", "volume-options");
+  const capabilities: Capability[] = [
+    "containers",
+    "aci",
+    "pods",
+    "cgroup-options",
+    "container-hooks",
+    "volume-options",
+  ];
   if (hasUserNamespaces()) capabilities.push("confinement");
   if (!findInit()) capabilities.push("no-container-init");
   return capabilities;

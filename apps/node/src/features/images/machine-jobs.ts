@@ -19,7 +19,7 @@ import { buildTrust } from "./trust/base-images.js";
 
 /** The work that a manager can give to any machine, itself included. */
 export interface MachineJobs {
-  /** Fetches an image and announces the copy (`LocalImages.keep`). Other releases call it by this name. */
+  /** Fetches an image and announces the copy (`LocalImages.keep`). The name is part of the protocol between machines. */
   hold: { takes: { digest: string; credentials?: CredentialsByRegistry }; gives: null };
   /** Starts the image service, because a `hold` is about to follow. */
   wake: { takes: null; gives: null };

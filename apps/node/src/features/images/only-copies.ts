@@ -10,7 +10,7 @@ export function onlyCopies(view: ClusterView): StoredData[] {
   for (const [name, { value }] of imageCopy) {
     const [digest = "", machine = ""] = name.split("/");
     if (value.error !== undefined || member.get(machine)?.value.removed) continue;
-    holders.set(digest, [...(holders.get(digest) ?? []), machine]);
+    holders.getOrInsert(digest, []).push(machine);
   }
   const single = [...holders].filter(
     ([digest, { length }]) => length === 1 && image.get(digest)?.value.origin === undefined,

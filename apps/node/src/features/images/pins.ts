@@ -43,7 +43,7 @@ export function imageUsers(
     const digests = digestsByFile.get(content) ?? [...pinnedImages(content).values()];
     digestsByFile.set(content, digests);
     for (const digest of digests) {
-      users.set(digest, (users.get(digest) ?? new Set<string>()).add(unit));
+      users.getOrInsert(digest, new Set()).add(unit);
     }
   };
   for (const [name, { value }] of view.units) add(name, value.content);

@@ -44,7 +44,7 @@ export function explicitValue(view: ClusterView, tag: string): TagValue | undefi
   return cached || project !== undefined ? explicit : { digest, revision: known.modRevision };
 }
 
-/** Returns a project's own value of a tag. A project of an earlier release has only its units' pins. */
+/** Returns a project's own value of a tag. Without a record, the pins of its stored units have it. */
 export function ownValue(view: ClusterView, project: string, tag: string): TagValue | undefined {
   const known = view.records.projectTag.get(`${project}/${tag}`);
   if (known !== undefined) return { digest: known.value.digest, revision: known.modRevision };

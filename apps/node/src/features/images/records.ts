@@ -24,7 +24,7 @@ const image = fields({
 /** The networks that RUN instructions can have. */
 export const BUILD_NETWORKS = ["bridge", "host", "private", "none"] as const;
 
-/** The default, `bridge`, has no record, because earlier releases could not read it. */
+/** The default, `bridge`, has no record, because 0.7.0 cannot read that value. */
 const buildSettings = fields({ network: v.picklist(["host", "private", "none"]) });
 
 const imageTag = fields({

@@ -4,7 +4,7 @@ import { planReplicas } from "./replicas.js";
 const machine = (id, more = {}) => ({
   id,
   architecture: "amd64",
-  capabilities: ["images", "containers"],
+  capabilities: ["containers"],
   ...more,
 });
 const plan = (machines, holders, more = {}) =>
@@ -12,7 +12,6 @@ const plan = (machines, holders, more = {}) =>
 
 it("asks for a second copy only if there is a machine for it", () => {
   expect(plan([machine("a")], ["a"]).missing).toBe(0);
-  expect(plan([machine("a"), machine("old", { capabilities: undefined })], ["a"]).missing).toBe(0);
   expect(plan([machine("a"), machine("b")], ["a"])).toEqual({ missing: 1, candidates: ["b"] });
   expect(plan([machine("a"), machine("b"), machine("c")], ["a", "b"]).missing).toBe(0);
 });

@@ -42,9 +42,7 @@ export function canRun(machine: Candidate, platforms: readonly string[]): boolea
  */
 export function planReplicas(state: ReplicaState): { missing: number; candidates: string[] } {
   const { digest, platforms, holders, failed } = state;
-  const staying = state.machines.filter(
-    (machine) => hasCapability(machine, "images") && machine.availability !== "draining",
-  );
+  const staying = state.machines.filter(({ availability }) => availability !== "draining");
   const missing = Math.max(0, COPIES - staying.filter(({ id }) => holders.includes(id)).length);
   if (missing === 0) return { missing, candidates: [] };
   const rank = (machine: Candidate): string => {

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
 import { resolve as resolvePath } from "node:path";
 import { readOutcome } from "@flotilla/client";
-import { anySignal, hasCapability, messageOf, sleep } from "@flotilla/internal";
+import { hasCapability, messageOf, sleep } from "@flotilla/internal";
 import { contains, DNS_PORT } from "@flotilla/network";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
@@ -95,7 +95,7 @@ async function checkPaths(
 ): Promise<PathCheck[]> {
   const { address, dnsServers } = server;
   const done = new AbortController();
-  const signal = anySignal([given, done.signal]);
+  const signal = AbortSignal.any([given, done.signal]);
   let serving: Promise<unknown> | undefined;
   try {
     const hasNames = await new Promise<boolean>((resolve, reject) => {
@@ -164,7 +164,7 @@ async function checkIngress(
   }
 }
 
-/** Asks up to three machines in turn, because an older release cannot help. */
+/** Asks up to three machines in turn, because one may not answer. */
 async function reachFromPeer(
   { view, peers, machineId, log }: FeatureContext,
   address: string,

@@ -8,8 +8,10 @@ const REREAD_MS = 5_000;
 const FORWARDERS_MAX = 256;
 
 /** Returns the name servers of a resolv.conf. */
-export function nameServersIn(text: string): string[] {
-  const servers = [...text.matchAll(/^[\uFEFF \t]*nameserver[ \t]+([^\s#;]+)/gm)];
+export function nameServersIn(file: Uint8Array): string[] {
+  // The file is the host's, so a byte that is not UTF-8 must not stop lookups.
+  const text = new TextDecoder().decode(file);
+  const servers = [...text.matchAll(/^[ \t]*nameserver[ \t]+([^\s#;]+)/gm)];
   return servers.map(([, server = ""]) => server).filter((server) => isIP(server) !== 0);
 }
 
@@ -34,10 +36,7 @@ export class Resolvers {
 
   #forwarderOf(servers: readonly string[]): Forwarder {
     if (this.#forwarders.size >= FORWARDERS_MAX) this.#forwarders.clear();
-    const key = servers.join(" ");
-    const forwarder = this.#forwarders.get(key) ?? new Forwarder(servers);
-    this.#forwarders.set(key, forwarder);
-    return forwarder;
+    return this.#forwarders.getOrInsertComputed(servers.join(" "), () => new Forwarder(servers));
   }
 
   /** The server runs in the host's network namespace, so a resolver on its loopback works too. */
@@ -45,7 +44,7 @@ export class Resolvers {
     if (performance.now() - this.#readAtMs < REREAD_MS) return this.#ofHost;
     this.#readAtMs = performance.now();
     try {
-      this.#ofHost = nameServersIn(readFileSync("/etc/resolv.conf", "utf8"));
+      this.#ofHost = nameServersIn(readFileSync("/etc/resolv.conf"));
     } catch {
       // The file is being replaced, or the host has none. The last known resolvers stay.
     }

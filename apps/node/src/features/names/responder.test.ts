@@ -140,7 +140,10 @@ it("forwards 4,096 queries of a container at once, and then still those of other
 it("reads the name servers of a resolv.conf", () => {
   const text =
     "\uFEFFnameserver 10.0.0.1\r\n# nameserver 10.0.0.2\nnameserver\tfd00::1;x\nnameserver x\n";
-  expect(nameServersIn(text)).toEqual(["10.0.0.1", "fd00::1"]);
+  expect(nameServersIn(Buffer.concat([Buffer.from(text), Buffer.from("# ü", "latin1")]))).toEqual([
+    "10.0.0.1",
+    "fd00::1",
+  ]);
 });
 
 it("asks for the cluster's records at the first query for them, and answers it with them", async () => {

@@ -149,18 +149,13 @@ export function clusterFindings({ records, machines }: NetworkView): KnownFindin
       findings.push({ severity, code, where, what, hint });
     };
     if (!records.subnet.has(id) && isFull) {
-      const hint =
-        "remove unused machines, or upgrade all machines and set a --network-range that contains this one";
+      const hint = "remove unused machines, or set a --network-range that contains this one";
       add("error", "network-no-subnet", `${range} has no free subnet for this machine`, hint);
-    }
-    if (serviceRange !== undefined && !peer.canWiden) {
-      const what = `this machine's version cannot connect containers in the widened range ${range}`;
-      add("error", "network-no-subnet", what, "upgrade flotillad on this machine");
     }
     if (peer.requiredRange !== undefined && peer.requiredRange !== range) {
       const what = `--network-range is ${peer.requiredRange}, but the cluster uses ${range}`;
       const hint =
-        "give all machines the same range; while containers are connected, it can only widen, and only if all machines are upgraded";
+        "give all machines the same range; while containers are connected, it can only widen";
       add("warning", "network-range-differs", what, hint);
     }
   }

@@ -66,10 +66,6 @@ export const networkFeature: FeatureDefinition<Network, Needs> = {
   name: "network",
   kinds: NETWORK_KINDS,
   followers: NETWORK_FOLLOWERS,
-  capabilityUsers: {
-    "network-addresses": (view) =>
-      [...view.records.networkPool.keys()].map((name) => `network ${name}`),
-  },
   needs: { membership: membershipFeature, projects: projectsFeature, secrets: secretsFeature },
   open: openNetwork,
 };
@@ -101,11 +97,7 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
 
   return {
     machine: network,
-    capabilities: [
-      "kept-identities",
-      "network-addresses",
-      ...(network ? (["network", ...network.parents] as const) : []),
-    ],
+    capabilities: network ? ["network", ...network.parents] : [],
     contributions: [
       joinGuard,
       NETWORK_CHECKS.contribute((wanted) => requireNetworks(wanted, context, projects.ownership)),

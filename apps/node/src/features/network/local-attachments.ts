@@ -36,11 +36,9 @@ export class LocalAttachments {
 
   /** Returns the attachments in the form of the view's. `machine` is this machine's ID. */
   on(machine: string): Attachment[] {
-    return [...this.#all].map(([unit, record]) => {
-      const attachment = this.#located.get(record) ?? { ...record, unit, machine };
-      this.#located.set(record, attachment);
-      return attachment;
-    });
+    return [...this.#all].map(([unit, record]) =>
+      this.#located.getOrInsertComputed(record, () => ({ ...record, unit, machine })),
+    );
   }
 
   /** Loads the attachments that still exist. If the file is missing or damaged, `fallback` replaces it. */

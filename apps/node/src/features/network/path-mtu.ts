@@ -13,7 +13,7 @@ const INTERVAL_MS = 30_000;
 
 /**
  * Returns the largest packet that a path carries, up to `max`. It keeps an earlier result that still
- * works. Returns undefined if the peer does not answer at all: it is down, or has an older version.
+ * works. Returns undefined if the peer does not answer at all.
  */
 export async function measurePath(
   probe: Probe,

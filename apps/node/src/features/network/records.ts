@@ -20,8 +20,7 @@ const tunnel = { backend, vxlanChosenBy: v.exactOptional(v.string()) };
 
 const networkSettings = v.union([
   fields({ range: cidr, ...tunnel }),
-  // Release 0a7e35ad would look for the service addresses at the end of the wider range, and move
-  // them if it led. It cannot read this form, so it changes nothing.
+  // A widened range keeps its service addresses, which are then no longer at its end.
   fields({ widened: fields({ range: cidr, serviceRange: cidr }), ...tunnel }),
 ]);
 
@@ -46,7 +45,7 @@ const networkPeer = fields({
   policyRoutes: v.exactOptional(v.array(cidr)),
   /** The machine needs a subnet even if no unit joins a network. */
   needsSubnet: v.exactOptional(v.boolean()),
-  /** The machine can read the settings of a widened range. */
+  /** Always true. A leader of 0.7.0 widens the range only if every record has it. */
   canWiden: v.exactOptional(v.boolean()),
 });
 
@@ -81,7 +80,7 @@ const attachment = fields({
   links: v.array(fields({ service: v.string(), alias: v.string() })),
   /** Published ports. Each entry maps `count` consecutive ports. */
   ports: v.array(fields({ ip: v.exactOptional(ipv4), ...portRange })),
-  /** Those on IPv6 addresses, which earlier releases could not read in `ports`. */
+  /** The published ports on IPv6 addresses. */
   ipv6Ports: v.exactOptional(v.array(fields({ ip: v.exactOptional(v.string()), ...portRange }))),
   /** The container is active, passes its health checks and is not about to stop. */
   healthy: v.boolean(),

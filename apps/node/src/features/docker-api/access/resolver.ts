@@ -2,10 +2,6 @@ import { readText } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
-import {
-  requireUpdated,
-  requireUpdatedMachines,
-} from "../../../state/capabilities/require-updated.js";
 import type { MachineRecord } from "../../../state/records.js";
 import { isFromCompose } from "../../../state/units/unit-models.js";
 import type { UnitResolver } from "../../../state/units/unit-resolver.js";
@@ -66,24 +62,13 @@ export async function choosePin(
   const { model, isScoped, isStored } = candidate;
   const mount = socketMountOf(candidate);
   if (mount === undefined || (mount.requested === "host" && !isScoped)) return undefined;
-  if (isScoped || mount.requested !== undefined) {
-    requireUpdatedManagers(options.view, `give Flotilla's Docker socket to ${model.name.name}`);
-    return EVERYWHERE;
-  }
+  if (isScoped || mount.requested !== undefined) return EVERYWHERE;
   if (settingOf(options.view) === "flotilla") return EVERYWHERE;
   if (given !== undefined) return given;
   const deployed = deployedVersion(model, options);
   if (deployed !== undefined) return pinOf(deployed);
   if (isStored) return undefined;
-  requireUpdated(options.view, `choose a Docker socket for ${model.name.name}`);
   return askMachines(candidate, options);
-}
-
-/** Refuses while a manager is older than 0.5.0, because it would drop the pin when it makes an instance. */
-export function requireUpdatedManagers(view: ChoiceOptions["view"], operation: string): void {
-  const machines = [...view.machines.values()].map(({ value }) => value);
-  const managers = machines.filter((machine) => !machine.worker);
-  requireUpdatedMachines(managers, operation);
 }
 
 /** Returns a stored file of the same service that has left the choice to the cluster. */

@@ -35,7 +35,7 @@ export interface Backend
 export interface DockerCall {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** The connection, if the client has asked to upgrade it. It begins with the request's body. */
+  /** The connection, if the client has asked to upgrade it. */
   readonly upgraded: Duplex | undefined;
   readonly query: URLSearchParams;
   /** The name or ID in the path. */

@@ -117,8 +117,7 @@ export class DockerApi {
     this.#catalog ??= new Catalog(this.#options);
     const catalog = this.#catalog;
     const entries = await catalog.read();
-    const execs = this.#execs.get(caller) ?? new Execs();
-    this.#execs.set(caller, execs);
+    const execs = this.#execs.getOrInsertComputed(caller, () => new Execs());
     await endpoint({
       request,
       response,

@@ -1,4 +1,3 @@
-import { once } from "node:events";
 import { constants } from "node:os";
 import { Transform, type Writable } from "node:stream";
 import type { RawExecOutput, TerminalSize } from "@flotilla/client";
@@ -37,8 +36,6 @@ const Creation = v.object({
 
 const Start = v.object({ Detach: yes, ConsoleSize });
 
-/** The limit of the body of a request that upgrades its connection. */
-const START_BYTES_MAX = 16 * 1024;
 const USUAL_SIZE: TerminalSize = { rows: 24, columns: 80 };
 
 type End = Extract<RawExecOutput, { type: "end" }>;
@@ -99,22 +96,10 @@ export const startExec: Endpoint = async (call) => {
   (upgraded ?? response).end();
 };
 
-/** Before version 26, Node leaves the body of a request that asks for an upgrade in its connection. */
-async function startBody({ request, upgraded, signal }: DockerCall): Promise<unknown> {
-  const length = Number(request.headers["content-length"] ?? 0);
-  if (upgraded === undefined && request.headers["transfer-encoding"]) return readBody(request);
-  if (length === 0) return {};
-  const isInRequest = !request.complete || request.readableLength > 0;
-  if (upgraded === undefined || isInRequest) return readBody(request);
-  if (length > START_BYTES_MAX) throw new DockerError(400, "the body is larger than 16 KiB");
-  let body: Buffer | null = upgraded.read(length);
-  while (body === null)
-    body = await once(upgraded, "readable", { signal }).then(() => upgraded.read(length));
-  try {
-    return JSON.parse(body.toString());
-  } catch {
-    throw new DockerError(400, "the body is not JSON");
-  }
+/** The body is optional. */
+async function startBody({ request }: DockerCall): Promise<unknown> {
+  const { "content-length": length = 0, "transfer-encoding": encoding } = request.headers;
+  return encoding || Number(length) > 0 ? readBody(request) : {};
 }
 
 function asInput(): Transform {

@@ -5,7 +5,6 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { ADMIN, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { serve } from "../../../../test/support/serve.js";
 import { Router } from "../../../api/router.js";
-import { NodeError } from "../../../errors.js";
 import { deploymentRoutes } from "../../deployments/routes.js";
 import { restart } from "./lifecycle.js";
 import { Submissions } from "./submissions.js";
@@ -13,7 +12,7 @@ import { Submissions } from "./submissions.js";
 const up = (version: number) => ({ action: "up", services: [service("web", { version })] });
 
 /** Serves the deployments of a project whose `up` is running, and restarts its container through Docker's API. */
-async function restartDuringUp(router = new Router()) {
+async function restartDuringUp() {
   const world = await startWorld();
   await world.deploy(up(1));
   const running = await world.submit(up(2));
@@ -23,6 +22,7 @@ async function restartDuringUp(router = new Router()) {
   const directory = mkdtempSync(join(tmpdir(), "flotilla-restart-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const socket = join(directory, "api.sock");
+  const router = new Router();
   deploymentRoutes(router, world.deployer, world);
   await serve(router, { socket });
 
@@ -75,16 +75,3 @@ it("takes one place in the queue for all requests of a machine", async () => {
   await finishRestart(world);
   await repeated;
 }, 60_000);
-
-it("still restarts it if an older manager keeps no place for a container", async () => {
-  const refuse = vi.fn(() => {
-    throw new NodeError("not-allowed", "container may not make this request");
-  });
-  const router = new Router().on("PUT /flotilla/v1/deployments/:name/:id/turn", refuse);
-  const { world, running, answered } = await restartDuringUp(router);
-  await vi.waitFor(() => expect(refuse).toHaveBeenCalled(), 10_000);
-  await world.finish(running.id);
-
-  await finishRestart(world);
-  await expect(answered).resolves.toBeUndefined();
-}, 30_000);

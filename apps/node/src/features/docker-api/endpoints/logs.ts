@@ -1,6 +1,5 @@
 import { ClientError, type JournalLine, type JournalQuery } from "@flotilla/client";
 import { logTime, logTimeText, ownLinesOf, UNREADABLE_LOG } from "@flotilla/client/docker";
-import { anySignal } from "@flotilla/internal";
 import { limited } from "../../../limited.js";
 import { departuresOf } from "../../../state/placement/departures.js";
 import type { Entry } from "../view/entries.js";
@@ -65,7 +64,7 @@ export const logs: Endpoint = async (call) => {
   if (flag(call, "follow") && dockerState === "running" && leftMs > 0) {
     response.flushHeaders();
     const exited = new AbortController();
-    const until = anySignal([
+    const until = AbortSignal.any([
       leftMs > TIMER_MS_MAX ? signal : limited(signal, leftMs),
       exited.signal,
     ]);

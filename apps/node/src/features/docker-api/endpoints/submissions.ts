@@ -16,8 +16,7 @@ export class Submissions {
   /** Returns the deployment's ID once the cluster has accepted it. */
   async submit(api: Client, project: string, body: PutDeployment): Promise<string> {
     const beganMs = performance.now();
-    const waiting = this.#waiting.get(project) ?? { serial: new Serial(), count: 0 };
-    this.#waiting.set(project, waiting);
+    const waiting = this.#waiting.getOrInsert(project, { serial: new Serial(), count: 0 });
     waiting.count += 1;
     try {
       return await waiting.serial.run(async () => {

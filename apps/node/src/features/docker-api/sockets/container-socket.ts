@@ -3,7 +3,6 @@ import { once } from "node:events";
 import { closeSync, openSync, rmSync } from "node:fs";
 import type { Server } from "node:http";
 import { join } from "node:path";
-import { anySignal } from "@flotilla/internal";
 import { replaceFileSync } from "@flotilla/internal/node";
 import { limited } from "../../../limited.js";
 import { CONNECTIONS_MAX, DAEMON_SOCKET, MOUNTED_SOCKET, PIDS_FILE } from "./files.js";
@@ -50,7 +49,7 @@ export class ContainerSocket {
       stdio: ["ignore", "pipe", "pipe"],
     });
     const settled = new AbortController();
-    const signal = anySignal([limited(cancel, START_MS), settled.signal]);
+    const signal = AbortSignal.any([limited(cancel, START_MS), settled.signal]);
     let stderr = "";
     child.stderr.setEncoding("utf8").on("data", (text: string) => {
       stderr += text;

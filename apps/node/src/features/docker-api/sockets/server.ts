@@ -28,7 +28,7 @@ export function dockerServer(handle: (exchange: Omit<Exchange, "caller">) => voi
     const gone = new AbortController();
     socket.on("error", () => undefined).once("close", () => gone.abort());
     socket.once("finish", () => socket.destroy());
-    // Even an empty chunk starts reading, at which Node 26 discards a body that has no reader yet.
+    // Even an empty chunk starts reading, at which Node discards a body that has no reader yet.
     if (head.length > 0) socket.unshift(head);
     const response = new ServerResponse(request);
     response.shouldKeepAlive = false;

@@ -1,6 +1,6 @@
 import type { VolumeInfo } from "@flotilla/client";
 import type { UnitSnapshot } from "@flotilla/client/docker";
-import { anySignal, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 import { unitStatus } from "../../../agent/host/unit-status.js";
 import { UnitReader } from "../../../api/unit-info.js";
 import type { StateRecord } from "../../../state/records.js";
@@ -110,7 +110,7 @@ export class Catalog {
   async #nextChange(signal?: AbortSignal): Promise<void> {
     const changed = new AbortController();
     this.#waiting.add(changed);
-    await sleep(LOOK_MS, anySignal([signal, changed.signal]));
+    await sleep(LOOK_MS, signal ? AbortSignal.any([signal, changed.signal]) : changed.signal);
     this.#waiting.delete(changed);
   }
 

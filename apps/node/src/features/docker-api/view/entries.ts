@@ -172,7 +172,7 @@ function exitCodeOf(
   const reported = state?.container?.exitCode;
   if (reported !== undefined || !hasEnded(status) || unit.run?.type === "created") return reported;
   const recorded = (state?.run ?? view.desired.get(unit.name)?.value.lastRun)?.exit?.code;
-  // Earlier releases, which set no generation, have not kept the exit of a stopped container.
+  // A stored unit without a generation has no record of its exit, so it may have run.
   const hasNeverRun =
     status === "stopped" && unit.generation !== undefined && !state?.container?.startedAt;
   if (hasNeverRun) return recorded;

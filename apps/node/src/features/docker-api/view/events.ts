@@ -63,7 +63,7 @@ function newOomKill(old: Entry | undefined, entry: Entry): number | undefined {
   return oomKilledAt > Math.max(announcedAt, loadedAt) ? oomKilledAt : undefined;
 }
 
-/** A machine of an earlier release publishes no time of the start. */
+/** If a state has no start time, `startedAt` is that of its last change. So the same PID counts too. */
 function isSameRun(old: Entry | undefined, { details, machine }: Entry): boolean {
   if (old === undefined || old.machine !== machine) return false;
   const pid = details.state?.mainPid;

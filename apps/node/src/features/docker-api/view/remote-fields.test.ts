@@ -7,7 +7,7 @@ function fieldsFor(machine: object, state: object) {
   return remoteFields({ machines, states }, "web.service", "m2");
 }
 
-it("has the values that 0.5.0 sent, if they are true", () => {
+it("derives the fields from the machine's records", () => {
   const containerHost = { runtime: "runc", hasAppArmor: false };
   expect(fieldsFor({ containerHost }, { failingStreak: 0 })).toEqual({
     Runtime: "runc",
@@ -16,7 +16,7 @@ it("has the values that 0.5.0 sent, if they are true", () => {
   });
 });
 
-it("guesses no profile under AppArmor, and nothing for a machine of 0.5.0", () => {
+it("guesses no profile under AppArmor, and nothing that the records lack", () => {
   const containerHost = { runtime: "crun", hasAppArmor: true };
   expect(fieldsFor({ containerHost }, {})).toEqual({ Runtime: "crun" });
   expect(fieldsFor({}, { health: "healthy" })).toEqual({});

@@ -104,16 +104,14 @@ export class UsageSampler {
     const now = performance.now();
     const due = (Math.floor((now + afterMs) / stepMs) + 1) * stepMs;
     const key = `${due} ${machine}`;
-    let batch = this.#batches.get(key);
-    if (batch === undefined) {
+    const batch = this.#batches.getOrInsertComputed(key, () => {
       const units = new Set<string>();
       const result = new Promise((resolve) => setTimeout(resolve, due - now)).then(() => {
         this.#batches.delete(key);
         return this.#read(machine, [...units]);
       });
-      batch = { units, result };
-      this.#batches.set(key, batch);
-    }
+      return { units, result };
+    });
     batch.units.add(unit);
     return (await batch.result)[unit];
   }

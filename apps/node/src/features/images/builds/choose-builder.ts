@@ -1,7 +1,6 @@
 import type { PostBuild } from "@flotilla/client";
 import { type Capability, hasCapability } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
-import { requireUpdatedMachines } from "../../../state/capabilities/require-updated.js";
 import type { Records } from "../../../state/records.js";
 import { canRun } from "../replicas.js";
 import type { JobNetwork } from "./job-network.js";
@@ -30,12 +29,10 @@ export function chooseBuilder(
   const connected = preferring(capable, (machine) => !bridged || hasCapability(machine, "network"));
   const able = preferring(connected, ({ disk }) => disk !== "full").map(({ id }) => id);
   const chosen = able.includes(self) ? self : able.sort()[0];
-  const remoteBuilder = machines.find(({ id }) => id === chosen && id !== self);
-  if (remoteBuilder) requireUpdatedMachines([remoteBuilder], "build the image");
 
   if (chosen === undefined && confined) {
     throw new NodeError("failed", "no machine can confine a build", {
-      hint: "it needs a current flotillad, container networking and user namespaces (Linux 5.19)",
+      hint: "it needs container networking and user namespaces (Linux 5.19)",
     });
   }
   if (chosen !== undefined || !isPrivate) return chosen ?? self;

@@ -5,8 +5,8 @@ import { NodeError } from "../../../errors.js";
 export interface JobNetwork {
   readonly network: "host" | "private" | "none";
   /**
-   * Widens `private` to the network `bridge`. It is a field of its own, so that a machine of an earlier
-   * release builds on the narrower network.
+   * Widens `private` to the network `bridge`. It is a field of its own, so that a machine of 0.7.0,
+   * which ignores it, builds on the narrower network.
    */
   readonly bridged?: boolean;
 }

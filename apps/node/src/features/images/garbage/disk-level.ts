@@ -18,7 +18,7 @@ export function diskLevel({ totalBytes, freeBytes }: DiskSpace, before: DiskLeve
   return freeBytes < full ? "full" : freeBytes < low ? "low" : "ok";
 }
 
-/** Tells whether a machine's record reports disk pressure. Earlier releases report nothing. */
+/** Tells whether a machine's record reports disk pressure. */
 export function isUnderPressure(machine: { readonly disk?: string } | undefined): boolean {
   return machine?.disk === "low" || machine?.disk === "full";
 }

@@ -70,7 +70,8 @@ export function imageReadRoutes(router: Router, options: ImageRoutesOptions): vo
     const tagsByDigest = new Map<string, string[]>();
     for (const name of new Set((query.get("images") ?? "").split(","))) {
       const { digest, tag } = await find(name, caller);
-      tagsByDigest.set(digest, [...(tagsByDigest.get(digest) ?? []), ...(tag ? [tag] : [])]);
+      const tags = tagsByDigest.getOrInsert(digest, []);
+      if (tag) tags.push(tag);
     }
     for (const digest of tagsByDigest.keys()) await local.keep(digest, { signal });
     const entries = [...tagsByDigest].map(([image, tags]) => ({ image, tags }));

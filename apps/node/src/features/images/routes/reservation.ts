@@ -1,6 +1,4 @@
-import { anySignal } from "@flotilla/internal";
 import type { Call } from "../../../api/router.js";
-import { requireUpdated } from "../../../state/capabilities/require-updated.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { TagDigests } from "../project-tags.js";
 
@@ -31,8 +29,6 @@ export async function whileReserved<T>(
   const project = caller.project ?? query.get("project");
   const deployment = query.get("deployment");
   if (project === null || deployment === null) return work({ signal });
-  // An outdated leader could ignore the staged images, and deploy the old ones.
-  requireUpdated(options.view, `build or pull an image for project ${project}`);
 
   const ended = new AbortController();
   const check = (): void => {
@@ -48,7 +44,7 @@ export async function whileReserved<T>(
     ended.signal.throwIfAborted();
     const [keeper] = options.reservations;
     return await work({
-      signal: anySignal([signal, ended.signal]),
+      signal: AbortSignal.any([signal, ended.signal]),
       stage: keeper && ((images) => keeper.stage(project, deployment, images)),
     });
   } catch (error) {

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import type { PostRun, RunResult } from "@flotilla/client";
 import { formatReference } from "@flotilla/image/reference";
-import { anySignal, messageOf, sleep } from "@flotilla/internal";
+import { messageOf, sleep } from "@flotilla/internal";
 import { unitPrefix } from "@flotilla/internal/compose";
 import { serviceNameOf } from "@flotilla/units";
 import type { Logger } from "pino";
@@ -202,7 +202,7 @@ async function follow(
     moved.abort(new NodeError("failed", `${unit} ${reason} before it finished`));
   });
   try {
-    const either = anySignal([signal, moved.signal]);
+    const either = AbortSignal.any([signal, moved.signal]);
     return await runOn(
       machine,
       "attach",

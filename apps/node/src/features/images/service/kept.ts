@@ -1,8 +1,7 @@
 import { formatPlatform, type ImageStore, type ResolvedImage } from "@flotilla/image";
 import type { ImageSummary } from "../jobs.js";
 
-/** The cluster's tags are in its store. A machine only tags each image that it keeps, by digest. */
-// The stores of all releases have this prefix.
+/** The cluster's tags are in its store. A machine only tags each image that it keeps, by digest. The prefix is stored on disk. */
 const PREFIX = "held@";
 
 /** Keeps a stored image until {@link releaseImage}. */

@@ -78,7 +78,7 @@ export function writableLayerHandlers(store: ImageStore, root: string): Pick<Han
     adopt: ({ container, owner }, context) =>
       inTurn(container, async () => {
         const image = await describe(container, context);
-        // An earlier release started the container, and recorded no owner.
+        // The layer of an adopted container may have no record of its owner.
         if (owner) await recordOwner(image.writableDirectory, owner).catch(() => undefined);
         return image;
       }),

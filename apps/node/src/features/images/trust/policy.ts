@@ -1,6 +1,5 @@
 import type { TrustedKey, TrustInfo } from "@flotilla/client";
 import { DOCKER_HUB, tryParseReference } from "@flotilla/image/reference";
-import type { PlacementConstraint } from "../../../state/placement/placement-constraint.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 
 /** The name of the one `trustSettings` record. */
@@ -39,15 +38,6 @@ export function keysFor({ keys }: TrustInfo, image: string): TrustedKey[] {
 export function needsSignature(policy: TrustInfo, image: string): boolean {
   return policy.requireSignatures || keysFor(policy, image).length > 0;
 }
-
-/**
- * Keeps a container that needs a signature off the machines that cannot verify it. A unit's pin
- * does the same, but a unit that is older than the key has none.
- */
-export const signatureConstraint: PlacementConstraint = {
-  capabilities: ({ container }, view) =>
-    container !== undefined && needsSignature(policyOf(view), container.image) ? ["trust"] : [],
-};
 
 /** Returns one spelling for all that reach the same registry. */
 export function withoutDefaultPort(registry: string): string {

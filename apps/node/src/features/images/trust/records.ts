@@ -31,7 +31,6 @@ export const TRUST_KINDS = {
     carried: "all",
     writer: "manager",
     followers: "all",
-    replans: "all",
   },
   /** There is one, named `cluster`. */
   trustSettings: {
@@ -40,7 +39,6 @@ export const TRUST_KINDS = {
     carried: "all",
     writer: "manager",
     followers: "all",
-    replans: "all",
   },
   /** By `DIGEST/FINGERPRINT/FORMAT`. A restored image needs those of keys that came after its backup. */
   signature: {

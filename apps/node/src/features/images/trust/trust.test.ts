@@ -3,10 +3,8 @@ import { withPins } from "@flotilla/client";
 import { signImage } from "@flotilla/image/signature";
 import { expect, it } from "vitest";
 import { digestOf, startImageState } from "../../../../test/support/image-state.js";
-import { ClusterPlanner } from "../../../state/placement/cluster-planner.js";
 import { resolveUnit } from "../../../state/units/unit-resolver.js";
 import { ImageResolver } from "../resolver.js";
-import { trustFindings } from "./findings.js";
 import { keysFor } from "./policy.js";
 import { PolicyWriter, select } from "./policy-writer.js";
 import { normalizePrefix } from "./prefix.js";
@@ -24,7 +22,7 @@ const signer = () => {
 const [alice, bob] = [signer(), signer()];
 
 async function setUp() {
-  const state = await startImageState("old");
+  const state = await startImageState("m1");
   const registry = { signatures: [], isDown: false };
   const lookUp = async () => {
     if (registry.isDown) throw new Error("the registry is down");
@@ -146,24 +144,11 @@ it("verifies a stored signature again, and refuses images if the policy is unrea
   );
 });
 
-it("keeps units that need a signature off machines that cannot verify it", async () => {
+it("pins the need for a signature in a unit's file", async () => {
   const state = await setUp();
-  const { view, models, put, registry, trust, verifier } = state;
-  await put("unit", "web.service", { content: PINNED, hash: "h" });
-  await put("desired", "web.service", { state: "launched" });
-  const planner = new ClusterPlanner(view, models);
-  const planned = () => JSON.stringify(planner.current().plan());
-  expect(planned()).toContain('"old"');
+  state.registry.signatures = alice.signatures;
+  await state.trust(alice);
 
-  registry.signatures = alice.signatures;
-  await trust(alice);
-  expect(planned()).not.toContain('"old"');
-  expect(await trustFindings(view, verifier)).toMatchObject([{ code: "trust-unsupported" }]);
-  const old = view.machines.get("old").value;
-  await put("machine", "new", { ...old, id: "new", capabilities: ["containers", "trust"] });
-  expect(planned()).toContain('"new"');
-
-  // An older engine, and the agent of a global unit, see the requirement in the file.
   const resolver = new ImageResolver(state);
   const content = await resolveUnit([(request) => resolver.resolve(request)], "a.service", PINNED);
   expect(content).toContain("\nMachineMetadata=flotilla.trust=yes\n");

@@ -37,7 +37,7 @@ it("chooses a range beside the routes of other tables, but does not leave one fo
   expect(planLeases(first, idle)).toEqual(first);
 });
 
-it("keeps the range that an earlier release chose", () => {
+it("keeps a stored range that it would not choose", () => {
   const earlier = { ...NONE, settings: { range: "172.27.0.0/16", backend: "vxlan" } };
   const idle = { ...demand({ a: peer() }, []), isInUse: false };
   expect(planLeases(earlier, idle).settings.range).toBe("172.27.0.0/16");
@@ -86,9 +86,7 @@ it("replaces the recorded choice of the tunnel", () => {
 
 describe("a range in use", () => {
   const fleet = (count: number, changes = {}) =>
-    Object.fromEntries(
-      Array.from({ length: count }, (_, i) => [`m${i}`, peer({ canWiden: true, ...changes })]),
-    );
+    Object.fromEntries(Array.from({ length: count }, (_, i) => [`m${i}`, peer(changes)]));
   /** Each step goes through the stored record, as the controller's does. */
   function settle(leases: Leases, peers: object, services = ["n/db"]): Leases {
     for (let step = 0; step < 4; step++) {
@@ -101,7 +99,7 @@ describe("a range in use", () => {
   }
   const full = settle(NONE, fleet(240));
 
-  it("is a /16, stored as release 0a7e35ad reads it, until it is full", () => {
+  it("is a /16, stored in the plain form, until it is full", () => {
     expect(settingsRecord(full.settings)).toEqual({ range: "172.25.0.0/16", backend: "vxlan" });
     expect(full.subnets.size).toBe(240);
   });
@@ -127,7 +125,6 @@ describe("a range in use", () => {
   });
 
   it.each([
-    ["an older machine", { canWiden: undefined }],
     ["a route into the added half", { routes: ["172.24.55.0/24"] }],
     ["a machine that requires it", { requiredRange: "172.25.0.0/16" }],
     [
@@ -136,9 +133,7 @@ describe("a range in use", () => {
     ],
     ["a wider range elsewhere", { requiredRange: "10.96.0.0/12" }],
   ])("does not grow with %s", (_, changes) => {
-    expect(settle(full, { ...fleet(240), late: peer({ canWiden: true, ...changes }) })).toEqual(
-      full,
-    );
+    expect(settle(full, { ...fleet(240), late: peer(changes) })).toEqual(full);
   });
 
   it("widens to a required range that contains it", () => {

@@ -82,7 +82,6 @@ function nextPlan(
     isInUse && current ? current.range : (required ?? freeRange(current?.range, used, avoided));
   if (range === undefined) return undefined;
   const plan = range === current?.range ? current : { range };
-  if (!peers.every(({ canWiden }) => canWiden)) return plan;
   const pool = plan.serviceRange ?? serviceRange(range);
   const room = (sizeOf(range) - sizeOf(pool)) / 256;
   const wanted = required ?? (peers.length > room ? widenRange(range, avoided) : undefined);

@@ -1,5 +1,4 @@
 import type { ErrorReason } from "@flotilla/client";
-import { findUnfinishedUpdate } from "@flotilla/internal";
 import { overlaps } from "@flotilla/network";
 import type { NetworkPool } from "@flotilla/units";
 import type { Records } from "../../../state/records.js";
@@ -53,11 +52,4 @@ export function findClash(
     return route === subnet ? [text, hint, "subnet-has-route"] : [text, hint];
   }
   return undefined;
-}
-
-/** Returns the problem if a manager could not read or serve such units as the leader. */
-export function findOlderManager({ machines, records }: NetworkView): Problem | undefined {
-  const managers = [...machines].filter(([id]) => records.member.get(id)?.value.role === "manager");
-  const update = findUnfinishedUpdate(managers.map(([, entry]) => entry.value));
-  return update && [update.reason, update.hint];
 }

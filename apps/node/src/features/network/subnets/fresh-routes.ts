@@ -33,7 +33,7 @@ export function routeRefresher(
       hiddenRoute(subnet, value) ? id : [],
     );
     if (machines.length === 0 || machines.length > MACHINES_MAX) return;
-    // A machine that is down or older keeps its record.
+    // A machine that is down keeps its record.
     await Promise.allSettled(machines.map(refreshOn));
     await view.refresh();
   };

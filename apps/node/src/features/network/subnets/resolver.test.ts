@@ -11,10 +11,7 @@ const file = (network: string) => `[Container]\nImage=localhost/a\nNetwork=${net
 const table = (values: object) =>
   new Map(Object.entries(values).map(([key, value]) => [key, { value }]));
 
-function cluster({
-  capabilities = ["network-addresses", "data-map"],
-  networks = [] as string[],
-} = {}) {
+function cluster({ networks = [] as string[] } = {}) {
   const peer = { endpoint: "192.0.2.10", addresses: ["192.0.2.10"], routes: ["192.0.2.0/24"] };
   const view = {
     units: new Map(),
@@ -22,7 +19,7 @@ function cluster({
     finished: new Map(),
     states: new Map(),
     isUnreadable: () => false,
-    machines: table({ m: { name: "n1", capabilities } }),
+    machines: table({ m: { name: "n1" } }),
     records: {
       networkSettings: table({ cluster: { range: "10.210.0.0/16" } }),
       networkPeer: table({ m: peer }),
@@ -79,11 +76,6 @@ it("refuses a second instance with an address, but not the next file of the firs
   await expect(resolve("dns@2.service", stored)).rejects.toThrow("several replicas");
   for (const name of ["dns@.service", "dns@1.service"])
     expect(await resolve(name, stored)).toBe(stored);
-});
-
-it("refuses a subnet while a manager runs an older release", async () => {
-  const launching = cluster({ capabilities: [] }).launch("a.service", `home:${HOME}`);
-  await expect(launching).rejects.toThrow("n1 still runs a release before 0.5.0");
 });
 
 it("gives a limited caller a macvlan network only with a grant, whatever its pins say", async () => {

@@ -12,7 +12,7 @@ import { runOf, staysFinished } from "../../../state/runs/run.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import type { ResolveRequest, UnitResolver } from "../../../state/units/unit-resolver.js";
 import { isNetworkGranted } from "../../projects/index.js";
-import { findClash, findOlderManager, type Problem } from "./clashes.js";
+import { findClash, type Problem } from "./clashes.js";
 import type { RefreshRoutes } from "./fresh-routes.js";
 import {
   definedBy,
@@ -57,7 +57,6 @@ export function addressResolver(source: PoolSource, refreshRoutes?: RefreshRoute
       attachment.networks.some(({ mac }) => mac !== undefined) ||
       attachment.publishedPorts.some(({ ip }) => ip?.includes(":"));
     if (!isNeeded) return {};
-    if (!isStored(request)) refuse(request, "bad-unit", findOlderManager(source.view));
     return { ...pins, [ADDRESSES_PIN]: "required" } satisfies Pins;
   };
 }

@@ -8,7 +8,7 @@ import { encodeRecord } from "../../../state/records.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Ownership } from "../../projects/index.js";
 import { networkRestrictions } from "../restrictions.js";
-import { findClash, findOlderManager, type Problem } from "./clashes.js";
+import { findClash, type Problem } from "./clashes.js";
 import type { RefreshRoutes } from "./fresh-routes.js";
 import { type PoolSource, poolsOf, storedUses } from "./known-pools.js";
 
@@ -78,7 +78,7 @@ async function newPool(
   if (known !== undefined && formatPool(known) !== formatPool(pool)) {
     throw refusal([`it exists with ${formatPool(known)}`, "remove it and its containers first"]);
   }
-  const problem = findOlderManager(view) ?? findClash(view, name, pool, pools);
+  const problem = findClash(view, name, pool, pools);
   if (problem !== undefined) throw refusal(problem);
   return pool;
 }
