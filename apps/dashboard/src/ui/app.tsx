@@ -99,8 +99,6 @@ function Shell(): VNode {
 
 /** Resolves the first part of a path to a key of {@link PAGES}, if it is another name for one. */
 function sectionOf(first: string): string {
-  // Links of earlier releases say "applications".
-  if (first === "applications") return "projects";
   if (first === "machines" && isSingleServer.value) return "server";
   if (first !== "" || units.value === undefined) return first;
   return isSingleServer.value || isLimited() ? "projects" : "server";

@@ -1,5 +1,4 @@
 import type { ClusterEvent, EventsQuery } from "@flotilla/client";
-import { anySignal } from "@flotilla/internal";
 import { open } from "./http.js";
 
 /** The server sends a keep-alive every 15 s. */
@@ -18,7 +17,7 @@ export async function* readEvents(
   try {
     const response = await open("GET /flotilla/v1/events", {
       query: { ...query },
-      signal: anySignal([signal, silent.signal]),
+      signal: AbortSignal.any([signal, silent.signal]),
     });
     const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
     let rest = "";

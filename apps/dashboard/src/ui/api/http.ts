@@ -1,5 +1,4 @@
 import type { Acceptance, Consequence, ErrorBody, Route, Routes } from "@flotilla/client";
-import { anySignal } from "@flotilla/internal";
 import { logOut, token } from "./session.js";
 
 /** A failed API call. `status` is 0 if there was no response. */
@@ -91,7 +90,8 @@ export async function callForLines<R extends Route>(
 }
 
 async function readText<R extends Route>(route: R, input: Input<R>): Promise<string> {
-  const signal = anySignal([input.signal, AbortSignal.timeout(input.timeoutMs ?? TIMEOUT_MS)]);
+  const timeout = AbortSignal.timeout(input.timeoutMs ?? TIMEOUT_MS);
+  const signal = input.signal ? AbortSignal.any([input.signal, timeout]) : timeout;
   return (await open(route, { ...input, signal })).text();
 }
 

@@ -44,7 +44,7 @@ interface Props {
 }
 
 interface Past {
-  /** Absent on a machine of an earlier release. */
+  /** Absent if the machine or project does not exist. */
   readonly history: History | undefined;
   readonly projects: readonly ProjectPast[];
 }
@@ -86,7 +86,7 @@ export function ResourceUse({ of, live }: Props): VNode {
             history ? (
               <Charts history={history} pasts={projects} of={of} />
             ) : (
-              <Empty>This machine has no history to show. It may run an earlier release.</Empty>
+              <Empty>There is no history to show.</Empty>
             )
           }
         </Loaded>

@@ -4,7 +4,7 @@ import { Ago, Badge } from "./basics.js";
 
 interface Props {
   readonly volume: VolumeInfo;
-  /** Absent while it loads, and on a machine of an earlier release. */
+  /** Absent until it has loaded. */
   readonly status: BackupStatus | undefined;
 }
 

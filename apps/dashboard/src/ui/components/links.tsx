@@ -1,6 +1,6 @@
 import { ArrowUpRight } from "lucide";
 import type { VNode } from "preact";
-import { call, ifNotFound } from "../api/http.js";
+import { call } from "../api/http.js";
 import { isSingleServer, machines } from "../state/cluster.js";
 import { type Addresses, isLoopback, type Link, linksOf, type Scheme } from "../state/links.js";
 import type { Unit } from "../state/model.js";
@@ -13,8 +13,8 @@ const LINKS_MAX = 3;
 export function useAddresses(): Query<Addresses> {
   return useQuery(async (signal) => {
     const [ingress, network] = await Promise.all([
-      call("GET /flotilla/v1/ingress", { signal }).catch(ifNotFound),
-      call("GET /flotilla/v1/network", { signal }).catch(ifNotFound),
+      call("GET /flotilla/v1/ingress", { signal }),
+      call("GET /flotilla/v1/network", { signal }),
     ]);
     return { ingress, network, hostOf };
   });

@@ -11,7 +11,7 @@ import { composeServiceOf, isServiceContainer, PlainLog } from "@flotilla/client
 import { sleep } from "@flotilla/internal";
 import { batch, computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import { readEvents } from "../api/events.js";
-import { ApiError, call, ifNotFound } from "../api/http.js";
+import { ApiError, call } from "../api/http.js";
 import { type Described, describeEvents } from "./event-text.js";
 import type { Reword } from "./log-buffer.js";
 import {
@@ -53,7 +53,6 @@ export const caller: Signal<CallerInfo | undefined> = signal(undefined);
 export const units: Signal<readonly Unit[] | undefined> = signal(undefined);
 export const machines: Signal<readonly MachineInfo[]> = signal([]);
 export const downMachines: Signal<readonly DownMachine[]> = signal([]);
-/** Empty on a machine of an earlier release. */
 export const projects: Signal<readonly ProjectInfo[]> = signal([]);
 /** Newest first. */
 const events: Signal<readonly NumberedEvent[]> = signal([]);
@@ -196,13 +195,13 @@ export function followCluster(signal: AbortSignal): void {
 
 async function loadLists(signal: AbortSignal): Promise<void> {
   try {
-    const [me, unitList, states, machineList, downList = [], projectList = []] = await Promise.all([
+    const [me, unitList, states, machineList, downList, projectList] = await Promise.all([
       caller.peek() ?? call("GET /flotilla/v1/whoami", { signal }),
       call("GET /flotilla/v1/units", { signal }),
       call("GET /flotilla/v1/states", { signal }),
       call("GET /flotilla/v1/machines", { signal }),
-      call("GET /flotilla/v1/machines/down", { signal }).catch(ifNotFound),
-      call("GET /flotilla/v1/projects", { query: { folders: true }, signal }).catch(ifNotFound),
+      call("GET /flotilla/v1/machines/down", { signal }),
+      call("GET /flotilla/v1/projects", { query: { folders: true }, signal }),
     ]);
     const joined = joinUnits(unitList, states);
     // The first page does not wait for a second round of requests.

@@ -31,14 +31,22 @@ describe("links", () => {
       { unit: "pod", machine: "1", ports: [port] },
       { unit: "other", machine: "1", ports: [{ ...port, host: 9 }] },
     ];
-    const links = linksOf(units, { network: { attachments }, hostOf: (id) => `m${id}` });
+    const links = linksOf(units, {
+      ingress: { routes: [] },
+      network: { attachments },
+      hostOf: (id) => `m${id}`,
+    });
     expect(links.map(({ href }) => href)).toEqual(["https://a.test", "http://m1:8080"]);
   });
 
   it("asks for the host of a port with TLS apart", () => {
     const attachments = [{ unit: "a", machine: "1", ports: [port, { ...port, container: 443 }] }];
     const hostOf = (_machine, scheme) => (scheme === "https" ? "10.0.0.1" : "nas");
-    const links = linksOf([{ name: "a" }], { network: { attachments }, hostOf });
+    const links = linksOf([{ name: "a" }], {
+      ingress: { routes: [] },
+      network: { attachments },
+      hostOf,
+    });
     expect(links.map(({ href }) => href)).toEqual(["http://nas:8080", "https://10.0.0.1:8080"]);
   });
 });

@@ -6,10 +6,10 @@ const HTTPS_PORTS = [443, 8443, 9443];
 /** The scheme of a link to a published port. */
 export type Scheme = "http" | "https";
 
-/** The sources of links. A machine of an earlier release may lack the first two. */
+/** The sources of links. */
 export interface Addresses {
-  readonly ingress: IngressInfo | undefined;
-  readonly network: NetworkInfo | undefined;
+  readonly ingress: IngressInfo;
+  readonly network: NetworkInfo;
   /** Returns the name or address at which the browser reaches a machine. */
   readonly hostOf: (machine: string, scheme: Scheme) => string;
 }
@@ -41,18 +41,15 @@ export function linkOf(route: IngressRoute, { proxies }: Pick<IngressInfo, "prox
 }
 
 /** Returns the ingress routes that these units, or their templates, declare. */
-export function routesOf(
-  ingress: IngressInfo | undefined,
-  units: readonly Served[],
-): IngressRoute[] {
+export function routesOf(ingress: IngressInfo, units: readonly Served[]): IngressRoute[] {
   const names = new Set(units.flatMap(({ name, template }) => [name, template]));
-  return (ingress?.routes ?? []).filter(({ owners }) => owners.some((name) => names.has(name)));
+  return ingress.routes.filter(({ owners }) => owners.some((name) => names.has(name)));
 }
 
 /** Returns all addresses of these units, each once: host names first, and then published ports. */
 export function linksOf(units: readonly Served[], addresses: Addresses): Link[] {
   const { ingress, network, hostOf } = addresses;
-  const routes = ingress ? routesOf(ingress, units).map((route) => linkOf(route, ingress)) : [];
+  const routes = routesOf(ingress, units).map((route) => linkOf(route, ingress));
   const ports = attachmentsOf(network, units).flatMap(({ machine, ports }) =>
     ports.map((published) => portLink(published, hostOf(machine, schemeOf(published)))),
   );
@@ -68,11 +65,11 @@ export function siteLinks(units: readonly Served[]): Link[] {
 
 /** Returns the places of these units on the network. Containers that share one have their pod's. */
 export function attachmentsOf(
-  network: NetworkInfo | undefined,
+  network: NetworkInfo,
   units: readonly Served[],
 ): NetworkInfo["attachments"] {
   const names = new Set(units.map(({ name, pod }) => pod ?? name));
-  return (network?.attachments ?? []).filter(({ unit }) => names.has(unit));
+  return network.attachments.filter(({ unit }) => names.has(unit));
 }
 
 /** Returns the address of a published port. `machineHost` stands for "all addresses". */

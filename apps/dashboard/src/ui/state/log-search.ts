@@ -1,7 +1,5 @@
 import type { JournalLine } from "@flotilla/client";
-import { withoutColours } from "@flotilla/internal";
 import { ApiError, callForLines, ifNotFound } from "../api/http.js";
-import { count } from "../format.js";
 import { nameOf, plainWords } from "./cluster.js";
 import { type LogLine, shownLine } from "./log-buffer.js";
 
@@ -10,8 +8,6 @@ const MATCHES_MAX = 500;
 /** Browsers allow six connections to one host, and the page needs the others. */
 const CONCURRENT_MAX = 3;
 const TIMEOUT_MS = 300_000;
-/** The lines that the browser searches itself if the cluster cannot. */
-const FALLBACK_LINES = 10_000;
 
 /** The result of a search. */
 export interface Matches {
@@ -58,8 +54,7 @@ async function searchUnit(name: string, text: string, signal: AbortSignal): Prom
   const input = { parameters: { name }, query, signal, timeoutMs: TIMEOUT_MS };
   try {
     const route = "GET /flotilla/v1/units/:name/journal/search";
-    const all = await callForLines(route, input).catch(ifNotFound);
-    if (all === undefined) return await searchLastLines(name, text, signal);
+    const all = (await callForLines(route, input).catch(ifNotFound)) ?? [];
     const isNotice = ({ event, cursor }: JournalLine): boolean => event === "gap" && cursor === 0;
     const notes = all.filter(isNotice).map(({ message }) => message);
     return { lines: all.filter((line) => !isNotice(line)), notes };
@@ -67,21 +62,4 @@ async function searchUnit(name: string, text: string, signal: AbortSignal): Prom
     const reason = error instanceof ApiError ? error.message : "the connection ended early";
     return { lines: [], notes: [`The log was not searched: ${reason}`] };
   }
-}
-
-/** A machine of release 0.5.0 has no route for searches. */
-async function searchLastLines(
-  name: string,
-  text: string,
-  signal: AbortSignal,
-): Promise<UnitMatches> {
-  const input = { parameters: { name }, query: { lines: FALLBACK_LINES }, signal };
-  const route = "GET /flotilla/v1/units/:name/journal";
-  const last = (await callForLines(route, input).catch(ifNotFound)) ?? [];
-  const wanted = text.toLowerCase();
-  const lines = last.filter(({ message }) =>
-    withoutColours(message).toLowerCase().includes(wanted),
-  );
-  const note = `Only the last ${count(FALLBACK_LINES, "line")} were searched, because the machine that answers runs an earlier release.`;
-  return { lines, notes: last.length < FALLBACK_LINES ? [] : [note] };
 }

@@ -1,4 +1,4 @@
-import { anySignal, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 
 export interface Pace {
   /** The longest time between two runs. */
@@ -26,7 +26,7 @@ export function refresher(
       const duration = performance.now() - began;
       const pause = Math.min(intervalMs, Math.max(pauseMs, 3 * duration));
       await sleep(pause, signal);
-      await sleep(intervalMs - pause, anySignal([signal, wake.signal]));
+      await sleep(intervalMs - pause, AbortSignal.any([signal, wake.signal]));
     }
   })();
   return () => wake.abort();

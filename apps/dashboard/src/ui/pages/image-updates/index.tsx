@@ -8,7 +8,7 @@ import {
   updateAction,
   updateAllAction,
 } from "../../actions/image-updates.js";
-import { call, ifNotFound } from "../../api/http.js";
+import { call } from "../../api/http.js";
 import { IconAction } from "../../components/action-bar.js";
 import {
   Ago,
@@ -116,10 +116,10 @@ function useChecks(names: readonly string[]): boolean {
 }
 
 function ClusterSetting(): VNode | null {
-  const { data } = useQuery(
-    (signal) => call("GET /flotilla/v1/auto-update", { signal }).catch(ifNotFound),
-    { intervalMs: 60_000, onChange: false },
-  );
+  const { data } = useQuery((signal) => call("GET /flotilla/v1/auto-update", { signal }), {
+    intervalMs: 60_000,
+    onChange: false,
+  });
   if (data === undefined) return null;
   return (
     <>

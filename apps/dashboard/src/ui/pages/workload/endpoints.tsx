@@ -28,7 +28,7 @@ interface Endpoint {
 
 type Names = ReadonlySet<string>;
 
-function ingressRoutes(ingress: IngressInfo | undefined, units: readonly Unit[]): Endpoint[] {
+function ingressRoutes(ingress: IngressInfo, units: readonly Unit[]): Endpoint[] {
   if (ingress === undefined) return [];
   return routesOf(ingress, units).map((route) => {
     const { text, href } = linkOf(route, ingress);
@@ -68,7 +68,7 @@ function networkEndpoints({ network, hostOf }: Addresses, units: readonly Unit[]
       networks.flatMap(({ name, aliases }) => aliases.map((alias) => `${name}/${alias}`)),
     ),
   );
-  const services = (network?.services ?? [])
+  const services = network.services
     .filter(({ network, name }) => aliases.has(`${network}/${name}`))
     .map(({ network, name, address, backends }) => ({
       type: `Service on ${network}`,
