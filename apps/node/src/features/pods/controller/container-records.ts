@@ -70,8 +70,8 @@ function fileToWrite(
 }
 
 /**
- * Returns new records for the containers that follow a pod only because their records are newer than the
- * pod's. They get the ID of the pod's request, which does not depend on the order of writes.
+ * Returns the records to write again for the containers that follow a pod, so that each has the ID of
+ * the pod's request and is newer than the pod's record.
  */
 export function confirmations(
   pod: string,
@@ -85,7 +85,8 @@ export function confirmations(
     const { name } = model.name;
     const own = view.desired.get(name);
     if (!own || !followsPod(name, pod, view) || unreadableOfUnit(view, name)) return [];
-    return own.value.follows === follows ? [] : [[name, { ...own.value, follows }] as const];
+    const isClear = own.value.follows === follows && own.modRevision >= asked.modRevision;
+    return isClear ? [] : [[name, { ...own.value, follows }] as const];
   });
 }
 
