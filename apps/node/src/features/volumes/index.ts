@@ -59,7 +59,6 @@ export { LiveCopy } from "./live-copy/live-copy.js";
 export { moveGroups } from "./move-group.js";
 export {
   connectedGroup,
-  refuseLosingStandby,
   usersByVolume,
   type VolumeMove,
 } from "./placement.js";

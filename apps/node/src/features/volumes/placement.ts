@@ -1,8 +1,6 @@
 import { shellWord } from "@flotilla/internal";
 import type { Tie } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
-import { upMachinesWithout } from "../../state/capabilities/queries.js";
-import { downMachines, nameOfMachine } from "../../state/membership/roster.js";
 import type { PlacementConstraint } from "../../state/placement/placement-constraint.js";
 import { hasHome, isSticky, volumesOf } from "../../state/placement/ties.js";
 import type { Records } from "../../state/records.js";
@@ -57,28 +55,6 @@ export function activeMove(
 export function hasActiveStandby({ records, machines }: ClusterView, name: string): boolean {
   const standby = machines.get(records.volume.get(name)?.value.standby?.machine ?? "")?.value;
   return standby?.schedulable === true && (standby.availability ?? "active") === "active";
-}
-
-/**
- * Refuses to replace a volume whose standby may have the last copy, unless all machines can keep that.
- * With an earlier release, the first transfer of the new copy deletes the standby's snapshots.
- */
-export function refuseLosingStandby(view: ClusterView, name: string): void {
-  const home = view.records.volume.get(name)?.value;
-  const standby = home?.standby?.machine;
-  if (home === undefined || !standby || view.machines.has(home.machine)) return;
-  // A machine that was removed from the cluster never returns.
-  if (!view.machines.has(standby) && !downMachines(view).some(({ id }) => id === standby)) return;
-  const older = upMachinesWithout(view, "standby-orphans").map(({ name }) => name);
-  if (older.length === 0) return;
-  const standbyName = nameOfMachine(view, standby);
-  const command = view.machines.has(standby)
-    ? `flotilla volume promote --force ${name}`
-    : `flotilla machine remove --force ${standbyName}`;
-  throw conflict(
-    `cannot replace volume ${name}: ${home.machineName} is down, and the standby on ${standbyName} may have the last copy of its data`,
-    `update flotillad on ${older.sort().join(", ")}, so that the standby keeps that copy, or first run ${command}`,
-  );
 }
 
 /** Tells whether a move only replaces copies on their own machine, as a conversion or restore does. */

@@ -41,8 +41,6 @@ const inProject = (project: string, one) =>
 async function start() {
   const world = await startWorld();
   const { view, models, put } = world;
-  const capabilities = ["ingress-options"];
-  await put("machine", "m1", { ...view.machines.get("m1").value, capabilities });
   await put("secret", "users", { versions: ["1"], createdAt: 0, updatedAt: 0 });
   const routes = new ClusterRoutes(view, models);
   world.resolvers.push(ingressResolver(view, routes), copyResolver(world));
