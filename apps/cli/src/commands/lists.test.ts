@@ -3,12 +3,12 @@ import { expect, it } from "vitest";
 import { contextOf } from "../../test/context.js";
 import { addLists } from "./lists.js";
 
-it("lists machines in wide format, including those that report no capacity", async () => {
+it("lists machines in wide format, including those without limits", async () => {
   const of = { ip: "10.0.0.1", metadata: {}, api: "", version: "1", availability: "active" };
   const capacity = { cpus: 4, memoryBytes: 2 ** 30 };
   const machines = [
-    { id: "a", name: "old", ...of },
-    { id: "b", name: "new", ...of, capacity },
+    { id: "a", name: "free", ...of, capacity: {} },
+    { id: "b", name: "small", ...of, capacity },
   ];
   const { context, printed } = contextOf({ machines: async () => machines }, "wide");
   const program = new Command();
@@ -16,8 +16,8 @@ it("lists machines in wide format, including those that report no capacity", asy
   await program.parseAsync(["list-machines", "-o", "wide"], { from: "user" });
   const rows = printed.join("\n").split("\n");
   expect(rows).toHaveLength(3);
-  expect(rows[1]).toMatch(/^a\s+old\s/);
-  expect(rows[2]).toMatch(/^b\s+new\s+10\.0\.0\.1\s+active\s+4\s+1/);
+  expect(rows[1]).toMatch(/^a\s+free\s/);
+  expect(rows[2]).toMatch(/^b\s+small\s+10\.0\.0\.1\s+active\s+4\s+1/);
 });
 
 it("warns about named units that do not exist", async () => {

@@ -225,6 +225,7 @@ it("gives a health status for a container that waits for its machine, and the re
   const unit = {
     name: "run-1.service",
     description: "Docker container db",
+    oneOff: { command: "docker", name: "db", isTemporary: false },
     desired: "launched",
     unplaced: "m2 is down",
     content,

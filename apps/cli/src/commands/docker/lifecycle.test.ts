@@ -1,4 +1,5 @@
 import { ClientError } from "@flotilla/client";
+import { importOneOff } from "@flotilla/internal/compose";
 import { expect, it, vi } from "vitest";
 import { contextOf } from "../../../test/context.js";
 import { logs as composeLogs } from "../compose/logs.js";
@@ -100,8 +101,8 @@ it("stores a stop that no machine confirms, and fails without printing the name"
 });
 
 it("keeps a container with --rm while its stop is not confirmed", async () => {
-  const description = "Docker container web, removed when it stops";
-  const unit = replica("web", { description, compose: undefined, target: "m2" });
+  const oneOff = { command: "docker", name: "web", isTemporary: true };
+  const unit = replica("web", { oneOff, compose: undefined, target: "m2" });
   const { invocation, api } = cluster([unit], [], {
     downMachines: async () => [{ id: "m2", name: "server2" }],
     destroy: vi.fn(async () => Promise.reject(new Error("it was destroyed"))),
@@ -166,16 +167,13 @@ it("knows that a container has succeeded while its machine is down", async () =>
 it.each([start, restart])(
   "refuses a second run whose writes nothing would copy back",
   async (verb) => {
-    const description = "Docker container backup";
-    const unit = replica("backup", { description, compose: undefined, desired: "loaded" });
     const plan = { volumes: [], copies: [{ source: "/out", target: "/out", readOnly: false }] };
     const spec = { stem: "run-1", image: "app", command: [], options: {}, isAttached: true };
     const content = await runUnit({ warn() {} }, { ...spec, variables: {}, networks: [], plan });
+    const oneOff = importOneOff("Docker container backup", content);
+    const unit = replica("backup", { oneOff, compose: undefined, desired: "loaded" });
     const put = vi.fn(async () => Promise.reject(new Error("it was started")));
-    const { invocation, printed } = cluster([unit], [], {
-      unit: async () => ({ description, content }),
-      put,
-    });
+    const { invocation, printed } = cluster([unit], [], { put });
     await expect(verb(invocation, ["backup"], {})).rejects.toThrow();
     expect(put).not.toHaveBeenCalled();
     expect(printed.join()).toContain("cannot start backup again: it has only copies");

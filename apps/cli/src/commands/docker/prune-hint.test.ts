@@ -1,3 +1,4 @@
+import { importOneOff } from "@flotilla/internal/compose";
 import { Command } from "commander";
 import { expect, it } from "vitest";
 import { contextOf } from "../../../test/context.js";
@@ -9,6 +10,7 @@ it("lists only what rm accepts with the command in the hint of container prune",
   const unit = (name: string, description: string, more = {}) => ({
     name: `${name}.service`,
     description,
+    oneOff: importOneOff(description),
     hash: "1",
     image: "app",
     target: "m",

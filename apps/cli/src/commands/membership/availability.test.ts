@@ -85,7 +85,7 @@ it("drain reports each unit that moves", async () => {
 it.each([
   [{ run: { type: "succeeded", as: "command" } }, "is drained"],
   [{ run: { type: "failed", repeats: "never" } }, "is drained"],
-  [{ exited: true }, "is drained"],
+  [{ run: { type: "succeeded", as: "container" } }, "is drained"],
   [{ run: { type: "succeeded", as: "local" } }, "gave up waiting"],
   [{ run: { type: "failed", repeats: "if-moved" } }, "gave up waiting"],
 ])("drain of a machine that keeps a unit with %j: %s", async (facts, outcome) => {

@@ -20,7 +20,7 @@ async function failedUp(text: string, code: string, options = {}, names = []) {
   const anything = new Proxy({}, { get: () => refuse });
   const prepare = (project, _id, body) => {
     reports.push([project, body]);
-    return Promise.reject(new ClientError("bad-request", "the manager is too old"));
+    return Promise.reject(new ClientError("not-found", "the project is new"));
   };
   const { context } = contextOf({
     machines: refuse,
@@ -54,10 +54,7 @@ it("reports no dry run, and does not try an unreachable cluster again", async ()
   expect(await failedUp(VALID, "unreachable")).toEqual(silent);
 });
 
-it("names the services, unless the manager refuses that", async () => {
+it("names the services", async () => {
   const { reports } = await failedUp(VALID, "not-allowed", {}, ["web"]);
-  expect(reports).toEqual([
-    ["shop", { failed: true, services: ["web"] }],
-    ["shop", { failed: true }],
-  ]);
+  expect(reports).toEqual([["shop", { failed: true, services: ["web"] }]]);
 });
