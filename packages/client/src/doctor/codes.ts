@@ -78,7 +78,6 @@ export const FINDING_CODES = {
   },
   Images: {
     "image-untrusted": "An image lacks the signature that a policy demands.",
-    "trust-unsupported": "A machine's release cannot verify signatures.",
     "image-no-copy": "No machine that is up has an image.",
     "image-one-copy": "Only one machine has an image.",
     "image-update-available": "A tag that is watched has a new digest.",
@@ -121,7 +120,6 @@ export const FINDING_CODES = {
     "ingress-config-failed": "A machine could not configure its proxy.",
     "ingress-key-missing": "A machine lacks the key of the certificates.",
     "ingress-headers-differ": "The machines' versions of Caddy pass different request headers.",
-    "ingress-release-too-old": "A machine's release serves no route that has options.",
     "ingress-caddy-too-old": "A machine's Caddy lacks an option of a route.",
     "ingress-no-acme": "A host's certificate is from the ingress CA, which browsers do not trust.",
     "ingress-certificate-failing": "A certificate could not be issued or renewed.",

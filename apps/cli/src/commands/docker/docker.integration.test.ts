@@ -9,6 +9,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { importContainerName, importOneOff } from "@flotilla/internal/compose";
 import { Command } from "commander";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { separatePassedOn } from "../../command-line/passed-on.js";
@@ -60,6 +61,8 @@ describe("names", () => {
   const unit = (name: string, description: string, more = {}) => ({
     name,
     description,
+    containerName: importContainerName(description),
+    oneOff: importOneOff(description),
     hash: "1",
     desired: "launched",
     global: false,

@@ -72,6 +72,6 @@ async function settings({ api, output, warn }: Context, flags: SettingsFlags): P
   );
   if (proxyProtocol !== "on") return;
   for (const { code, where, what, hint } of (await api.doctor()).findings) {
-    if (/^ingress-\w+-too-old$/.test(code)) warn(harmless(`${where}: ${what}; ${hint}`));
+    if (code === "ingress-caddy-too-old") warn(harmless(`${where}: ${what}; ${hint}`));
   }
 }
