@@ -21,12 +21,14 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
+          # A job that publishes must not use a cache that other jobs write.
+          package-manager-cache: false
           # npm then reads its token from NODE_AUTH_TOKEN.
           registry-url: https://registry.npmjs.org
       - run: npm install
