@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { crc32c } from "@flotilla/raft/node";
+import { crc32c } from "node:zlib";
 import { BoltReader } from "../bbolt/file-reader.js";
 import { PageSource } from "../bbolt/page-source.js";
 import { decodeRevision } from "../etcd-file/revision-key.js";
@@ -22,7 +22,7 @@ export async function snapshotStatus(file: string): Promise<SnapshotStatus> {
   let revision = 0;
   let totalKey = 0;
   const add = (bytes: Uint8Array): void => {
-    hash = crc32c(bytes, 0, bytes.length, hash);
+    hash = crc32c(bytes, hash);
   };
   for await (const { name, entries } of reader.buckets()) {
     add(Buffer.from(name));
@@ -33,5 +33,5 @@ export async function snapshotStatus(file: string): Promise<SnapshotStatus> {
       if (name === "key") revision = decodeRevision(key)?.main ?? revision;
     }
   }
-  return { hash: hash >>> 0, revision, totalKey, totalSize: reader.bytes };
+  return { hash, revision, totalKey, totalSize: reader.bytes };
 }

@@ -33,7 +33,6 @@ export type { TlsOptions, TlsSource } from "./transport/grpc-service.js";
 export { GrpcTransport, type GrpcTransportOptions } from "./transport/grpc-transport.js";
 export { MemoryNetwork } from "./transport/memory-network.js";
 export type * from "./types.js";
-export { crc32c } from "./wal/crc32c.js";
 export type { Damage } from "./wal/damage.js";
 export type {
   DurableLog,

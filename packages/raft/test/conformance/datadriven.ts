@@ -25,7 +25,7 @@ const SEPARATOR = "----";
  * Throws {@link SyntaxFault}.
  */
 export function parseScript(text: string): Command[] {
-  const lines = text.replace(/^\uFEFF/, "").split(/\r?\n/);
+  const lines = text.split(/\r?\n/);
   const commands: Command[] = [];
   let at = 0;
   while (at < lines.length) {

@@ -1,4 +1,4 @@
-import { crc32 } from "../../src/node/wal/crc32.js";
+import { crc32 } from "node:zlib";
 import { FRAME_HEADER, readFrame } from "../../src/node/wal/frame.js";
 
 export type Random = () => number;
@@ -130,7 +130,7 @@ function framesOf(bytes: Uint8Array): number[] {
 function sign(bytes: Uint8Array, at: number): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const end = Math.min(bytes.length, at + FRAME_HEADER + view.getUint32(at + 4, true));
-  view.setUint32(at, crc32(bytes, at + 4, end), true);
+  view.setUint32(at, crc32(bytes.subarray(at + 4, end)), true);
 }
 
 /** A snapshot's piece with another content, its checksum right: what then has to stop it is its content. */
@@ -145,6 +145,6 @@ export function bogusPiece(random: Random, bytes: Uint8Array): Uint8Array {
     const byte = random() < 0.5 ? pick(random, [0x9b, 0xbb, 0x5b, 0x7b, 0xff]) : below(random, 256);
     result[8 + below(random, length)] = byte;
   }
-  view.setUint32(4, crc32(result, 8, end, length), true);
+  view.setUint32(4, crc32(result.subarray(8, end), length), true);
   return result;
 }

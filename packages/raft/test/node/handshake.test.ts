@@ -10,9 +10,9 @@ import {
 import { Encoder } from "cbor-x";
 import { afterEach, describe, expect, it } from "vitest";
 import { createMessage, type Message, MessageType } from "../../src/index.js";
-import { crc32c, type TransportHandlers } from "../../src/node/index.js";
+import type { TransportHandlers } from "../../src/node/index.js";
 import { until } from "./helpers.js";
-import { Recorder, snapshotMessage, startTransport } from "./transport-recorder.js";
+import { Recorder, startTransport } from "./transport-recorder.js";
 
 /*
  * Members of other versions, written out by hand: what they send is what this version's members must
@@ -25,11 +25,10 @@ const asIs = (bytes: Buffer): Buffer => bytes;
 
 /** Newer: version 2 and features that nobody knows yet, also beyond 32 bits. */
 const NEWER = { min: 1, max: 2, features: 2 ** 40 + 0xff, more: ["a new field", { of: 2 }] };
-/** Older: version 1 without any features. */
-const OLDER = { min: 1, max: 1, features: 0, more: [] as unknown[] };
+const CURRENT = { min: 1, max: 1, features: 7, more: [] as unknown[] };
 const TOO_NEW = { min: 2, max: 3, features: 0, more: [] as unknown[] };
 
-type Version = typeof NEWER | typeof OLDER;
+type Version = typeof NEWER | typeof CURRENT;
 
 const cleanup: AsyncDisposable[] = [];
 
@@ -55,7 +54,7 @@ interface Peer {
   readonly hellos: unknown[][];
 }
 
-/** Member 2 of another version; `answers` go out after its hello, `serve` takes snapshots. */
+/** Member 2 of another version; `answers` go out after its hello. */
 async function startPeer(version: Version, answers: readonly unknown[] = []): Promise<Peer> {
   const frames: { path: string; frame: unknown[] }[] = [];
   const hellos: unknown[][] = [];
@@ -63,17 +62,12 @@ async function startPeer(version: Version, answers: readonly unknown[] = []): Pr
   const serve = (path: string) => (call: ServerDuplexStream<Buffer, Buffer>) => {
     let greeted = false;
     call.on("error", () => {});
-    call.on("end", () => {
-      // The older snapshot call: nothing is said until all is there.
-      if (path.endsWith("Snapshot")) call.write(Buffer.alloc(0));
-      call.end();
-    });
+    call.on("end", () => call.end());
     call.on("data", (bytes: Buffer) => {
       const frame = CBOR.decode(Buffer.from(bytes)) as unknown[];
       if (greeted) return void frames.push({ path, frame });
       greeted = true;
       hellos.push(frame);
-      if (path.endsWith("Snapshot")) return;
       call.write(helloOf(version, 2, 1));
       for (const answer of answers) call.write(CBOR.encode(answer));
     });
@@ -179,57 +173,21 @@ describe("a newer member", () => {
   });
 });
 
-describe("an older member", () => {
-  it("gets nothing that it does not know", async () => {
-    const peer = await startPeer(OLDER);
-    const recorder = new Recorder();
-    recorder.file = [new Uint8Array(3_000_000).fill(7)];
-    const one = await startTransport(1, recorder, cleanup);
-    const other = one.transport.group(7);
-    await other.start(NOTHING);
-    for (const port of [one.transport, other]) port.setPeers([{ id: 2, address: peer.address }]);
-    one.transport.send([beat(4)]);
-    other.send([beat(5)]);
-    await until("both arrived", () => peer.frames.length === 2);
-    expect(peer.frames.map(({ frame }) => [frame[0], frame[2]])).toEqual([
-      [1, 0],
-      [1, 7],
-    ]);
-    peer.frames.length = 0;
-    one.transport.send([snapshotMessage(10, 3)]);
-    await until("the snapshot is sent", () => recorder.sent.length === 1);
-    expect(recorder.sent).toEqual([true]);
-    // The envelope, three chunks and the end, all without a word from the peer.
-    const chunks = peer.frames.slice(1).map(({ frame }) => frame);
-    expect(chunks.map(([offset]) => offset)).toEqual([0, 2 ** 20, 2 ** 21, 3_000_000]);
-  });
-
-  it("sends snapshots in its own way, and is answered in it", async () => {
-    const recorder = new Recorder();
-    const one = await startTransport(1, recorder, cleanup);
-    const made = dial(one.address, SNAPSHOT, OLDER);
-    const bytes = new Uint8Array(1_000).fill(3);
-    const metadata = [10, 3, [[1, 2], [], [], [], false], new Uint8Array([5])];
-    const message = [MessageType.Snap, 1, 2, 3, 0, 0, [], 0, 0, metadata, false, 0, null];
-    made.call.write(CBOR.encode([1, "test", 0, 2, 1, [message]]));
-    made.call.write(CBOR.encode([0, crc32c(bytes), bytes]));
-    made.call.write(CBOR.encode([1_000, 0, new Uint8Array(0)]));
-    made.call.end();
-    await until("it is over", () => made.ended !== null);
-    expect(made.ended).toMatchObject({ code: status.OK });
-    expect(made.answers).toEqual([[]]);
-    expect(Buffer.compare(recorder.stored[0]!, bytes)).toBe(0);
-    expect(recorder.messages).toHaveLength(1);
-  });
-
-  it("is not told of groups, and whole messages are all it may send", async () => {
+describe("a member of this version", () => {
+  it("may send only whole messages", async () => {
     const one = await startTransport(1, NOTHING, cleanup);
-    const made = dial(one.address, CONTROL, OLDER);
-    made.call.write(CBOR.encode([1, "test", 9, 2, 1, [heartbeat(2, 1, 4)]]));
-    made.call.write(CBOR.encode([1, "test", 0, 2, 1, [heartbeat(2, 1, 4).slice(0, 5)]]));
+    const made = dial(one.address, CONTROL, CURRENT);
+    made.call.write(CBOR.encode([1, "test", 0, 2, 1, [heartbeat(2, 1, 4).slice(0, 13)]]));
     await until("it is refused", () => made.ended !== null);
     expect(made.ended).toMatchObject({ code: status.INVALID_ARGUMENT });
-    expect(made.answers).toHaveLength(1);
+  });
+
+  it.each([CONTROL, SNAPSHOT])("is refused at %s if it lacks a feature", async (path) => {
+    const one = await startTransport(1, NOTHING, cleanup);
+    const made = dial(one.address, path, { ...CURRENT, features: 6 });
+    await until("it is refused", () => made.ended !== null);
+    const details = "member 2 lacks protocol features that member 1 needs; update it";
+    expect(made.ended).toMatchObject({ code: status.FAILED_PRECONDITION, details });
   });
 });
 

@@ -1,5 +1,6 @@
+import { crc32c } from "node:zlib";
 import { describe, expect, it } from "vitest";
-import { crc32c, MemoryDisk, verifyFolder } from "../../src/node/index.js";
+import { MemoryDisk, verifyFolder } from "../../src/node/index.js";
 import { recordFolder } from "./recorded-folder.js";
 
 /** Bytes of a frame's head, and of a piece's. */
@@ -24,7 +25,7 @@ describe("what an older release wrote is called old, not damaged", () => {
   it("a log, whose layout 2 had CRC-32C for checksums", async () => {
     const reported = await damagesAfter(".wal", (bytes, view) => {
       view.setUint32(FRAME, 2, true);
-      view.setUint32(0, crc32c(bytes, 4, FRAME + view.getUint32(4, true)), true);
+      view.setUint32(0, crc32c(bytes.subarray(4, FRAME + view.getUint32(4, true))), true);
     });
     expect(reported[0]).toMatch(
       /layout version 2; this program reads 3: written by an older release/,
@@ -33,7 +34,7 @@ describe("what an older release wrote is called old, not damaged", () => {
 
   it("a snapshot, whose layout 1 had them, too", async () => {
     const reported = await damagesAfter(".snap", (bytes, view) => {
-      view.setUint32(4, crc32c(bytes, PIECE, PIECE + view.getUint32(0, true)), true);
+      view.setUint32(4, crc32c(bytes.subarray(PIECE, PIECE + view.getUint32(0, true))), true);
     });
     expect(reported[0]).toMatch(/layout version 1: written by an older release/);
   });

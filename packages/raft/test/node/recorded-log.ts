@@ -1,5 +1,6 @@
+import { crc32c } from "node:zlib";
 import { RaftError } from "../../src/index.js";
-import { crc32c, MemoryDisk, Wal, type WalContent } from "../../src/node/index.js";
+import { MemoryDisk, Wal, type WalContent } from "../../src/node/index.js";
 import { WalReplay } from "../../src/node/wal/replay.js";
 import { IDENTITY, normal, recordFolder, SEGMENT_BYTES } from "./recorded-folder.js";
 
@@ -73,8 +74,8 @@ export function replayed(segments: readonly RecordedSegment[]): string {
 export function fingerprint({ base, hardState, entries, snapshots }: WalContent): string {
   let crc = 0;
   for (const { index, term, type, data } of entries) {
-    crc = crc32c(Buffer.from(`${index} ${term} ${type} ${data.length} `), 0, undefined, crc);
-    crc = crc32c(data, 0, data.length, crc);
+    crc = crc32c(`${index} ${term} ${type} ${data.length} `, crc);
+    crc = crc32c(data, crc);
   }
   return JSON.stringify([base, hardState, entries.length, crc, snapshots]);
 }

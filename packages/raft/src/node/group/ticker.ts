@@ -28,17 +28,8 @@ export class Ticker {
 
   /** Returns the shared ticker for a clock and interval. */
   static of(clock: Clock, ms: number): Ticker {
-    let tickers = TICKERS.get(clock);
-    if (!tickers) {
-      tickers = new Map();
-      TICKERS.set(clock, tickers);
-    }
-    let ticker = tickers.get(ms);
-    if (!ticker) {
-      ticker = new Ticker(clock, ms);
-      tickers.set(ms, ticker);
-    }
-    return ticker;
+    const tickers = TICKERS.getOrInsertComputed(clock, () => new Map());
+    return tickers.getOrInsertComputed(ms, () => new Ticker(clock, ms));
   }
 
   /** Subscribes to ticks. The first may come after less than a full interval. */

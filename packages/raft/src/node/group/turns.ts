@@ -25,12 +25,7 @@ export class Turns {
 
   /** Returns the shared instance for a clock. */
   static of(clock: Clock): Turns {
-    let turns = TURNS.get(clock);
-    if (!turns) {
-      turns = new Turns(clock);
-      TURNS.set(clock, turns);
-    }
-    return turns;
+    return TURNS.getOrInsertComputed(clock, () => new Turns(clock));
   }
 
   /** Schedules one turn. */

@@ -1,7 +1,6 @@
+import { crc32, crc32c } from "node:zlib";
 import type { RaftError } from "../../index.js";
 import { type DiskFile, readAll, writeAll } from "../disk/disk.js";
-import { crc32 } from "../wal/crc32.js";
-import { crc32c } from "../wal/crc32c.js";
 import { damageError } from "../wal/damage.js";
 import { OLDER_RELEASE } from "../wal/segment.js";
 
@@ -45,7 +44,7 @@ export class PieceWriter {
     if (bytes.length === 0) return;
     const { length } = bytes;
     const padding = PADDING.subarray(0, padded(length) - length);
-    await this.#head(length, crc32(padding, 0, padding.length, crc32(bytes, 0, length, length)));
+    await this.#head(length, crc32(padding, crc32(bytes, length)));
     await this.#put(bytes);
     await this.#put(padding);
   }
@@ -68,7 +67,7 @@ export class PieceWriter {
     const view = new DataView(this.#block.buffer, this.#used, PIECE_HEAD);
     view.setUint32(0, length, true);
     view.setUint32(4, crc, true);
-    this.#all = crc32(this.#block, this.#used + 4, this.#used + PIECE_HEAD, this.#all);
+    this.#all = crc32(this.#block.subarray(this.#used + 4, this.#used + PIECE_HEAD), this.#all);
     this.#used += PIECE_HEAD;
   }
 
@@ -177,13 +176,13 @@ export class PieceParser {
       this.#need = PIECE_HEAD + padded(length);
       return null;
     } else if (!checkedPiece(bytes, length)) {
-      if (this.#length === 0 && crc32c(bytes, PIECE_HEAD, PIECE_HEAD + length) === crc) {
+      if (this.#length === 0 && crc32c(bytes.subarray(PIECE_HEAD, PIECE_HEAD + length)) === crc) {
         throw snapshotDamaged(this.#path, 0, `layout version 1: ${OLDER_RELEASE}`);
       }
       throw this.#corrupt("a piece's checksum does not match");
     }
     if (this.#length === 0) this.#onHead(bytes.subarray(PIECE_HEAD, PIECE_HEAD + length));
-    this.#all = crc32(bytes, 4, PIECE_HEAD, this.#all);
+    this.#all = crc32(bytes.subarray(4, PIECE_HEAD), this.#all);
     this.#length += this.#have;
     this.rewind();
     return length === 0 ? null : bytes.subarray(PIECE_HEAD, PIECE_HEAD + length);
@@ -198,7 +197,7 @@ export class PieceParser {
 export function checkedPiece(piece: Uint8Array, length: number): Uint8Array | null {
   const view = new DataView(piece.buffer, piece.byteOffset, PIECE_HEAD);
   if (view.getUint32(0, true) !== length) return null;
-  if (crc32(piece, PIECE_HEAD, piece.length, length) !== view.getUint32(4, true)) return null;
+  if (crc32(piece.subarray(PIECE_HEAD), length) !== view.getUint32(4, true)) return null;
   return piece.subarray(PIECE_HEAD, PIECE_HEAD + length);
 }
 

@@ -3,7 +3,7 @@ import { type Message, RaftError } from "../../index.js";
 import { peerClient, type TlsOptions, type TlsSource } from "./grpc-service.js";
 import type { Agreement } from "./handshake.js";
 import { type PeerAddress, PeerStream } from "./peer-stream.js";
-import { type Envelope, encodeFrames, wireSize } from "./wire.js";
+import { type Envelope, encodeFrame, wireSize } from "./wire.js";
 
 /** Maximum bytes of messages per envelope, unless a single message is larger. */
 const ENVELOPE_BYTES = 1024 * 1024;
@@ -232,10 +232,9 @@ export class GrpcLane {
       const envelopes = Array.from(groups, ([group, messages]): Envelope => {
         return { clusterId, group, from, to, messages };
       });
-      for (const bytes of encodeFrames(envelopes, this.#agreement)) {
-        this.#stream.write(bytes);
-        onSent(bytes.length);
-      }
+      const bytes = encodeFrame(envelopes, this.#agreement);
+      this.#stream.write(bytes);
+      onSent(bytes.length);
       this.#bytes -= size;
       start = end;
     }

@@ -11,15 +11,7 @@ import type { TransportHandlers } from "../types.js";
 import type { ConnectionSource, ListenAddress } from "./connection-source.js";
 import { DirectStream, takeConnection } from "./direct-stream.js";
 import { RAFT_SERVICE, type TlsSource } from "./grpc-service.js";
-import {
-  type Agreement,
-  agree,
-  decodeHello,
-  encodeHello,
-  Feature,
-  has,
-  helloOf,
-} from "./handshake.js";
+import { agree, decodeHello, encodeHello, helloOf } from "./handshake.js";
 import { ListeningSource } from "./listening-source.js";
 import { refusal, SnapshotReceiver } from "./snapshot-receiver.js";
 import { decodeFrame, type Envelope, encodeUnknownGroups } from "./wire.js";
@@ -48,7 +40,7 @@ type Call = ServerDuplexStream<Buffer, Buffer>;
 interface Stream {
   /** Returns false if the send buffer is full. */
   readonly write: (bytes: Buffer) => boolean;
-  peer: { readonly id: NodeId; readonly agreement: Agreement } | null;
+  peer: { readonly id: NodeId } | null;
   /** The peer has not read our last answer yet. */
   blocked: boolean;
 }
@@ -148,9 +140,9 @@ export class GrpcServer {
     const { clusterId, id } = this.#options;
     // Send our identity even to a peer that is rejected, so both sides can report the mismatch.
     write(encodeHello(helloOf(clusterId, id, theirs.from)));
-    const agreement = agree(theirs, this.#options);
+    agree(theirs, this.#options);
     if (!this.#options.isOpen()) throw refusal(status.UNAVAILABLE, "not started");
-    return { id: theirs.from, agreement };
+    return { id: theirs.from };
   }
 
   #take(bytes: Buffer, stream: Stream, peer: NonNullable<Stream["peer"]>): void {
@@ -169,7 +161,7 @@ export class GrpcServer {
       if (handlers) handlers.receive(messages);
       else unknown.push(group);
     }
-    if (unknown.length === 0 || stream.blocked || !has(peer.agreement, Feature.Groups)) return;
+    if (unknown.length === 0 || stream.blocked) return;
     stream.blocked = !stream.write(encodeUnknownGroups(unknown));
   }
 

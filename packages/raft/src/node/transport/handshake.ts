@@ -2,17 +2,10 @@ import { type NodeId, RaftError } from "../../index.js";
 import { asArray, asNumber, asString, fromCbor, toCborSlice } from "./cbor.js";
 
 /**
- * Bit flags for optional features. A feature is used only if both sides support it, so that members
- * of different versions interoperate.
+ * Bit flags that every member must announce: resumable snapshot transfers (1), frames with several
+ * groups' messages (2), and a plain socket beside the gRPC stream (4). Unknown flags are ignored.
  */
-export const Feature = {
-  /** An interrupted snapshot transfer can be resumed. */
-  SnapshotResume: 1,
-  /** A frame may carry several groups' messages, and the receiver reports unknown groups. */
-  Groups: 2,
-  /** Messages use a plain socket alongside the gRPC stream, at the same address. */
-  Direct: 4,
-} as const;
+const FEATURES = 1 | 2 | 4;
 
 /** The versions and features that one side supports. */
 export interface Protocol {
@@ -25,7 +18,7 @@ export interface Protocol {
 export const PROTOCOL: Protocol = {
   minVersion: 1,
   maxVersion: 1,
-  features: Feature.SnapshotResume | Feature.Groups | Feature.Direct,
+  features: FEATURES,
 };
 
 /** The first message on each stream, in both directions. */
@@ -35,10 +28,9 @@ export interface Hello extends Protocol {
   readonly to: NodeId;
 }
 
-/** The negotiated version and features, which the encoder must respect. */
+/** The negotiated version, which the encoder must respect. */
 export interface Agreement {
   readonly version: number;
-  readonly features: number;
 }
 
 /** Builds this side's handshake message. */
@@ -65,7 +57,7 @@ export function decodeHello(bytes: Uint8Array): Hello {
 }
 
 /**
- * The newest version and the features that both sides have.
+ * Returns the newest version that both sides have.
  *
  * @throws RaftError `wrong-cluster` or `invalid-config` saying what does not match
  */
@@ -91,9 +83,9 @@ export function agree(
       `member ${theirs.from} supports protocol versions ${theirs.minVersion} to ${theirs.maxVersion}, but member ${ours.id} supports ${minVersion} to ${maxVersion}`,
     );
   }
-  return { version, features: theirs.features & features };
-}
-
-export function has(agreement: Agreement, feature: number): boolean {
-  return (agreement.features & feature) !== 0;
+  if ((theirs.features & features) !== features) {
+    const message = `member ${theirs.from} lacks protocol features that member ${ours.id} needs; update it`;
+    throw new RaftError("invalid-config", message);
+  }
+  return { version };
 }

@@ -3,15 +3,7 @@ import { type NodeId, RaftError } from "../../index.js";
 import { dialDirect } from "./direct-dial.js";
 import type { DirectStream } from "./direct-stream.js";
 import { asIs, type TlsOptions } from "./grpc-service.js";
-import {
-  type Agreement,
-  agree,
-  decodeHello,
-  encodeHello,
-  Feature,
-  has,
-  helloOf,
-} from "./handshake.js";
+import { type Agreement, agree, decodeHello, encodeHello, helloOf } from "./handshake.js";
 import { decodeUnknownGroups } from "./wire.js";
 
 /** A handshake gets as long as a ping does, and at least this. */
@@ -137,10 +129,8 @@ export class PeerStream {
 
   #greeted(bytes: Buffer): void {
     try {
-      const agreement = this.#agree(bytes);
-      this.#options.onAgreed(agreement);
-      if (has(agreement, Feature.Direct)) this.#openDirect();
-      else this.#use(this.#call);
+      this.#options.onAgreed(this.#agree(bytes));
+      this.#openDirect();
     } catch (error) {
       this.#refusal = RaftError.is(error) ? error : new RaftError("invalid-config", String(error));
       this.#call.cancel();

@@ -1,7 +1,7 @@
 import { type ServerDuplexStream, status } from "@grpc/grpc-js";
 import { type Message, MessageType, type NodeId, RaftError } from "../../index.js";
 import type { TransportHandlers } from "../types.js";
-import { agree, decodeHello, encodeHello, Feature, has, helloOf } from "./handshake.js";
+import { agree, decodeHello, encodeHello, helloOf } from "./handshake.js";
 import { decodeChunk, encodeWanted } from "./snapshot-transfer.js";
 import { decodeEnvelope } from "./wire.js";
 
@@ -47,10 +47,7 @@ export class SnapshotReceiver {
   /** Serves one call. Rejects if the snapshot was not stored. */
   async serve(call: Call): Promise<void> {
     const { clusterId, id, handlersOf } = this.#options;
-    let abort: (error: Error) => void = () => {};
-    const aborted = new Promise<never>((_, reject) => {
-      abort = reject;
-    });
+    const { promise: aborted, reject: abort } = Promise.withResolvers<never>();
     const source: AsyncIterator<Buffer> = call[Symbol.asyncIterator]();
     const ended = aborted.catch(() => {});
     const next = async (what: string): Promise<Buffer> => {
@@ -59,15 +56,15 @@ export class SnapshotReceiver {
       return value;
     };
     const hello = decodeHello(await next("the hello"));
-    const resumes = has(agree(hello, { clusterId, id }), Feature.SnapshotResume);
-    if (resumes) call.write(encodeHello(helloOf(clusterId, id, hello.from)));
+    agree(hello, { clusterId, id });
+    call.write(encodeHello(helloOf(clusterId, id, hello.from)));
     const { group, messages } = decodeEnvelope(Uint8Array.from(await next("the message")));
     const handlers = handlersOf(group);
     if (!handlers) throw refusal(status.NOT_FOUND, `unknown group ${group}`);
     const message = snapshotMessage(messages);
     const incoming: Incoming = { from: hello.from, term: message.term, abort, ended };
     await this.#admit(group, incoming);
-    const work = this.#store(call, next, message, handlers, { from: hello.from, resumes });
+    const work = this.#store(call, next, message, handlers, hello.from);
     incoming.ended = work.then(
       () => {},
       () => {},
@@ -78,7 +75,6 @@ export class SnapshotReceiver {
       if (this.#incoming.get(group) === incoming) this.#incoming.delete(group);
     }
     handlers.receive([message]);
-    if (!resumes) call.write(Buffer.alloc(0));
     call.end();
   }
 
@@ -87,16 +83,14 @@ export class SnapshotReceiver {
     next: (what: string) => Promise<Buffer>,
     message: Message,
     handlers: TransportHandlers,
-    { from: peer, resumes }: { from: NodeId; resumes: boolean },
+    peer: NodeId,
   ): Promise<void> {
     const begun = performance.now();
     const { index, term } = message.snapshot!.metadata;
-    const from = resumes ? ((await handlers.snapshotLength?.(index, term)) ?? 0) : 0;
+    const from = (await handlers.snapshotLength?.(index, term)) ?? 0;
     let length = from;
-    const requestChunk = resumes
-      ? (offset: number): void => void call.write(encodeWanted(offset))
-      : null;
-    requestChunk?.(from);
+    const requestChunk = (offset: number): void => void call.write(encodeWanted(offset));
+    requestChunk(from);
     const counted = async function* (): AsyncGenerator<Uint8Array> {
       for await (const bytes of fileBytes(next, from, requestChunk)) {
         length += bytes.length;
@@ -132,12 +126,12 @@ function snapshotMessage(messages: readonly Message[]): Message {
 
 /**
  * Yields the file from offset `from`. `requestChunk` asks for each chunk, and asks again for a
- * damaged one. If it is null, the sender pushes the chunks.
+ * damaged one.
  */
 async function* fileBytes(
   next: (what: string) => Promise<Buffer>,
   from: number,
-  requestChunk: ((offset: number) => void) | null,
+  requestChunk: (offset: number) => void,
 ): AsyncGenerator<Uint8Array> {
   let nextOffset = from;
   for (;;) {
@@ -145,12 +139,10 @@ async function* fileBytes(
     if (offset !== nextOffset)
       throw new TypeError(`received offset ${offset}, expected ${nextOffset}`);
     if (bytes.length === 0) return;
-    if (!isIntact && !requestChunk)
-      throw new TypeError(`the chunk at ${offset} was damaged in transit`);
     if (isIntact) {
       nextOffset += bytes.length;
       yield bytes;
     }
-    requestChunk?.(nextOffset);
+    requestChunk(nextOffset);
   }
 }

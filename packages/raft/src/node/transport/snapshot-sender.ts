@@ -1,8 +1,8 @@
-import { once } from "node:events";
+import { addAbortListener } from "node:events";
 import { type Client, type ClientDuplexStream, status } from "@grpc/grpc-js";
 import type { Message, NodeId } from "../../index.js";
 import { asIs, METHODS } from "./grpc-service.js";
-import { type Agreement, decodeHello, encodeHello, Feature, has, helloOf } from "./handshake.js";
+import { type Agreement, decodeHello, encodeHello, helloOf } from "./handshake.js";
 import { CHUNK, decodeWanted, encodeChunk } from "./snapshot-transfer.js";
 import { encodeEnvelope } from "./wire.js";
 
@@ -33,19 +33,16 @@ export async function sendSnapshot(sending: SnapshotSending): Promise<void> {
   const { client, clusterId, id: from, peer: to, group, message, agreement, signal } = sending;
   signal.throwIfAborted();
   const call = client.makeBidiStreamRequest<Buffer, Buffer>(METHODS.snapshot, asIs, asIs);
-  const cancel = (): void => call.cancel();
-  signal.addEventListener("abort", cancel, { once: true });
+  using _abort = addAbortListener(signal, () => call.cancel());
   try {
     const answers = new Responses(call);
     call.write(encodeHello(helloOf(clusterId, from, to)));
     const envelope = { clusterId, group, from, to, messages: [message] };
     call.write(encodeEnvelope(envelope, agreement.version));
-    if (has(agreement, Feature.SnapshotResume)) await sendWanted(call, answers, sending);
-    else await sendAll(call, answers, sending);
+    await sendWanted(call, answers, sending);
     call.end();
     await answers.ended();
   } finally {
-    signal.removeEventListener("abort", cancel);
     call.cancel();
   }
 }
@@ -71,23 +68,6 @@ async function sendWanted(
         );
       }
     }
-  }
-  call.write(encodeChunk(offset, END));
-}
-
-/** Streams the whole file from the start, limited only by backpressure. */
-async function sendAll(
-  call: ClientDuplexStream<Buffer, Buffer>,
-  answers: Responses,
-  { open, onSent }: SnapshotSending,
-): Promise<void> {
-  let offset = 0;
-  for await (const chunk of chunksOf(open(0))) {
-    answers.check();
-    const room = call.write(encodeChunk(offset, chunk));
-    offset += chunk.length;
-    onSent(chunk.length);
-    if (!room) await once(call, "drain", { signal: AbortSignal.timeout(STALL_MS) });
   }
   call.write(encodeChunk(offset, END));
 }
@@ -129,16 +109,11 @@ class Responses {
     });
   }
 
-  /** Throws when the call has ended already. */
-  check(): void {
-    if (this.#end) throw this.#end.error ?? new Error("the peer ended the call early");
-  }
-
   async next(): Promise<Buffer> {
     if (this.#unread.length === 0 && !this.#end) await this.#waitForResponse(STALL_MS);
     const bytes = this.#unread.shift();
     if (bytes) return bytes;
-    this.check();
+    if (this.#end) throw this.#end.error ?? new Error("the peer ended the call early");
     throw new Error("the peer is not responding");
   }
 

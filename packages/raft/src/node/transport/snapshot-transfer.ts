@@ -1,14 +1,13 @@
-import { crc32c } from "../wal/crc32c.js";
+import { crc32c } from "node:zlib";
 import { asArray, asBytes, asNumber, fromCbor, toCborSlice } from "./cbor.js";
 
 /*
  * Each snapshot uses one call. The sender sends a hello, the envelope with the Snap message, the
  * chunks, and finally an empty chunk whose offset is the file's length.
  *
- * With `Feature.SnapshotResume`, the receiver replies with its own hello and then requests each
- * offset: first where an earlier transfer stopped, then the next one after each chunk, or the same
- * one if the chunk was corrupted. At most one chunk is in flight. Without the feature, the file is
- * streamed from its start, and a corrupted chunk ends the call.
+ * The receiver replies with its own hello and then requests each offset: first where an earlier
+ * transfer stopped, then the next one after each chunk, or the same one if the chunk was corrupted.
+ * At most one chunk is in flight.
  */
 
 /** Bytes of the file per chunk. */

@@ -8,7 +8,7 @@ import {
 } from "../../index.js";
 import { confStateFields, confStateFromFields } from "../group/members.js";
 import { asArray, asBoolean, asBytes, asNumber, asString, fromCbor, toCborSlice } from "./cbor.js";
-import { type Agreement, Feature, has, PROTOCOL } from "./handshake.js";
+import { type Agreement, PROTOCOL } from "./handshake.js";
 
 const MESSAGE_TYPES: ReadonlySet<number> = new Set(Object.values(MessageType));
 const ENTRY_TYPES: ReadonlySet<number> = new Set(Object.values(EntryType));
@@ -36,12 +36,10 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
   return envelopeFromFields(fromCbor(bytes));
 }
 
-/** Encodes the envelopes as one array if the peer supports `Feature.Groups`, or else one by one. */
-export function encodeFrames(envelopes: readonly Envelope[], agreement: Agreement): Buffer[] {
+/** Encodes one envelope as itself, and several as an array. */
+export function encodeFrame(envelopes: readonly Envelope[], agreement: Agreement): Buffer {
   const all = envelopes.map((envelope) => envelopeFields(envelope, agreement.version));
-  if (all.length === 1 || !has(agreement, Feature.Groups))
-    return all.map((fields) => toCborSlice(fields));
-  return [toCborSlice(all)];
+  return toCborSlice(all.length === 1 ? all[0] : all);
 }
 
 /** Decodes the envelopes of a frame. See {@link decodeEnvelope} for buffer ownership. */
@@ -113,7 +111,7 @@ function messageFields(message: Message): unknown[] {
 }
 
 function messageFromFields(value: unknown): Message {
-  const fields = asArray(value, 13, "message");
+  const fields = asArray(value, 14, "message");
   const type = asNumber(fields[0], "message type");
   if (!MESSAGE_TYPES.has(type)) throw new TypeError(`message type ${type} is unknown`);
   return {
@@ -130,8 +128,7 @@ function messageFromFields(value: unknown): Message {
     reject: asBoolean(fields[10], "reject"),
     rejectHint: asNumber(fields[11], "rejectHint"),
     context: fields[12] === null ? null : asBytes(fields[12], "context"),
-    // Older members do not send a priority.
-    priority: fields.length > 13 ? asNumber(fields[13], "priority") : 0,
+    priority: asNumber(fields[13], "priority"),
     responses: NO_RESPONSES,
   };
 }

@@ -1,4 +1,4 @@
-import { crc32 } from "./crc32.js";
+import { crc32 } from "node:zlib";
 
 /*
  * Frame layout, little-endian, zero-padded to a multiple of 8 bytes:
@@ -124,8 +124,8 @@ export class FrameBuffer {
     setUint64(view, at + 24, index);
     this.#bytes.set(payload, at + FRAME_HEADER);
     this.#bytes.fill(0, end, at + size);
-    view.setUint32(at, crc32(this.#bytes, at + 4, end), true);
-    this.#order = crc32(this.#bytes, at, at + 4, this.#order);
+    view.setUint32(at, crc32(this.#bytes.subarray(at + 4, end)), true);
+    this.#order = crc32(this.#bytes.subarray(at, at + 4), this.#order);
     this.#length = at + size;
   }
 
@@ -151,7 +151,7 @@ export function readFrame(bytes: Uint8Array, at: number, nonce: number | null): 
   const end = at + FRAME_HEADER + length;
   if (end > bytes.length) return null;
   if (nonce !== null && view.getUint32(at + 12, true) !== nonce) return null;
-  if (view.getUint32(at, true) !== crc32(bytes, at + 4, end)) return null;
+  if (view.getUint32(at, true) !== crc32(bytes.subarray(at + 4, end))) return null;
   return {
     type: bytes[at + 8]!,
     detail: view.getUint32(at + 8, true) >>> 8,
@@ -175,7 +175,7 @@ export interface Batch {
 /** Reads frames from `from` on. `begun` is the batch's start, before any segment header. */
 export function readBatch(bytes: Uint8Array, begun: number, from: number, nonce: number): Batch {
   const frames: { frame: Frame; at: number }[] = [];
-  let order = begun < from ? crc32(bytes, begun, begun + 4) : 0;
+  let order = begun < from ? crc32(bytes.subarray(begun, begun + 4)) : 0;
   let at = from;
   for (;;) {
     const frame = readFrame(bytes, at, nonce);
@@ -183,7 +183,7 @@ export function readBatch(bytes: Uint8Array, begun: number, from: number, nonce:
     if (frame.type === FrameType.Commit)
       return { frames, commit: frame, at, order: orderOf(order) };
     frames.push({ frame, at });
-    order = crc32(bytes, at, at + 4, order);
+    order = crc32(bytes.subarray(at, at + 4), order);
     at += frame.size;
   }
 }

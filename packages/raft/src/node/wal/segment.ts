@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
+import { crc32c } from "node:zlib";
 import { RaftError } from "../../index.js";
 import { type Disk, type DiskFile, readAll, writeAll } from "../disk/disk.js";
-import { crc32c } from "./crc32c.js";
 import {
   FRAME_HEADER,
   type FrameBuffer,
@@ -129,7 +129,7 @@ function earlierVersion(bytes: Uint8Array): number | null {
   if (bytes.length < FRAME_HEADER + HEAD_FIELDS || bytes[8] !== FrameType.Segment) return null;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const end = FRAME_HEADER + view.getUint32(4, true);
-  if (end > bytes.length || crc32c(bytes, 4, end) !== view.getUint32(0, true)) return null;
+  if (end > bytes.length || crc32c(bytes.subarray(4, end)) !== view.getUint32(0, true)) return null;
   return view.getUint32(FRAME_HEADER, true);
 }
 

@@ -152,11 +152,7 @@ export class Clients {
   }
 
   #record({ key, input, call }: Waiting, end: number, output: number): void {
-    let history = this.#histories.get(key);
-    if (history === undefined) {
-      history = [];
-      this.#histories.set(key, history);
-    }
+    const history = this.#histories.getOrInsert(key, []);
     history.push({ call, return: end, input, output });
   }
 

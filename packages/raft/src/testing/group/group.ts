@@ -1,4 +1,3 @@
-import { createMessage } from "../../core/message.js";
 import {
   type ConfState,
   type Entry,
@@ -112,9 +111,7 @@ export class SimulatedGroup implements MemberContext {
   #add(id: NodeId): SimulatedMember {
     const { member, priorities } = this.#scenario;
     const priority = priorities[(id - 1) % priorities.length];
-    // Older builds do not support leases and would violate them.
-    const readOnly = this.#builds.length > 1 ? "safe" : (member.config.readOnly ?? "safe");
-    const config = { ...member.config, readOnly, priority: priority ?? 0 };
+    const config = { ...member.config, priority: priority ?? 0 };
     const joined = new SimulatedMember({ ...member, config, id }, this);
     const clocked = this.members.has(id);
     this.members.set(id, joined);
@@ -171,9 +168,7 @@ export class SimulatedGroup implements MemberContext {
     else run(this.members.get(id)!);
   }
 
-  send(sent: Message): void {
-    // Fill in the fields that an older build's messages lack, as decoding would.
-    const message = this.#builds.length > 1 ? createMessage(sent) : sent;
+  send(message: Message): void {
     if (this.#trace !== null) this.#noteSent(message);
     const newer = this.#scenario.wire === "bytes" && (this.#versions.get(message.from) ?? 0) > 0;
     this.network.send(message, this.#scenario.wire === "bytes" ? toWire(message, newer) : null);

@@ -51,11 +51,7 @@ export class KnownEntries {
   logged(id: NodeId, entries: readonly Entry[], committed: number): void {
     const first = entries[0];
     if (first === undefined) return;
-    let changes = this.#changes.get(id);
-    if (changes === undefined) {
-      changes = [];
-      this.#changes.set(id, changes);
-    }
+    const changes = this.#changes.getOrInsert(id, []);
     while (changes.length > 0 && changes[changes.length - 1]! >= first.index) changes.pop();
     for (const entry of entries) if (entry.type !== EntryType.Normal) changes.push(entry.index);
     const before = changes[changes.length - 2];

@@ -115,9 +115,7 @@ function byObject<Input, Output>(
   const objects = new Map<string | number | null, Operation<Input, Output>[]>();
   for (const operation of history) {
     const key = object?.(operation.input) ?? null;
-    const operations = objects.get(key);
-    if (operations === undefined) objects.set(key, [operation]);
-    else operations.push(operation);
+    objects.getOrInsert(key, []).push(operation);
   }
   return objects;
 }
