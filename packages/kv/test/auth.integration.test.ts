@@ -101,9 +101,9 @@ describe.skipIf(!hasEtcdctl).each([1, 3])(`auth with %i member(s)${NO_ETCDCTL}`,
   test("the leader's lease routes on the peer port require the cluster ID header", async () => {
     const { id } = await cluster.members[0]!.local.leaseGrant(100);
     const leader = await cluster.leader();
-    const url = `${leader.peerUrls[0]}/leases/${id}`;
     const named = { "x-etcd-cluster-id": leader.clusterId.toString(16) };
-    for (const method of ["GET", "POST"]) {
+    for (const [method, path] of Object.entries({ GET: "leases", POST: "leases/renew" })) {
+      const url = `${leader.peerUrls[0]}/${path}/${id}`;
       expect((await fetch(url, { method })).status).toBe(400);
       expect((await fetch(url, { method, headers: named })).status).toBe(200);
     }

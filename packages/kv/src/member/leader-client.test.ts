@@ -55,16 +55,6 @@ it("sends the renewals that wait for the leader in one later request", async () 
   expect(await renewAll(client, [1n, 2n, 1n, 3n, 2n])).toEqual([10, 20, 11, "lease-not-found", 20]);
 });
 
-it("renews leases one by one at a leader of an older version", async () => {
-  const { client } = await startLeader(({ url }, response) => {
-    response.setHeader("content-type", "application/json");
-    if (url === "/leases/1") response.end("10");
-    else if (url === "/leases/2") response.writeHead(400).end('{"code":"lease-not-found"}');
-    else response.writeHead(405).end();
-  });
-  expect(await renewAll(client, [1n, 2n, 1n])).toEqual([10, "lease-not-found", 10]);
-});
-
 it("takes the late answer to an attempt that timed out", async () => {
   const { client, held } = await startLeader();
   const renewal = client.keepAlive(1n);

@@ -10,12 +10,7 @@ import { isSecureUrl } from "../api/urls.js";
 import type { LeaseTime } from "../lease/types.js";
 import type { Backend } from "../server/backend.js";
 import { attributesOf } from "../server/member-record.js";
-import {
-  LEASE_PATH,
-  PROMOTE_PATH,
-  RENEW_PATH,
-  ttlOrZero,
-} from "../server/peer-port/leader-routes.js";
+import { LEASE_PATH, PROMOTE_PATH, RENEW_PATH } from "../server/peer-port/leader-routes.js";
 import type { PromotionPort } from "../server/services/cluster-service.js";
 import type { RequestOptions } from "../server/services/kv-service.js";
 import type { LeaderPort } from "../server/services/lease-service.js";
@@ -47,9 +42,6 @@ interface LeaderRequest {
   readonly attemptMs: number;
   readonly signal?: AbortSignal | undefined;
 }
-
-/** The leader has an older version. */
-class UnknownRoute extends KvError {}
 
 /**
  * Forwards requests that only the leader can answer (lease TTLs, learner promotion) to its peer
@@ -113,13 +105,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
 
   async #renewAll(ids: readonly LeaseId[]): Promise<number[]> {
     const request = { method: "POST", pool: "renewals", attemptMs: ATTEMPT_MS } as const;
-    try {
-      return (await this.#request(`${RENEW_PATH}${ids.join()}`, request)) as number[];
-    } catch (error) {
-      if (!(error instanceof UnknownRoute)) throw error;
-      const renewals = ids.map((id) => this.#request(`${LEASE_PATH}${id}`, request));
-      return await Promise.all((renewals as Promise<number>[]).map(ttlOrZero));
-    }
+    return (await this.#request(`${RENEW_PATH}${ids.join()}`, request)) as number[];
   }
 
   async #request(path: string, request: LeaderRequest): Promise<unknown> {
@@ -196,7 +182,6 @@ export class LeaderClient implements LeaderPort, PromotionPort {
     const { statusCode, headers } = response;
     const text = await bodyOf(response);
     if (statusCode === 200) return JSON.parse(text);
-    if (statusCode === 405) throw new UnknownRoute("unavailable", `the leader lacks ${path}`);
     if (headers["content-type"] !== "application/json" || text === "") {
       // 503 means that the member has just started and may no longer be the leader.
       const code = statusCode === 503 ? "no-leader" : "unavailable";

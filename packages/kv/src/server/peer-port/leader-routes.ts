@@ -4,9 +4,9 @@ import { CLUSTER_ID } from "@flotilla/kv-client/internal";
 import type { Backend } from "../backend.js";
 import type { Services } from "../services/services.js";
 
-/** Followed by a lease ID. GET returns its TTL, and POST renews it. */
+/** Followed by a lease ID. GET returns its TTL. */
 export const LEASE_PATH = "/leases/";
-/** Followed by lease IDs with commas. POST renews all, and returns their TTLs. Members up to 0.5.0 lack it. */
+/** Followed by lease IDs with commas. POST renews all, and returns their TTLs. */
 export const RENEW_PATH = "/leases/renew/";
 /** Followed by a learner's ID. POST promotes it. */
 export const PROMOTE_PATH = "/members/promote/";
@@ -32,13 +32,13 @@ export function answerMember(
     return Promise.reject(new KvError("wrong-cluster", "the request is for another cluster"));
   }
   const options = { forwarded: true };
-  if (place === LEASE_PATH && request.method === "GET") {
+  if (place === LEASE_PATH) {
+    if (request.method !== "GET") return null;
     return lease
       .timeToLive(BigInt(id), false, options)
       .then(({ ttl, grantedTtl }) => ({ ttl, grantedTtl }));
   }
   if (request.method !== "POST") return null;
-  if (place === LEASE_PATH) return lease.keepAlive(BigInt(id), options);
   if (place === RENEW_PATH) {
     const renewals = id.split(",").map((each) => lease.keepAlive(BigInt(each), options));
     return Promise.all(renewals.map(ttlOrZero));
@@ -47,7 +47,7 @@ export function answerMember(
 }
 
 /** In a batch, a lease that does not exist has the TTL 0, so that it fails no other. */
-export async function ttlOrZero(renewal: Promise<number>): Promise<number> {
+async function ttlOrZero(renewal: Promise<number>): Promise<number> {
   try {
     return await renewal;
   } catch (error) {
