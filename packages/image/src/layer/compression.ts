@@ -1,6 +1,13 @@
 import { pipeline, Readable } from "node:stream";
-import { promisify } from "node:util";
-import { constants, crc32, createGunzip, createGzip, deflateRaw } from "node:zlib";
+import { markPromiseAsHandled, promisify } from "node:util";
+import {
+  constants,
+  crc32,
+  createGunzip,
+  createGzip,
+  createZstdDecompress,
+  deflateRaw,
+} from "node:zlib";
 import { messageOf } from "@flotilla/internal";
 import { ImageError } from "../errors.js";
 import { errorCode } from "../system/failures.js";
@@ -78,7 +85,7 @@ async function* gzipInParallel(...sources: Blocks[]): AsyncGenerator<Buffer> {
         ...options,
         ...(dictionary && { dictionary }),
       });
-      deflated.catch(() => {});
+      markPromiseAsHandled(deflated);
       dictionary = block.subarray(-WINDOW_BYTES);
       checksum = crc32(block, checksum);
       size += block.length;
@@ -97,11 +104,16 @@ function damaged(format: string, detail: string): ImageError {
   return new ImageError("invalid-layer", `the ${format} data is damaged or truncated (${detail})`);
 }
 
-async function* gunzip(chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
-  const inflater = createGunzip({ chunkSize: 2 * CHUNK_BYTES });
+const DECOMPRESSORS = { gzip: createGunzip, zstd: createZstdDecompress } as const;
+
+/** Decompresses only as fast as the caller reads, so the caller's size limit also bounds the work. */
+async function* inflate(format: "gzip" | "zstd", chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
+  const inflater = DECOMPRESSORS[format]({ chunkSize: 2 * CHUNK_BYTES });
+  let fedBytes = 0;
   // Each write is awaited, because the source reuses its buffer.
   async function feed(): Promise<void> {
     for (const chunk of chunks) {
+      fedBytes += chunk.length;
       await new Promise((resolve) => inflater.write(chunk, resolve));
       if (inflater.destroyed) return;
     }
@@ -119,41 +131,11 @@ async function* gunzip(chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
       }
     }
   } catch (error) {
-    throw errorCode(error)?.startsWith("Z_") ? damaged("gzip", messageOf(error)) : error;
+    throw /^(Z|ZSTD)_/.test(errorCode(error) ?? "") ? damaged(format, messageOf(error)) : error;
   }
-}
-
-let unfinishedDecoders = 0;
-
-/** The zstd library frees its memory only at the end of a stream, so an abandoned stream leaks it. */
-export function hasLeakedDecoder(): boolean {
-  return unfinishedDecoders > 0;
-}
-
-async function* unzstd(chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
-  const { ZSTDDecoder } = await import("zstddec/stream");
-  const decoder = new ZSTDDecoder();
-  await decoder.init();
-  // The library ignores decoding errors and then yields empty chunks forever. A sound stream yields
-  // at most one for each frame, and a frame takes at least eight bytes.
-  let emptyChunksAllowed = 0;
-  let inputEnded = false;
-  function* input(): Generator<Buffer> {
-    for (const chunk of chunks) {
-      emptyChunksAllowed = chunk.length / 8 + 16;
-      yield chunk;
-    }
-    inputEnded = true;
-  }
-  try {
-    unfinishedDecoders++;
-    for (const output of decoder.decodeStreaming(input())) {
-      if (output.length > 0) yield Buffer.from(output.buffer, output.byteOffset, output.length);
-      else if (--emptyChunksAllowed < 0) throw damaged("zstd", "a frame cannot be decoded");
-    }
-    unfinishedDecoders--;
-  } catch (error) {
-    throw inputEnded ? damaged("zstd", "unexpected end of file") : error;
+  // Node stops silently at bytes that start no frame, although they may be a damaged one.
+  if (format === "zstd" && inflater.bytesWritten < fedBytes) {
+    throw damaged(format, `no frame starts at byte ${inflater.bytesWritten}`);
   }
 }
 
@@ -174,5 +156,5 @@ export async function* decompress(chunks: Iterable<Buffer>): AsyncGenerator<Buff
       hint: "use gzip, zstd or no compression",
     });
   }
-  yield* format === "gzip" ? gunzip(all()) : format === "zstd" ? unzstd(all()) : all();
+  yield* format === "none" ? all() : inflate(format, all());
 }

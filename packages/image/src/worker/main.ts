@@ -1,7 +1,6 @@
 /** The entry point of worker threads. */
 
 import { parentPort } from "node:worker_threads";
-import { hasLeakedDecoder } from "../layer/compression.js";
 import { toImageError } from "../system/failures.js";
 import { CHUNK_BYTES } from "../system/files.js";
 import { type JobName, jobs } from "./jobs/index.js";
@@ -62,7 +61,7 @@ parentPort!.on("message", async (request: JobRequest) => {
     send({ type: "done", result: await job(request.args as never, createContext(request, send)) });
   } catch (error) {
     const { code, message, hint } = toImageError(error);
-    send({ type: "failed", code, message, hint, reusable: !hasLeakedDecoder() });
+    send({ type: "failed", code, message, hint, reusable: true });
   } finally {
     ended = true;
   }

@@ -73,13 +73,10 @@ export class AuthState {
   }
 
   permissionsOf(name: string): UserPermissions {
-    let permissions = this.#permissions.get(name);
-    if (permissions === undefined) {
+    return this.#permissions.getOrInsertComputed(name, () => {
       const roles = this.#users.get(name)?.roles ?? [];
-      permissions = new UserPermissions(roles.flatMap((role) => this.#roles.get(role) ?? []));
-      this.#permissions.set(name, permissions);
-    }
-    return permissions;
+      return new UserPermissions(roles.flatMap((role) => this.#roles.get(role) ?? []));
+    });
   }
 
   /** Restores a snapshot's enabled flag and revision. Users and roles are replayed as actions. */

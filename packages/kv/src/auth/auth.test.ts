@@ -139,8 +139,32 @@ describe("signed tokens", () => {
   const shortRsa = pem(generateKeyPairSync("rsa", { modulusLength: 1024 }).privateKey);
   const ed448 = pem(generateKeyPairSync("ed448").privateKey);
 
-  test("a short RSA key verifies tokens in the first release's format, and checks their claims", async () => {
-    const tokens = new JwtTokens({ signMethod: "RS256", privateKey: shortRsa });
+  test.each([
+    [
+      "RS256",
+      shortRsa,
+      rsa,
+      "the RSA key has 1024 bits; replace it with one of at least 2048 bits",
+    ],
+    ["EdDSA", ed448, ed, "Ed448 keys are not supported; replace the key with an Ed25519 key"],
+  ])(
+    "%s: refuses an unsupported key, and names its replacement",
+    (signMethod, key, good, message) => {
+      const refusal = { code: "invalid-options", message: `invalid JWT options: ${message}` };
+      for (const keys of [
+        { privateKey: key },
+        { publicKey: key },
+        { privateKey: key, publicKey: good },
+      ]) {
+        expect(() => new JwtTokens({ signMethod, ...keys })).toThrow(
+          expect.objectContaining(refusal),
+        );
+      }
+    },
+  );
+
+  test("verifies the tokens of another issuer, and checks their claims", async () => {
+    const tokens = new JwtTokens({ signMethod: "RS256", privateKey: rsa });
     const signed = (times: object, alg = "RS256"): string => {
       const body = [
         { alg, typ: "JWT" },
@@ -148,7 +172,7 @@ describe("signed tokens", () => {
       ]
         .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
         .join(".");
-      return `${body}.${sign(`sha${alg.slice(2)}`, Buffer.from(body), shortRsa).toString("base64url")}`;
+      return `${body}.${sign(`sha${alg.slice(2)}`, Buffer.from(body), rsa).toString("base64url")}`;
     };
     const now = Math.floor(Date.now() / 1000);
     expect(await ownerOf(tokens, signed({ exp: now + 300 }))).toEqual({ user: "ann", revision: 4 });
@@ -164,9 +188,6 @@ describe("signed tokens", () => {
     ["PS512", rsa],
     ["ES256", ec],
     ["EdDSA", ed],
-    ["RS512", shortRsa],
-    ["PS256", shortRsa],
-    ["EdDSA", ed448],
     ["HS256", ec],
     ["HS384", Buffer.from("shared")],
   ])(

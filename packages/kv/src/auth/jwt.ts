@@ -1,11 +1,12 @@
 import { Buffer } from "node:buffer";
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
 import { KvError } from "@flotilla/kv-client";
-import { type JwtLibrary, libraryFor } from "./jwt-libraries.js";
 import type { TokenOwner, TokenProvider } from "./token-provider.js";
 
 /** RFC 7518 §3.1 and RFC 8037: the methods that etcd takes. */
 const METHOD = /^(?:(RS|PS|ES|HS)(256|384|512)|EdDSA)$/;
+/** RFC 7518 §3.3, which jose enforces. */
+const RSA_BITS_MIN = 2048;
 /** Verified tokens that are remembered; the oldest is verified again on its next use. */
 const VERIFIED_MAX = 10_000;
 
@@ -15,7 +16,10 @@ interface VerifiedToken {
   readonly expiresAt: number;
 }
 
-/** etcd's `--auth-token=jwt,…`. Keys are PEM, except for an HMAC secret, which is any bytes. */
+/**
+ * etcd's `--auth-token=jwt,…`. Keys are PEM, except for an HMAC secret, which is any bytes.
+ * An RSA key needs at least 2,048 bits, and `EdDSA` needs an Ed25519 key.
+ */
 export interface JwtOptions {
   readonly signMethod: string;
   /** Without a private key, this member can verify tokens but not issue them. */
@@ -31,7 +35,6 @@ export class JwtTokens implements TokenProvider {
   readonly #method: string;
   readonly #signer: KeyObject | null;
   readonly #verifier: KeyObject;
-  readonly #library: JwtLibrary;
   readonly #ttlSeconds: number;
   readonly #verified = new Map<string, VerifiedToken>();
   /** Concurrent calls with one token share a verification, which also keeps them in order. */
@@ -49,7 +52,8 @@ export class JwtTokens implements TokenProvider {
     } catch (error) {
       throw KvError.is(error) ? error : invalidKeys("the keys cannot be read", error);
     }
-    this.#library = libraryFor(this.#verifier);
+    checkKey(this.#verifier);
+    if (this.#signer !== null) checkKey(this.#signer);
   }
 
   /** The log entry needs no token, because applying it signs nothing. */
@@ -61,15 +65,17 @@ export class JwtTokens implements TokenProvider {
   async issue(user: string, _token: string, revision: number): Promise<string> {
     if (this.#signer === null) throw new KvError("auth-failed");
     const exp = Math.floor(Date.now() / 1000) + this.#ttlSeconds;
-    return await this.#library.sign({ exp, revision, username: user }, this.#method, this.#signer);
+    const { SignJWT } = await import("jose/jwt/sign");
+    return await new SignJWT({ exp, revision, username: user })
+      .setProtectedHeader({ alg: this.#method, typ: "JWT" })
+      .sign(this.#signer);
   }
 
   verify(token: string): Promise<void> | undefined {
     if (this.#verified.has(token)) return undefined;
-    const pending =
-      this.#verifying.get(token) ?? this.#check(token).finally(() => this.#verifying.delete(token));
-    this.#verifying.set(token, pending);
-    return pending;
+    return this.#verifying.getOrInsertComputed(token, () =>
+      this.#check(token).finally(() => this.#verifying.delete(token)),
+    );
   }
 
   owner(token: string): TokenOwner | null {
@@ -86,12 +92,14 @@ export class JwtTokens implements TokenProvider {
   }
 
   async #check(token: string): Promise<void> {
-    const claims = await this.#library.verify(token, this.#method, this.#verifier);
-    if (claims === null) return;
+    const { jwtVerify } = await import("jose/jwt/verify");
+    const algorithms = [this.#method];
+    // It rejects a token that is malformed, wrongly signed, expired or not yet valid.
+    const verified = await jwtVerify(token, this.#verifier, { algorithms }).catch(() => null);
+    if (verified === null) return;
     // Another issuer may omit the expiry (RFC 7519 §4.1).
-    const { username, revision, exp = Number.POSITIVE_INFINITY } = claims;
+    const { username, revision, exp = Number.POSITIVE_INFINITY } = verified.payload;
     if (typeof username !== "string" || typeof revision !== "number") return;
-    if (typeof exp !== "number") return;
     this.#verified.set(token, { owner: { user: username, revision }, expiresAt: exp * 1000 });
     const [oldest = ""] = this.#verified.keys();
     if (this.#verified.size > VERIFIED_MAX) this.#verified.delete(oldest);
@@ -109,6 +117,19 @@ function readKeys(options: JwtOptions): [KeyObject | null, KeyObject] {
   if (publicKey !== undefined) return [signer, createPublicKey(Buffer.from(publicKey))];
   if (signer === null) throw invalidKeys("neither a private nor a public key is given");
   return [signer, createPublicKey(signer)];
+}
+
+/** Refuses a key with which every login would fail. */
+function checkKey({ asymmetricKeyType, asymmetricKeyDetails }: KeyObject): void {
+  const bits = asymmetricKeyDetails?.modulusLength ?? RSA_BITS_MIN;
+  if (bits < RSA_BITS_MIN) {
+    throw invalidKeys(
+      `the RSA key has ${bits} bits; replace it with one of at least ${RSA_BITS_MIN} bits`,
+    );
+  }
+  if (asymmetricKeyType === "ed448") {
+    throw invalidKeys("Ed448 keys are not supported; replace the key with an Ed25519 key");
+  }
 }
 
 function invalidKeys(why: string, cause?: unknown): KvError {
