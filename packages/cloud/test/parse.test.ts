@@ -101,14 +101,21 @@ it.each([
   ]);
 });
 
-it("needs the header, and reads CRLF, a BOM, UTF-16 and gzip alike", () => {
+it("needs the header, and reads CRLF, a BOM and gzip alike", () => {
   expect(parseCloudConfig("hostname: a").plan).toBeUndefined();
   const yaml = `ssh_authorized_keys: [${KEY}]\n${file("content: |\n      é\n      b\n")}`;
   const windows = `\ufeff#cloud-config\n${yaml}`.replaceAll("\n", "\r\n");
-  for (const input of [windows, Buffer.from(windows, "utf16le"), gzipSync(windows)]) {
+  for (const input of [windows, gzipSync(windows)]) {
     expect(parseCloudConfig(input).plan).toEqual(planOf(yaml));
   }
-  expect(validateCloudConfig(Buffer.from(`#cloud-config\n${yaml}`, "latin1"))).toMatchObject([
-    { line: 6, column: 7, message: "the text is not UTF-8" },
+});
+
+it.each([
+  ["latin1", "#cloud-config\n# é\n", 2],
+  ["utf16le", "\ufeff#cloud-config\n", 1],
+] as const)("refuses %s, and names the line and the fix", (encoding, text, line) => {
+  const message = `the user data is not UTF-8 text (line ${line})`;
+  expect(validateCloudConfig(Buffer.from(text, encoding))).toEqual([
+    { severity: "error", line, column: 1, message, hint: "save the file as UTF-8" },
   ]);
 });

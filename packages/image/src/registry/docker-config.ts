@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { readFile, realpath } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join } from "node:path";
+import { decodeText } from "@flotilla/internal";
 import { replaceFile } from "@flotilla/internal/node";
 import * as v from "valibot";
 import { ImageError } from "../errors.js";
@@ -50,13 +51,17 @@ function invalid(path: string, reason: string): ImageError {
 }
 
 async function readConfig(path: string): Promise<DockerConfig> {
-  const content = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT" || error.code === "ENOTDIR") return "";
+  const bytes = await readFile(path).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === "ENOENT" || error.code === "ENOTDIR") return new Uint8Array();
     throw invalid(path, error.message);
   });
+  const content = decodeText(
+    bytes,
+    path,
+    (message, hint) => new ImageError("invalid-config", message, { hint }),
+  );
   let json: unknown;
   try {
-    // trim() also removes a byte order mark.
     json = JSON.parse(content.trim() || "{}");
   } catch {
     // The parser's message quotes the file, which holds passwords.

@@ -1,4 +1,5 @@
 import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
@@ -50,4 +51,18 @@ test("names what is missing or malformed", async () => {
   await expect(packContext({ directory, dockerfile: { content: "" } })).rejects.toThrow(
     '.dockerignore:2: invalid pattern "[b"',
   );
+});
+
+test.each([
+  ["Dockerfile", Buffer.from("\uFEFFFROM scratch\n", "utf16le"), 1],
+  ["Dockerfile", Buffer.from("FROM scratch\nENV CITY=Zürich\n", "latin1"), 2],
+  [".dockerignore", Buffer.from("\uFEFFsecret\n", "utf16le"), 1],
+])("refuses a %s that is not UTF-8, and names the line and the fix", async (name, bytes, line) => {
+  const directory = directoryOf({ Dockerfile: "FROM scratch" });
+  writeFileSync(join(directory, name), bytes);
+  await expect(packedFiles({ directory })).rejects.toMatchObject({
+    code: "invalid-dockerfile",
+    message: expect.stringContaining(`${name} is not UTF-8 text (line ${line})`),
+    hint: "save the file as UTF-8",
+  });
 });

@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { expandHeredoc, expandWord } from "../../src/build/dockerfile/expand.js";
 import { type PlanOptions, planBuild } from "../../src/build/dockerfile/plan.js";
-import { decodeText } from "../../src/build/dockerfile/statements.js";
 
 const platform = { os: "linux", architecture: "amd64" };
 const plan = (text: string, options: Partial<PlanOptions> = {}) =>
@@ -37,10 +36,9 @@ cmd ["a"]
     ]);
   });
 
-  test("CRLF, a BOM and UTF-16 change nothing", () => {
+  test("CRLF and a BOM change nothing", () => {
     const windows = `\uFEFF${text.replaceAll("\n", "\r\n")}`;
     expect(plan(windows)).toEqual(plan(text));
-    expect(plan(decodeText(Buffer.from(windows, "utf16le")))).toEqual(plan(text));
   });
 
   test.each(['echo "a <<EOF b"', "echo $(( 1 << 2 ))", "cat <<<word", '["a", "x <<EOF y"]'])(

@@ -49,7 +49,7 @@ export function describeKey(key: KeyObject): PublicKey {
 function parseKey(pem: string, type: string, parse: (pem: string) => KeyObject): KeyObject {
   let cause: unknown;
   try {
-    const key = parse(pem.replace(/^\uFEFF/, ""));
+    const key = parse(pem);
     if (key.asymmetricKeyType === "ed25519") return key;
   } catch (error) {
     cause = error;

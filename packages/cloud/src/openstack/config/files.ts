@@ -1,7 +1,7 @@
 import { createReadStream, existsSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { decodeText } from "@flotilla/internal";
 import { LineCounter, parseDocument, visit } from "yaml";
-import { decodeUserData } from "../../config/decode.js";
 import { type Environment, invalid } from "./options.js";
 
 const FILE_BYTES_MAX = 1024 * 1024;
@@ -63,9 +63,8 @@ export async function readText(file: string): Promise<string> {
   }
   const bytes = Buffer.concat(chunks);
   if (bytes.length > FILE_BYTES_MAX) throw invalid(`cannot read ${file}: it is larger than 1 MiB`);
-  const text = decodeUserData(bytes);
-  if (typeof text === "string") return text;
-  throw invalid(`${file}:${text.line}:${text.column}: ${text.message}`);
+  const text = decodeText(bytes, file, invalid);
+  return text.replaceAll(/\r\n?/g, "\n");
 }
 
 /** The mapping below these keys, if it exists. */

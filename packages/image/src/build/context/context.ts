@@ -2,12 +2,12 @@ import { createReadStream } from "node:fs";
 import { realpath, stat } from "node:fs/promises";
 import { basename } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { messageOf } from "@flotilla/internal";
+import { decodeText, messageOf } from "@flotilla/internal";
 import { ImageError } from "../../errors.js";
 import { toBytes } from "../../system/bytes.js";
 import { errorCode } from "../../system/failures.js";
 import { isDirectoryContext } from "../dockerfile/plan.js";
-import { DOCKERFILE_BYTES_MAX, decodeText } from "../dockerfile/statements.js";
+import { DOCKERFILE_BYTES_MAX } from "../dockerfile/statements.js";
 import { readSmall } from "../files/content.js";
 import { hostTree } from "../files/host-tree.js";
 import { parseIgnoreFile, withoutIgnored } from "../files/ignore.js";
@@ -65,11 +65,15 @@ export async function openNamedContexts(
   return trees;
 }
 
+function notText(message: string, hint: string): ImageError {
+  return new ImageError("invalid-dockerfile", message, { hint });
+}
+
 /** Reads a text file of a tree, or returns undefined if there is none. */
 export function readText(tree: Tree, path: string): string | undefined {
   const entry = tree.get(resolvePath(tree, toBytes(path)));
   if (entry?.type !== "file") return undefined;
-  return decodeText(readSmall(entry, path, DOCKERFILE_BYTES_MAX));
+  return decodeText(readSmall(entry, path, DOCKERFILE_BYTES_MAX), path, notText);
 }
 
 function isPlain({ uid, gid, inLayer, xattrs, inode }: Entry): boolean {
@@ -144,7 +148,7 @@ async function readHostText(path: string): Promise<string | undefined> {
     },
   );
   if (!bytes) return undefined;
-  if (bytes.length <= DOCKERFILE_BYTES_MAX) return decodeText(bytes);
+  if (bytes.length <= DOCKERFILE_BYTES_MAX) return decodeText(bytes, path, notText);
   throw new ImageError("too-large", `${path} is larger than ${DOCKERFILE_BYTES_MAX} bytes`);
 }
 

@@ -30,15 +30,9 @@ export interface Statement extends SourceLocation {
   readonly escapeCharacter: string;
 }
 
-/** Decodes UTF-8, or UTF-16 with a byte order mark, which Windows PowerShell writes. */
-export function decodeText(bytes: Uint8Array): string {
-  const mark = Buffer.from(bytes.subarray(0, 2)).toString("hex");
-  return new TextDecoder({ fffe: "utf-16le", feff: "utf-16be" }[mark] ?? "utf-8").decode(bytes);
-}
-
-/** Splits text into lines, whatever its line endings, and drops a byte order mark. */
+/** Splits text into lines, whatever its line endings. */
 export function splitLines(text: string): string[] {
-  return text.replace(/^\uFEFF/, "").split(text.includes("\n") ? /\r{0,2}\n/ : "\r");
+  return text.split(text.includes("\n") ? /\r{0,2}\n/ : "\r");
 }
 
 function readEscapeDirective(lines: readonly string[], file: string): string {
