@@ -1,25 +1,13 @@
-import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { canCreateCgroups } from "@flotilla/test-support/abilities";
-import { beforeEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { readLayout } from "../src/cgroup/layout.js";
 import { NOTIFY_BACKLOG_MAX } from "../src/process/notify-gate.js";
 import { HELPER } from "./built.js";
-import { observe, PATH, temporaryDirectory, testRuntime } from "./support.js";
-
-const PACKAGE = dirname(dirname(HELPER));
-const RELEASE = "5fda3de3";
-const hasRelease = spawnSync("git", ["cat-file", "-e", RELEASE], { cwd: PACKAGE }).status === 0;
-
-async function helperOf(version: string): Promise<string> {
-  if (version === "current") return HELPER;
-  const directory = await temporaryDirectory();
-  const input = execFileSync("git", ["archive", RELEASE, "helper"], { cwd: PACKAGE });
-  execFileSync("tar", ["-x", "-C", directory], { input });
-  return join(directory, "helper/spawner.pl");
-}
+import { featurelessHelper } from "./other-helpers.js";
+import { observe, PATH, testRuntime } from "./support.js";
 
 const perl = (script: string, environment = {}) => ({
   path: "perl",
@@ -34,11 +22,12 @@ const sending = (count: number, socket = "") =>
     { SOCKET: socket },
   );
 
-describe.each(["current", "released"])("with the %s helper", (version) => {
-  beforeEach(({ skip }) => skip(version === "released" && !hasRelease, "needs the git history"));
-
+describe.each([
+  ["current", async () => HELPER],
+  ["featureless", featurelessHelper],
+])("with the %s helper", (_, helperPath) => {
   test("a slow reader gets all output in order, before the exit and the empty sandbox", async () => {
-    const { sandbox } = await observe(await testRuntime({ helper: await helperOf(version) }));
+    const { sandbox } = await observe(await testRuntime({ helper: await helperPath() }));
     let [text, isReading, overlaps] = ["", false, 0];
     sandbox.onOutput = async ({ data }) => {
       if (isReading) overlaps++;
@@ -60,7 +49,7 @@ describe.each(["current", "released"])("with the %s helper", (version) => {
   });
 
   test("a blocked reader delays neither other sandboxes, nor messages, nor a probe", async () => {
-    const runtime = await testRuntime({ helper: await helperOf(version) });
+    const runtime = await testRuntime({ helper: await helperPath() });
     const noisy = await observe(runtime, { id: "noisy.service", notify: true });
     let [chunks, resume] = [0, () => {}];
     const blocked = new Promise<void>((resolve) => (resume = resolve));

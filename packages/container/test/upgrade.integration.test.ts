@@ -1,22 +1,19 @@
-import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cp, readdir, readFile, readlink, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { readdir, readFile, readlink } from "node:fs/promises";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isAlive } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { createRuntime, type ProcessSpec } from "../src/index.js";
 import { buildSources, HELPER } from "./built.js";
 import { busyboxLayer, hasTini, IMAGE_RUNTIMES, stopTini } from "./images.js";
+import { editedHelper, featurelessHelper, hasRelease, releasedHelper } from "./other-helpers.js";
 import { exists, temporaryDirectory, testRuntime, until } from "./support.js";
 
 const DAEMON = fileURLToPath(new URL("./daemon.mjs", import.meta.url));
-const PACKAGE = dirname(dirname(HELPER));
-const RELEASE = "5fda3de3";
 const ID = "victim.service";
 const SCRIPT = "echo ready; exec sleep 1000";
-
-const hasRelease = spawnSync("git", ["cat-file", "-e", RELEASE], { cwd: PACKAGE }).status === 0;
 
 describe.runIf(IMAGE_RUNTIMES.length > 0)("after a daemon is killed", () => {
   let built: Awaited<ReturnType<typeof buildSources>>;
@@ -88,25 +85,29 @@ describe.runIf(IMAGE_RUNTIMES.length > 0)("after a daemon is killed", () => {
     expect(await exists(bundles)).toBe(false);
   });
 
-  test.runIf(hasRelease)("the released helper keeps its units and starts containers", async () => {
-    const released = await temporaryDirectory();
-    const archive = execFileSync("git", ["archive", RELEASE, "helper"], { cwd: PACKAGE });
-    execFileSync("tar", ["-x", "-C", released], { input: archive });
-    const options = { directory: await temporaryDirectory(), adoptMs: 120_000 };
-    const left = await killedDaemon({ ...options, helper: join(released, "helper/spawner.pl") });
-    const runtime = await testRuntime(options);
-    expect(runtime.helperPid).toBe(left.helper);
-    const [main] = (await runtime.adopt(ID)).adopted!;
-    expect(left.pids).toEqual([main!.pid]);
-    const sandbox = await runtime.create({ id: "new.service", notify: false });
-    await sandbox.exec(shell("exec sleep 1000", await containerSpec()));
-    const entered = await sandbox.exec(shell("exit 4", "enter"));
-    expect(await entered.exited).toEqual({ type: "exited", code: 4 });
-    expect(isAlive(main!.pid)).toBe(true);
-    if (!hasTini) return;
-    const other = await runtime.create({ id: "tini.service", notify: false });
-    expect(await stopTini(other, await containerSpec())).toEqual({ type: "exited", code: 3 });
-  });
+  test.for([
+    ["released", releasedHelper],
+    ["featureless", featurelessHelper],
+  ] as const)(
+    "the %s helper keeps its units and starts containers",
+    async ([name, helperPath], { skip }) => {
+      skip(name === "released" && !hasRelease, "needs the git history");
+      const options = { directory: await temporaryDirectory(), adoptMs: 120_000 };
+      const left = await killedDaemon({ ...options, helper: await helperPath() });
+      const runtime = await testRuntime(options);
+      expect(runtime.helperPid).toBe(left.helper);
+      const [main] = (await runtime.adopt(ID)).adopted!;
+      expect(left.pids).toEqual([main!.pid]);
+      const sandbox = await runtime.create({ id: "new.service", notify: false });
+      await sandbox.exec(shell("exec sleep 1000", await containerSpec()));
+      const entered = await sandbox.exec(shell("exit 4", "enter"));
+      expect(await entered.exited).toEqual({ type: "exited", code: 4 });
+      expect(isAlive(main!.pid)).toBe(true);
+      if (!hasTini) return;
+      const other = await runtime.create({ id: "tini.service", notify: false });
+      expect(await stopTini(other, await containerSpec())).toEqual({ type: "exited", code: 3 });
+    },
+  );
 
   test.each([
     { oldest: 11, isUsable: true },
@@ -114,10 +115,10 @@ describe.runIf(IMAGE_RUNTIMES.length > 0)("after a daemon is killed", () => {
   ])(
     "a newer helper that serves protocol $oldest and later keeps its units",
     async ({ oldest, isUsable }) => {
-      const newer = join(await temporaryDirectory(), "spawner.pl");
-      await cp(dirname(HELPER), dirname(newer), { recursive: true });
-      const text = (await readFile(newer, "utf8")).replace(/(VERSION +=>) \d+/, "$1 99");
-      await writeFile(newer, text.replace(/(OLDEST +=>) \d+/, `$1 ${oldest}`));
+      const newer = await editedHelper(
+        [/(VERSION +=>) \d+/, "$1 99"],
+        [/(OLDEST +=>) \d+/, `$1 ${oldest}`],
+      );
       const options = { directory: await temporaryDirectory(), adoptMs: 120_000 };
       const args = [`lock=${options.directory}`, `socket=${options.directory}`, "adopt-ms=120000"];
       const helper = spawn("perl", [newer, ...args], { stdio: ["pipe", "pipe", "inherit"] });
