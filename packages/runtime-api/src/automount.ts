@@ -20,9 +20,6 @@ export interface AutomountRequest {
   settle(isTrue: boolean): Promise<void>;
 }
 
-/** @deprecated Use {@link AutomountRequest}. */
-export interface AutomountWish extends AutomountRequest {}
-
 /** Callbacks for an automount point. */
 export interface AutomountEvents {
   /** Called for each request. An unsettled request is repeated to the runtime's next client. */

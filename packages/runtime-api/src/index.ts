@@ -21,9 +21,6 @@ export interface AdoptableState {
   readonly notes: ReadonlyMap<string, string>;
 }
 
-/** @deprecated Use {@link AdoptableState}. */
-export interface RuntimeRemains extends AdoptableState {}
-
 /**
  * Creates sandboxes and holds state that outlives their processes. Disposing of it kills all
  * processes.
