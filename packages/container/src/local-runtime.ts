@@ -67,7 +67,7 @@ export interface LocalRuntime extends Runtime {
    * `leased` sandbox, or without `adoptMs` or cgroups.
    */
   setSurvivor(id: string, survives: boolean): void;
-  /** Whether `fence` has an effect. It needs `adoptMs`, cgroups and a helper of this release. */
+  /** Whether `fence` has an effect. It needs `adoptMs`, cgroups and a helper with that feature, which an adopted one may lack. */
   readonly canFence: boolean;
   /**
    * Kills the sandbox of this `id` at `deadline`, a time of `performance.now()`, even if this process

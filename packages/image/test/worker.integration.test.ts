@@ -84,8 +84,8 @@ describe.skipIf(!canMount).each([
 describe.skipIf(!canMount)("the layer cache", () => {
   const { directoryOf, build, read, store } = useBuilder();
 
-  test("does not reuse a layer that release 0a7e35ad may have corrupted", async () => {
-    // The key under which that release caches this COPY.
+  test("does not reuse a layer under a retired cache key, which may be corrupt", async () => {
+    // Stores that release 0a7e35ad wrote have this COPY under this key.
     const key = "sha256:29de791150c0ac5f33fcfdcff418922baf627a16694072beb9344e696afb0480";
     await store().cacheLayer(key, await store().createLayer(stream(tar([file("a", "wrong")]))));
     const context = directoryOf({ a: "right" });

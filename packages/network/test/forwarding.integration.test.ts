@@ -200,7 +200,7 @@ describe.skipIf(!canRun)("a server between a neighbour and a private network", (
     },
   );
 
-  describe("that an earlier release has made a router", () => {
+  describe("with ip_forward on and a table without a transit chain", () => {
     beforeEach(async () => {
       await startContainer();
       await server.run(["nft", "-f", "-"], `delete table inet flotilla\n${OLD_TABLE}`);

@@ -430,7 +430,7 @@ print $heard`;
     await site.apply({ repair: true }, [n1]);
   });
 
-  it("lose no connection while the table of release 0a7e35ad is replaced, or the range widens", async () => {
+  it("lose no connection while a table of another layout is replaced, or the range widens", async () => {
     const rules = await rulesOf(n1);
     const old = readFileSync(new URL("table-0a7e35ad.nft", import.meta.url), "utf8");
     await n1.run(["nft", "-f", "-"], `delete table inet flotilla\n${old}`);
@@ -509,7 +509,7 @@ print $heard`;
       expect(await ask(site.client, `${n2.host.ip}:${DNS_PORT}`, SILENT)).toBe("silence");
       expect((await rules()).match(/flotillav/g)).toHaveLength(4);
 
-      // Release 0.6.0 has left only three of those rules.
+      // A chain that has only three of those rules gets the fourth.
       const rule = `INPUT -i flotillav+ -p tcp -m tcp --dport ${DASHBOARD_PORT} -j ACCEPT`;
       const listing = isNft ? await n2.run(["nft", "-a", "list table inet own"]) : "";
       const [, handle] = new RegExp(`dport ${DASHBOARD_PORT} .*(handle \\d+)`).exec(listing) ?? [];
@@ -556,7 +556,7 @@ print $heard`;
     );
     const rules = () => sh(isNft ? "nft --stateless list table inet ending" : `${program} -S`);
     const before = await rules();
-    // The tunnel's port is the administrator's to open. Earlier releases appended to a chain.
+    // The tunnel's port is the administrator's to open. Rules that an earlier release left are at the end of the chain.
     const more = isNft
       ? ["nft insert rule inet ending own_input udp dport 8473 accept"]
       : [`${program} -I INPUT -p udp --dport 8473 -j ACCEPT`];

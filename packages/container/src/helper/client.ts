@@ -250,7 +250,7 @@ export class Helper {
   /** Makes the helper keep a sandbox's output for the next daemon. Earlier output precedes the reply. */
   async park(id: string): Promise<void> {
     if (this.has("park")) return void (await this.request("park", id, []));
-    // An older helper stops reading without credit, and starts again when this daemon has left.
+    // A helper without `park` stops reading without credit, and starts again when this daemon has left.
     this.credit(id, -ALL_CREDIT);
     await this.request("pids", id, []);
   }

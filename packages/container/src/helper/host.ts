@@ -52,7 +52,7 @@ export class HelperHost {
     return this.#options.adoptMs > 0;
   }
 
-  /** False while the shared helper is one of an earlier release. */
+  /** False while the shared helper is an adopted one without the feature `fence`. */
   get canFence(): boolean {
     return this.outlives && (this.#current?.has("fence") ?? false);
   }

@@ -274,7 +274,7 @@ export class HelperSandbox implements Sandbox {
     } else await helper.request("signal-all", this.id, [String(number)]);
   }
 
-  /** An older helper would kill an init such as tini instead of signalling it. */
+  /** A helper without `sigwait` would kill an init such as tini instead of signalling it. */
   #signalsDirectly(helper: Helper, number: number): boolean {
     const { runsImage = false } = this.#parts.launcher;
     return runsImage && !helper.has("sigwait") && number !== signalNumber("SIGKILL");

@@ -25,7 +25,7 @@ export interface ClosedChain {
   readonly table?: string;
   /**
    * Whether a rule that packets can reach names these links. It may be the administrator's. A rule that
-   * only accepts another port does not count, because an earlier release may have needed fewer ports.
+   * only accepts another port does not count, because the chain may have only some of the rules.
    */
   hasRuleFor(links: AcceptRule): boolean;
   /** Adds rules before all others, or as the last that packets reach. Unreachable copies are deleted. */

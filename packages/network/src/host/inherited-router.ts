@@ -1,5 +1,6 @@
-// Releases up to 0.7.0 turned `ip_forward` on, and did not record whether it had been on before. Until the
-// next boot, only the absence of every sign of a gateway shows that nothing else needs it.
+// Migrates a host whose table has no transit chain. Releases up to 0.7.0 wrote that table and turned
+// `ip_forward` on, without recording whether it had been on before. Until the next boot, only the absence
+// of every sign of a gateway shows that nothing else needs it.
 import { contains } from "../addresses.js";
 import { PREFIX } from "../names.js";
 import { TRANSIT_CHAIN } from "../plan/transit.js";

@@ -38,8 +38,9 @@ const has = (settings: UnitSettings, key: string, value: string): boolean =>
   settings.written("X-Compose", key).includes(value);
 
 /**
- * Gives the container of a Compose service Docker's defaults in place of Podman's. A unit that an
- * earlier release wrote gets only what Docker adds: its program may rely on what Docker forbids.
+ * Gives the container of a Compose service Docker's defaults in place of Podman's. A unit whose
+ * `Format=` is absent or below {@link EXACT_FORMAT} gets only what Docker adds: its program may rely on
+ * what Docker forbids.
  */
 export function withDockerDefaults(
   spec: ContainerSpec,

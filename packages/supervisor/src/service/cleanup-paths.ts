@@ -14,7 +14,7 @@ export interface CleanupPath {
 
 interface CleanupRecord {
   readonly boot: string;
-  /** The paths. This field and the folder keep the names that releases have stored. */
+  /** The paths. The names of this field and of the folder are part of the stored format. */
   readonly leavings: readonly CleanupPath[];
 }
 

@@ -151,7 +151,7 @@ export abstract class MachineState {
     const { sub, exit } = this;
     const isAtRest = (sub === "dead" || sub === "failed" || sub === "exited") && !this.willRestart;
     if (!isAtRest || exit === undefined) return false;
-    // Earlier releases saved `executed` only for Type=exec.
+    // In state that an earlier release saved, `executed` is set only for Type=exec.
     const hasRun = this.executed || (exit.type === "exited" && exit.code < FIRST_SETUP_CODE);
     // The last automatic restart begins with a stop, and then hits the start limit.
     return hasRun && (!this.stopAsked || this.startLimitHit);

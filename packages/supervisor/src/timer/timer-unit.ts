@@ -16,7 +16,7 @@ import { readStamp, writeStamp } from "./stamp.js";
 
 interface SavedTimer {
   readonly sub: "dead" | "waiting" | "running" | "elapsed" | "failed";
-  /** Absent in state saved by an older supervisor. */
+  /** Saved state may lack it. */
   readonly activated?: Moment;
   readonly triggered?: Moment;
   readonly lastTriggerAt?: number;

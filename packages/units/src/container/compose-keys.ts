@@ -3,8 +3,8 @@ import type { UnitFile } from "../syntax/tree.js";
 import type { ContainerHook, ContainerSection, ContainerShare, ContainerVolume } from "./types.js";
 import { checkVolume } from "./volumes.js";
 
-// The settings of Compose that Quadlet has no key for. They are in [X-Compose], which earlier releases
-// skip, so that those can still place the unit. Each value is JSON, without specifiers or variables.
+// The settings of Compose that Quadlet has no key for. They are in [X-Compose], which systemd and
+// Quadlet skip. Each value is JSON, without specifiers or variables.
 
 type Test = (value: unknown) => boolean;
 

@@ -1,5 +1,5 @@
-// These settings of a container's network are a label, and not options of Network=, because earlier
-// releases must be able to run the same file.
+// These settings of a container's network are a label, and not options of Network=. Deployed units
+// contain the label, so its format must not change.
 
 /** The settings in a container's label `flotilla.network.NAME`. */
 export interface NetworkLabel {

@@ -20,7 +20,7 @@ export const DEFAULT_NETWORK = "default";
 
 /**
  * With this label set to `yes`, the ports of a container or pod that name no address are open over IPv6
- * too. It is a label because earlier releases must be able to run the same file.
+ * too.
  */
 export const IPV6_PORTS_LABEL = "flotilla.ipv6-ports";
 

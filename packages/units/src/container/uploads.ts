@@ -13,7 +13,7 @@ export const UPLOAD_VERSION_COMMAND = `{ cat "$@" | tar -tvzf - | sed 's/ [0-9]*
 export const UPLOAD_SCRIPTS: Readonly<Record<"unpack" | "unpackWritable" | "release", string>> = {
   unpack: 'rm -rf "$0" && umask 077 && mkdir -p "$0" && cat "$@" | tar -xpzf - -C "$0"',
   // Reuses a copy that the container has written to. flotillad merges a new version into it beforehand.
-  // Under an earlier release, the copy is set aside instead, and returns with its version. It then still
+  // Without that merge, the copy is set aside, and returns with its version. It then still
   // counts as written, because `version` gets the oldest time.
   unpackWritable: [
     'set -e; umask 077; mkdir -p "$0"; cd "$0"',

@@ -31,7 +31,7 @@ export const FRAME = {
 } as const;
 export type FrameType = (typeof FRAME)[keyof typeof FRAME];
 
-/** A snapshot uses the oldest format that can hold its state, so that older members can read it. */
+/** A snapshot uses the lowest format that can hold its state, so a rollback can read it until a new feature is used. */
 export const FORMAT_VERSION = {
   plain: 6,
   withAuth: 7,
