@@ -1,3 +1,4 @@
+import { addAbortListener } from "node:events";
 import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type { KeyValue } from "./key-value.js";
 import { DEFAULT_DOMAIN, servicePrefix } from "./keys.js";
@@ -60,28 +61,19 @@ async function* snapshots(
 ): AsyncGenerator<ServiceSnapshot> {
   const ended = (): boolean => signal?.aborted === true;
   if (ended()) return;
-  let wake: () => void = () => {};
-  let changed = new Promise<void>((resolve) => {
-    wake = resolve;
-  });
-  const onAbort = (): void => wake();
-  signal?.addEventListener("abort", onAbort, { once: true });
-  await using cache = new RecordCache(store, prefix, () => wake());
-  try {
-    for (let last = ""; ;) {
-      await changed;
-      if (ended()) return;
-      changed = new Promise((resolve) => {
-        wake = resolve;
-      });
-      const next = snapshotOf(service, prefix, cache);
-      const now = JSON.stringify([next.endpoints, next.stale]);
-      if (!cache.listed || now === last) continue;
-      last = now;
-      yield next;
-    }
-  } finally {
-    signal?.removeEventListener("abort", onAbort);
+  let changed = Promise.withResolvers<void>();
+  const wake = (): void => changed.resolve();
+  using _abort = signal && addAbortListener(signal, wake);
+  await using cache = new RecordCache(store, prefix, wake);
+  for (let last = ""; ;) {
+    await changed.promise;
+    if (ended()) return;
+    changed = Promise.withResolvers();
+    const next = snapshotOf(service, prefix, cache);
+    const now = JSON.stringify([next.endpoints, next.stale]);
+    if (!cache.listed || now === last) continue;
+    last = now;
+    yield next;
   }
 }
 

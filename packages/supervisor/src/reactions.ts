@@ -203,8 +203,10 @@ export class Reactions {
   }
 
   #startUpheld(unit: string): void {
-    const limit = this.#upholdLimits.get(unit) ?? new StartLimit(UPHOLD_INTERVAL_MS, UPHOLD_BURST);
-    this.#upholdLimits.set(unit, limit);
+    const limit = this.#upholdLimits.getOrInsertComputed(
+      unit,
+      () => new StartLimit(UPHOLD_INTERVAL_MS, UPHOLD_BURST),
+    );
     if (limit.admit(this.#options.clock.steady())) {
       // The mode `fail` gives priority to a conflicting unit that is about to start.
       this.#options.submit("start", unit, "upheld by an active unit", "fail");

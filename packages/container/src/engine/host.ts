@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { anySignal } from "@flotilla/internal";
 import { Bundle } from "../image/bundle.js";
 import type { ImageHost } from "../image/host.js";
 import type { ImageSandbox } from "../image/start.js";
@@ -72,7 +71,7 @@ export class EngineHost {
   async #sweep(): Promise<ReadonlyMap<string, Error>> {
     const expired = new AbortController();
     const timer = setTimeout(() => expired.abort(), SWEEP_MS).unref();
-    const signal = anySignal([this.#closed.signal, expired.signal]);
+    const signal = AbortSignal.any([this.#closed.signal, expired.signal]);
     const remaining = new Map<string, Error>();
     try {
       for (const { id, bundle } of await this.engine.containers(signal)) {

@@ -1,3 +1,4 @@
+import { addAbortListener } from "node:events";
 import { chown, readdir, realpath, stat } from "node:fs/promises";
 import { resolveInRoot } from "../oci/root.js";
 import type { Identity } from "../oci/users.js";
@@ -69,10 +70,7 @@ async function run({ host, signal }: Context, ...argv: [string, ...string[]]): P
   const command = await host.commands.start({ path, argv }, (text) => {
     output = (output + text).slice(-500);
   });
-  const abort = (): void => void command.kill();
-  if (signal.aborted) abort();
-  signal.addEventListener("abort", abort);
+  using _abort = addAbortListener(signal, () => void command.kill());
   const succeeded = await command.succeeded;
-  signal.removeEventListener("abort", abort);
   if (!succeeded) throw new Error(output.trim().split("\n").at(-1) || `${argv[0]} was interrupted`);
 }

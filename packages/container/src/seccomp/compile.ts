@@ -67,12 +67,12 @@ interface Run {
 
 /** Dispatches on the call number, which must already be loaded. */
 function callsOf({ calls }: CallTable, { rules, otherwise }: SystemCallFilter): Program {
-  const byNumber = new Map<number, readonly SystemCallRule[]>();
+  const byNumber = new Map<number, SystemCallRule[]>();
   for (const number of calls.values()) byNumber.set(number, []);
   for (const rule of rules) {
     for (const name of rule.calls) {
       const number = calls.get(name);
-      if (number !== undefined) byNumber.set(number, [...(byNumber.get(number) ?? []), rule]);
+      if (number !== undefined) byNumber.getOrInsert(number, []).push(rule);
     }
   }
   const runs: Run[] = [];

@@ -57,8 +57,10 @@ export class ServicePools {
     const key = authorityOf(endpoint);
     const connect: buildConnector.connector = (target, done) =>
       this.#connect(endpoint, new Set(), target, done);
-    const pool = this.#pools.get(key) ?? new Pool(origin, { ...settings, connect });
-    this.#pools.set(key, pool);
+    const pool = this.#pools.getOrInsertComputed(
+      key,
+      () => new Pool(origin, { ...settings, connect }),
+    );
     pool.dispatch(request, handler);
   }
 

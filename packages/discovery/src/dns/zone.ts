@@ -30,12 +30,7 @@ export class Zone {
       const path = key.slice(prefix.length).toLowerCase().split("/");
       let node = this.#root;
       for (const label of path) {
-        let child = node.children.get(label);
-        if (child === undefined) {
-          child = { children: new Map() };
-          node.children.set(label, child);
-        }
-        node = child;
+        node = node.children.getOrInsertComputed(label, () => ({ children: new Map() }));
       }
       node.record = { labels: path.reverse(), record };
       this.#index(node.record);
@@ -70,9 +65,8 @@ export class Zone {
     const { host } = found.record;
     if (isIP(host) === 0) return;
     const address = canonical(host);
-    const known = this.#byAddress.get(address);
-    if (known === undefined) this.#byAddress.set(address, [found]);
-    else if (known.length < RECORDS_MAX) known.push(found);
+    const known = this.#byAddress.getOrInsert(address, []);
+    if (known.length < RECORDS_MAX) known.push(found);
   }
 }
 

@@ -1,5 +1,5 @@
 /** App Container Image Discovery (spec/discovery.md). */
-import { anySignal, messageOf } from "@flotilla/internal";
+import { messageOf } from "@flotilla/internal";
 import { ImageError } from "../errors.js";
 import { type FinalResponse, sendFollowing } from "../registry/redirects.js";
 import { discard, printable, readBody } from "../registry/response.js";
@@ -56,7 +56,9 @@ export async function getDocument(
   const timeout = new AbortController();
   const late = new ImageError("unavailable", `${shown(url)} did not answer within 60 s`);
   const timer = setTimeout(() => timeout.abort(late), DOCUMENT_MS);
-  const signal = anySignal([timeout.signal, options.signal]);
+  const signal = AbortSignal.any(
+    [timeout.signal, options.signal].filter((one) => one !== undefined),
+  );
   try {
     const response = await get(url, { ...options, signal });
     return response && (await readBody(response, bytesMax, shown(url)));

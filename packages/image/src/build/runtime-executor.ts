@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { addAbortListener } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type {
@@ -58,23 +59,19 @@ async function execute(
       rawSockets: true,
     },
   });
-  signal?.addEventListener("abort", kill, { once: true });
-  try {
-    signal?.throwIfAborted();
-    const failure = await child.executed;
-    signal?.throwIfAborted();
-    if (failure !== undefined) {
-      throw new ImageError("build-failed", `cannot start ${argv[0]}: ${failure.message}`);
-    }
-    const exit = await child.exited;
-    signal?.throwIfAborted();
-    if (!(exit.type === "exited" && exit.code === 0) && (await sandbox.oomKilled())) {
-      throw new ImageError("build-failed", "the command ran out of memory and was killed");
-    }
-    return exit;
-  } finally {
-    signal?.removeEventListener("abort", kill);
+  using _abort = signal && addAbortListener(signal, kill);
+  signal?.throwIfAborted();
+  const failure = await child.executed;
+  signal?.throwIfAborted();
+  if (failure !== undefined) {
+    throw new ImageError("build-failed", `cannot start ${argv[0]}: ${failure.message}`);
   }
+  const exit = await child.exited;
+  signal?.throwIfAborted();
+  if (!(exit.type === "exited" && exit.code === 0) && (await sandbox.oomKilled())) {
+    throw new ImageError("build-failed", "the command ran out of memory and was killed");
+  }
+  return exit;
 }
 
 /**

@@ -17,8 +17,10 @@ export class SharedWork {
     { signal, onProgress }: { signal: AbortSignal; onProgress: ByteListener },
     task: (report: ByteListener) => Promise<T>,
   ): Promise<T> {
-    const entry = this.#entries.get(key) ?? { turn: new Semaphore(1), listeners: new Set() };
-    this.#entries.set(key, entry);
+    const entry = this.#entries.getOrInsertComputed(key, () => ({
+      turn: new Semaphore(1),
+      listeners: new Set(),
+    }));
     entry.listeners.add(onProgress);
     const report: ByteListener = (bytes) => {
       for (const listener of entry.listeners) listener(bytes);

@@ -1,10 +1,9 @@
-import { setMaxListeners } from "node:events";
+import { addAbortListener, setMaxListeners } from "node:events";
 
-/** An abort controller that also follows other signals until it is unlinked. */
-export interface LinkedController {
+/** An abort controller that also follows other signals until it is disposed of. */
+export interface LinkedController extends Disposable {
   readonly signal: AbortSignal;
   abort(reason?: unknown): void;
-  unlink(): void;
 }
 
 /** Like `AbortSignal.any`, whose result stays in memory while it has a listener and a source lives. */
@@ -12,14 +11,13 @@ export function linkSignals(...parents: (AbortSignal | undefined)[]): LinkedCont
   const controller = new AbortController();
   setMaxListeners(0, controller.signal);
   const follow = (): void => controller.abort(parents.find((parent) => parent?.aborted)?.reason);
-  for (const parent of parents) parent?.addEventListener("abort", follow);
+  const links = new DisposableStack();
+  for (const parent of parents) links.use(parent && addAbortListener(parent, follow));
   if (parents.some((parent) => parent?.aborted)) follow();
   return {
     signal: controller.signal,
     abort: (reason) => controller.abort(reason),
-    unlink() {
-      for (const parent of parents) parent?.removeEventListener("abort", follow);
-    },
+    [Symbol.dispose]: () => links.dispose(),
   };
 }
 
@@ -28,8 +26,7 @@ export async function runAll(
   signal: AbortSignal,
   start: (signal: AbortSignal) => readonly Promise<unknown>[],
 ): Promise<void> {
-  const group = linkSignals(signal);
+  using group = linkSignals(signal);
   await Promise.all(start(group.signal).map((task) => task.catch(group.abort)));
-  group.unlink();
   group.signal.throwIfAborted();
 }

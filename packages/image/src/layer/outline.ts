@@ -71,9 +71,12 @@ export class Outline {
   }
 
   #child(parent: Node, name: ByteString): Node {
-    const node = parent.children.get(name) ?? { header: undefined, children: new Map(), layer: 0 };
+    const node = parent.children.getOrInsertComputed(name, () => ({
+      header: undefined,
+      children: new Map(),
+      layer: 0,
+    }));
     node.layer = this.#layer;
-    parent.children.set(name, node);
     return node;
   }
 

@@ -56,7 +56,7 @@ export class Operations {
     const link = linkSignals(this.#closing.signal, signal);
     const lease = this.#store.leases.create();
     const end = (): void => {
-      link.unlink();
+      link[Symbol.dispose]();
       lease.release();
     };
     return { op: { ...this.#store, signal: link.signal, lease }, end };

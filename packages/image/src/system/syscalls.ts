@@ -106,7 +106,7 @@ function parseXattrs(output: Buffer): Map<ByteString, Xattrs> {
   const found = new Map<ByteString, Map<ByteString, ByteString>>();
   while (offset < output.length) {
     const path = next();
-    found.set(path, (found.get(path) ?? new Map()).set(next(), next()));
+    found.getOrInsertComputed(path, () => new Map()).set(next(), next());
   }
   return found;
 }

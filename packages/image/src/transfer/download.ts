@@ -41,7 +41,7 @@ async function fetchVerified(
   const path = op.content.partialPath(digest);
 
   async function fetchFrom(offset: number): Promise<string> {
-    const reading = linkSignals(op.signal);
+    using reading = linkSignals(op.signal);
     async function* input(): AsyncGenerator<Uint8Array> {
       let position = offset;
       report(position);
@@ -57,8 +57,6 @@ async function fetchVerified(
     } catch (error) {
       reading.abort();
       throw error;
-    } finally {
-      reading.unlink();
     }
   }
 

@@ -28,10 +28,7 @@ function startFetch(
   options: ImportOptions,
 ): Arrival {
   const report = progress.step(layer, "downloading");
-  let markStarted!: () => void;
-  const started = new Promise<void>((resolve) => {
-    markStarted = resolve;
-  });
+  const { promise: started, resolve: markStarted } = Promise.withResolvers<void>();
   const stored = options.fetchLayer(op, layer, (bytes) => {
     markStarted();
     report(bytes);

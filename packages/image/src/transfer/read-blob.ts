@@ -82,7 +82,7 @@ export async function* readBlob(
       if (stream === undefined || signal.aborted) throw error;
       failure = error;
     } finally {
-      attempt.unlink();
+      attempt[Symbol.dispose]();
       if (failure !== undefined || cursor !== blob.size) attempt.abort();
     }
     if (cursor > blob.size) throw mismatch(`it is larger than the declared ${blob.size} bytes`);

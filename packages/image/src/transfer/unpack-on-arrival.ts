@@ -89,7 +89,7 @@ function unpackEarly(
   const key = `early snapshot ${chainId} ${layer.digest}`;
   return op.shared.run(key, { signal: op.signal, onProgress }, async (report) => {
     if (await stat(stacked.directory).catch(ignoreMissing)) return;
-    const waiting = linkSignals(op.signal);
+    using waiting = linkSignals(op.signal);
     ready.then(waiting.abort, waiting.abort);
     await withTemporary(op, async (directory) => {
       const unpack = () => unpackInto(op, stacked, directory, { ready, onProgress: report });
@@ -99,6 +99,6 @@ function unpackEarly(
         report(layer.size);
         return publish(directory, destination);
       });
-    }).finally(waiting.unlink);
+    });
   });
 }

@@ -1,4 +1,4 @@
-import { setMaxListeners } from "node:events";
+import { addAbortListener, setMaxListeners } from "node:events";
 import { abortable } from "@flotilla/internal";
 import { KvError } from "../api/errors.js";
 import type { CallFailure } from "./call-failure.js";
@@ -40,14 +40,11 @@ export async function untilAny<T>(
   const ending = new AbortController();
   const given = signals.filter((signal) => signal !== undefined);
   const end = (): void => ending.abort(given.find(({ aborted }) => aborted)?.reason);
+  using links = new DisposableStack();
   for (const signal of given) {
     allowManyListeners(signal);
     if (signal.aborted) end();
-    else signal.addEventListener("abort", end, { once: true });
+    else links.use(addAbortListener(signal, end));
   }
-  try {
-    return await act(ending.signal);
-  } finally {
-    for (const signal of given) signal.removeEventListener("abort", end);
-  }
+  return await act(ending.signal);
 }

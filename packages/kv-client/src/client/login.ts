@@ -42,12 +42,9 @@ export class Login {
   /** Rejects with a {@link CallFailure} marked as unexecuted. */
   async token(channel: GrpcChannel, timeoutMs: number): Promise<string | null> {
     if (this.#token !== undefined) return this.#token;
-    let pending = this.#pending.get(channel);
-    if (pending === undefined) {
-      pending = this.#authenticate(channel, timeoutMs).finally(() => this.#pending.delete(channel));
-      this.#pending.set(channel, pending);
-    }
-    return await pending;
+    return await this.#pending.getOrInsertComputed(channel, () =>
+      this.#authenticate(channel, timeoutMs).finally(() => this.#pending.delete(channel)),
+    );
   }
 
   /** Discards a rejected token, so that the next call logs in again. */

@@ -109,10 +109,9 @@ export class LimitState {
     const before = isNew ? 0 : keyspace.table.length(entry);
     const after = put.ignoreValue ? before : key.length + put.value.length;
     for (const limited of over) {
-      const growth = growing.get(limited) ?? { bytes: 0, keys: 0 };
+      const growth = growing.getOrInsert(limited, { bytes: 0, keys: 0 });
       growth.bytes += after - before;
       growth.keys += Number(isNew);
-      growing.set(limited, growth);
     }
   }
 }

@@ -50,9 +50,6 @@ export class RenewalBatches {
 }
 
 function newBatch(): Batch {
-  let settle: Batch["settle"] = () => undefined;
-  const ttls = new Promise<readonly number[]>((resolve) => {
-    settle = resolve;
-  });
+  const { promise: ttls, resolve: settle } = Promise.withResolvers<readonly number[]>();
   return { ids: [], ttls, settle };
 }

@@ -1,4 +1,5 @@
-import { anySignal, sleep } from "@flotilla/internal";
+import { once } from "node:events";
+import { sleep } from "@flotilla/internal";
 import { type KeyValue, KvError } from "@flotilla/kv-client";
 import { openSession } from "@flotilla/kv-client/recipes";
 import { recordOf } from "./member-list.js";
@@ -41,7 +42,8 @@ export class Registration {
         await kv.put(`${place.prefix}/${place.address}`, record, { lease: session.lease, signal });
         place.onTaskOutcome?.(description, undefined);
         pauseMs = RETRY_MS;
-        await untilAborted(anySignal([signal, session.lost]));
+        const ended = AbortSignal.any([signal, session.lost]);
+        if (!ended.aborted) await once(ended, "abort");
       } catch (error) {
         if (signal.aborted) return;
         place.onTaskOutcome?.(description, error);
@@ -51,11 +53,4 @@ export class Registration {
       }
     }
   }
-}
-
-async function untilAborted(signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return;
-  await new Promise<void>((resolve) => {
-    signal.addEventListener("abort", () => resolve(), { once: true });
-  });
 }

@@ -202,11 +202,9 @@ class Feed {
       }
       const { next, request } = reader;
       const name = `${next > first ? next : 0} ${request.filters?.join() ?? ""}`;
-      let variant = variants.get(name);
-      if (variant === undefined) {
-        variant = wantedOf(batch, next, request.filters);
-        variants.set(name, variant);
-      }
+      const variant = variants.getOrInsertComputed(name, () =>
+        wantedOf(batch, next, request.filters),
+      );
       if (variant.events.length > 0) this.#deliver(reader, variant);
     }
   }

@@ -2,7 +2,6 @@ import type { Buffer } from "node:buffer";
 import { type Agent, type IncomingMessage, request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
 import type { PeerCertificate } from "node:tls";
-import { anySignal } from "@flotilla/internal";
 import { dialAddress, isSecureUrl } from "../api/urls.js";
 
 /** TLS options for an `https` request. Certificates and keys are PEM. */
@@ -36,7 +35,8 @@ export async function sendHttpRequest(
   path: string,
   { tls, timeoutMs, signal: given, ...options }: HttpRequestOptions,
 ): Promise<IncomingMessage> {
-  const signal = anySignal([given, AbortSignal.timeout(timeoutMs)]);
+  const timeout = AbortSignal.timeout(timeoutMs);
+  const signal = given ? AbortSignal.any([given, timeout]) : timeout;
   const request = { agent: false as const, ...placeOf(url), path, ...options, signal };
   return await new Promise((resolve, reject) => {
     const sent = isSecureUrl(url)

@@ -33,8 +33,7 @@ function knownAddresses(
   for (const { address, knownAs = {} } of containers) {
     for (const [network, knownAddress] of Object.entries(knownAs)) {
       if (!used.has(network)) continue;
-      const pairs = known.get(network) ?? new Map<string, string>();
-      known.set(network, pairs.set(address, knownAddress));
+      known.getOrInsertComputed(network, () => new Map()).set(address, knownAddress);
     }
   }
   return known;

@@ -46,9 +46,7 @@ function summarizeRefusals(refusals: readonly DetailedRefusal[]): string {
   if (refusals.length === 0) return "there are no machines";
   const bySummary = new Map<string, string[]>();
   for (const { summary, machine } of refusals) {
-    const machines = bySummary.get(summary);
-    if (machines === undefined) bySummary.set(summary, [machine]);
-    else machines.push(machine);
+    bySummary.getOrInsert(summary, []).push(machine);
   }
   const causes = [...bySummary].map(([summary, machines]) => `${summary} on ${someOf(machines)}`);
   const shown = causes.slice(0, CAUSES_NAMED).join("; ");

@@ -113,8 +113,10 @@ export class GlobIndex {
     if (exact) this.exact.set(literal, glob);
     else if (template !== undefined) template.globs = withGlob(template.globs, glob);
     else {
-      const prefixes = this.#byPrefix.get(literal.length) ?? new Map<string, Glob[]>();
-      this.#byPrefix.set(literal.length, prefixes);
+      const prefixes = this.#byPrefix.getOrInsertComputed(
+        literal.length,
+        () => new Map<string, Glob[]>(),
+      );
       prefixes.set(literal, [...(prefixes.get(literal) ?? []), glob]);
     }
   }

@@ -80,9 +80,7 @@ export class StaticFit {
       this.#avoided.add(rank);
       this.#avoidedCount++;
     }
-    const short = this.#byShortId.get(id.slice(0, 8));
-    if (short === undefined) this.#byShortId.set(id.slice(0, 8), new Set([rank]));
-    else short.add(rank);
+    this.#byShortId.getOrInsertComputed(id.slice(0, 8), () => new Set()).add(rank);
     for (const [key, value] of Object.entries(machine.metadata)) this.#having(key, value).add(rank);
   }
 
@@ -223,16 +221,7 @@ export class StaticFit {
   }
 
   #having(key: string, value: string): MachineSet {
-    let byValue = this.#values.get(key);
-    if (byValue === undefined) {
-      byValue = new Map();
-      this.#values.set(key, byValue);
-    }
-    let having = byValue.get(value);
-    if (having === undefined) {
-      having = new MachineSet(this.#machineCount);
-      byValue.set(value, having);
-    }
-    return having;
+    const byValue = this.#values.getOrInsertComputed(key, () => new Map());
+    return byValue.getOrInsertComputed(value, () => new MachineSet(this.#machineCount));
   }
 }

@@ -143,7 +143,11 @@ export class Units {
   #peersOf(names: readonly string[]): readonly Peer[] {
     if (names.length === 0) return NONE;
     return names.map((name) =>
-      entry(this.#peers, name, () => ({ name, unit: undefined, followers: new Set() })),
+      this.#peers.getOrInsertComputed(name, () => ({
+        name,
+        unit: undefined,
+        followers: new Set(),
+      })),
     );
   }
 
@@ -161,17 +165,22 @@ export class Units {
 
   #requestsOf(amounts: UnitRequests): Requests {
     const { cpu = 0, memory = 0, tasks = 0, cpuWeight = 0 } = amounts;
-    const byMemory = entry(this.#requests, cpu, () => new Map());
-    const byTasks = entry(byMemory, memory, () => new Map());
-    const byWeight = entry(byTasks, tasks, () => new Map());
-    return entry(byWeight, cpuWeight, () => new Requests(amounts));
+    const byMemory = this.#requests.getOrInsertComputed(cpu, () => new Map());
+    const byTasks = byMemory.getOrInsertComputed(memory, () => new Map());
+    const byWeight = byTasks.getOrInsertComputed(tasks, () => new Map());
+    return byWeight.getOrInsertComputed(cpuWeight, () => new Requests(amounts));
   }
 
   #spreadGroups(job: NormalizedJob): SpreadGroup[] {
     const name = groupOf(job) ?? job.name;
     return [...new Set(job.spread)].map((key) => {
       const id = `${name}\0${key}`;
-      const group = entry(this.#spreads, id, () => ({ id, key, counts: new Map(), members: 0 }));
+      const group = this.#spreads.getOrInsertComputed(id, () => ({
+        id,
+        key,
+        counts: new Map(),
+        members: 0,
+      }));
       group.members++;
       return group;
     });
@@ -303,15 +312,6 @@ function kindKey(unit: UnitNode): string {
     `${ids(conflicts)} ${ids(matches)} ${replaces?.id ?? ""} ${peers.map(({ name }) => name).join()}` +
     (unit.ports.length === 0 ? "" : JSON.stringify([unit.desired, unit.ports]))
   );
-}
-
-function entry<K, V>(map: Map<K, V>, key: K, make: () => V): V {
-  let value = map.get(key);
-  if (value === undefined) {
-    value = make();
-    map.set(key, value);
-  }
-  return value;
 }
 
 /** Links a MachineOf= target to the unit of that name, or to undefined if it was removed. */

@@ -76,10 +76,8 @@ export class DependencyGraph {
   }
 
   #insert(from: string, relation: Relation, to: string): void {
-    const relations = this.#edges.get(from) ?? new Map<Relation, Set<string>>();
-    this.#edges.set(from, relations);
-    const names = relations.get(relation) ?? new Set<string>();
-    relations.set(relation, names);
+    const relations = this.#edges.getOrInsertComputed(from, () => new Map<Relation, Set<string>>());
+    const names = relations.getOrInsertComputed(relation, () => new Set<string>());
     names.add(to);
   }
 

@@ -289,7 +289,7 @@ class TransactionBuilder {
   #byUnit(): Map<string, Node[]> {
     const byUnit = new Map<string, Node[]>();
     for (const node of this.#nodes) {
-      byUnit.set(node.unit, [...(byUnit.get(node.unit) ?? []), node]);
+      byUnit.getOrInsert(node.unit, []).push(node);
     }
     return byUnit;
   }

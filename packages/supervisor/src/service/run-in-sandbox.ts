@@ -1,3 +1,4 @@
+import { addAbortListener } from "node:events";
 import { shellExitCode } from "../container/shell-exit-code.js";
 import type { ProcessExit, ProcessSpec, Sandbox } from "../runtime.js";
 import type { ExecOptions } from "../types.js";
@@ -31,25 +32,20 @@ export async function runInSandbox(
       hangUpForegroundJob(sandbox, running.pid).then(killCommand, killCommand);
     else killCommand();
   };
-  if (signal.aborted) kill();
-  signal.addEventListener("abort", kill, { once: true });
-  try {
-    const failure = await running.executed;
-    if (failure) {
-      onFailed?.(failure.message);
-      const isShellLike = spec.container === "enter" && failure.step === "EXEC";
-      return {
-        type: "exited",
-        code: isShellLike ? shellExitCode(failure.message) : failure.exitCode,
-      };
-    }
-    onStarted?.(send);
-    const exit = await running.exited;
-    // A script may run to its end once the child that it waits for is killed.
-    return signal.aborted && options.killsChildren ? KILLED : exit;
-  } finally {
-    signal.removeEventListener("abort", kill);
+  using _abort = addAbortListener(signal, kill);
+  const failure = await running.executed;
+  if (failure) {
+    onFailed?.(failure.message);
+    const isShellLike = spec.container === "enter" && failure.step === "EXEC";
+    return {
+      type: "exited",
+      code: isShellLike ? shellExitCode(failure.message) : failure.exitCode,
+    };
   }
+  onStarted?.(send);
+  const exit = await running.exited;
+  // A script may run to its end once the child that it waits for is killed.
+  return signal.aborted && options.killsChildren ? KILLED : exit;
 }
 
 function overridesOf({ user: given = "", workingDirectory }: ExecOptions): Partial<ProcessSpec> {

@@ -36,7 +36,7 @@ function filterOf(settings: UnitSettings): SystemCallFilter | undefined {
   const byOutcome = new Map<CallOutcome, string[]>();
   for (const [name, error] of list.names) {
     const outcome = error === undefined ? usual : outcomeOf(error);
-    byOutcome.set(outcome, [...(byOutcome.get(outcome) ?? []), name]);
+    byOutcome.getOrInsert(outcome, []).push(name);
   }
   const rules = [...byOutcome].map(([outcome, calls]): SystemCallRule => ({ calls, outcome }));
   return { rules, otherwise: "allow" };

@@ -33,8 +33,7 @@ export class FinishedJobs {
     if (ended) return Promise.resolve(ended);
     if (this.#closed) return Promise.reject(this.#closed);
     return new Promise((resolve, reject) => {
-      const others = this.#waiting.get(job) ?? [];
-      this.#waiting.set(job, [...others, { resolve, reject }]);
+      this.#waiting.getOrInsert(job, []).push({ resolve, reject });
     });
   }
 

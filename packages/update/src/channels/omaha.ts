@@ -1,4 +1,4 @@
-import { anySignal, messageOf } from "@flotilla/internal";
+import { messageOf } from "@flotilla/internal";
 import { XMLBuilder, XMLParser } from "fast-xml-parser";
 import * as v from "valibot";
 import { UpdateError } from "../errors.js";
@@ -95,7 +95,7 @@ async function post(
     method: "POST",
     headers: { "content-type": "text/xml" },
     body: `<?xml version="1.0" encoding="UTF-8"?>\n${new XMLBuilder(XML).build({ request })}`,
-    signal: anySignal([signal, AbortSignal.timeout(REQUEST_MS)]),
+    signal: AbortSignal.any([signal, AbortSignal.timeout(REQUEST_MS)]),
   });
   let received = Buffer.alloc(0);
   for await (const chunk of body) {

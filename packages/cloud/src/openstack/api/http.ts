@@ -1,7 +1,6 @@
 import { type IncomingHttpHeaders, type IncomingMessage, request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
 import { createSecureContext, type SecureContext } from "node:tls";
-import { anySignal } from "@flotilla/internal";
 import { ProviderError } from "../../providers/provider-error.js";
 import type { TlsSettings } from "../credentials.js";
 
@@ -46,7 +45,7 @@ export function createSender({ verify, ...pems }: TlsSettings, timeoutMs: number
         },
         // A server may close an idle connection just as a create is sent, leaving its result unknown.
         agent: false,
-        signal: anySignal([signal, timeout]),
+        signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
         ...(isSecure && { secureContext, rejectUnauthorized: verify }),
       };
       const response = await new Promise<IncomingMessage>((resolve, reject) => {

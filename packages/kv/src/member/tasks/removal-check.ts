@@ -23,10 +23,8 @@ export class RemovalCheck implements BackgroundTask {
   constructor(backend: Backend, tls: (() => TlsOptions) | null) {
     this.#backend = backend;
     this.#tls = tls;
-    let found = (): void => {};
-    this.removed = new Promise((resolve) => {
-      found = resolve;
-    });
+    const { promise, resolve: found } = Promise.withResolvers<void>();
+    this.removed = promise;
     this.#timer = setInterval(async () => {
       if (this.#isChecking || backend.leadership.leader !== 0) return;
       this.#isChecking = true;

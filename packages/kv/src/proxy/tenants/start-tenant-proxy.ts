@@ -57,9 +57,7 @@ export async function startTenantProxy(options: TenantProxyOptions): Promise<Ten
   const url = urlOf({ ...listener, port });
   const tenant = (call: RpcCall): Tenant => {
     const name = tenantOf(secret, call);
-    const found = tenants.get(name) ?? new Tenant(caller, `${prefix}${name}/`, LIMITS);
-    tenants.set(name, found);
-    return found;
+    return tenants.getOrInsertComputed(name, () => new Tenant(caller, `${prefix}${name}/`, LIMITS));
   };
   const methods = [
     ...tenantMethods(tenant),

@@ -20,11 +20,7 @@ export class RaftMeters implements RaftMetrics {
   readonly #counts = new Map<RaftCounter, Map<string, number>>();
 
   count(name: RaftCounter, by: number, { peer }: MetricLabels = {}): void {
-    let counts = this.#counts.get(name);
-    if (counts === undefined) {
-      counts = new Map();
-      this.#counts.set(name, counts);
-    }
+    const counts = this.#counts.getOrInsertComputed(name, () => new Map());
     const id = nameOf(peer);
     counts.set(id, (counts.get(id) ?? 0) + by);
   }
@@ -35,11 +31,10 @@ export class RaftMeters implements RaftMetrics {
     else if (name === "apply_seconds") this.slowApplies += value > SLOW_APPLY_SECONDS ? 1 : 0;
     else if (name === "peer_round_trip_seconds") {
       const id = nameOf(peer);
-      let histogram = this.roundTrips.get(id);
-      if (histogram === undefined) {
-        histogram = new Histogram(ROUND_TRIP_SECONDS);
-        this.roundTrips.set(id, histogram);
-      }
+      const histogram = this.roundTrips.getOrInsertComputed(
+        id,
+        () => new Histogram(ROUND_TRIP_SECONDS),
+      );
       histogram.observe(value);
     }
   }

@@ -31,13 +31,9 @@ export class AlarmService {
   async raise(alarm: AlarmType): Promise<void> {
     const { store, memberId: member } = this.#backend;
     if (store.alarms.has(alarm, member)) return;
-    let raising = this.#raising.get(alarm);
-    if (raising === undefined) {
-      raising = this.change({ action: "activate", member, alarm }).finally(() =>
-        this.#raising.delete(alarm),
-      );
-      this.#raising.set(alarm, raising);
-    }
+    const raising = this.#raising.getOrInsertComputed(alarm, () =>
+      this.change({ action: "activate", member, alarm }).finally(() => this.#raising.delete(alarm)),
+    );
     await raising;
   }
 

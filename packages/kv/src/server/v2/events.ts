@@ -30,9 +30,7 @@ export function eventJson({ action, node, previous, descendants }: KeyEvent, now
   for (const child of descendants ?? []) {
     if (posix.basename(child.path).startsWith("_")) continue;
     const parent = posix.dirname(child.path);
-    const siblings = children.get(parent);
-    if (siblings === undefined) children.set(parent, [child]);
-    else siblings.push(child);
+    children.getOrInsert(parent, []).push(child);
   }
   const json = ({ path, value, expires, ...indexes }: StoredNode, isGone = false): object => ({
     key: path === "/" ? undefined : path,
@@ -54,9 +52,7 @@ export function eventJson({ action, node, previous, descendants }: KeyEvent, now
 export function keyEvents(events: readonly WatchEvent[]): KeyEvent[] {
   const revisions = new Map<number, WatchEvent[]>();
   for (const event of events) {
-    const changes = revisions.get(event.kv.modRevision);
-    if (changes === undefined) revisions.set(event.kv.modRevision, [event]);
-    else changes.push(event);
+    revisions.getOrInsert(event.kv.modRevision, []).push(event);
   }
   return [...revisions.values()].flatMap((changes) => keyEvent(changes) ?? []);
 }

@@ -19,12 +19,10 @@ const encodings = [new WeakMap<WatchBatch, Encoded>(), new WeakMap<WatchBatch, E
 
 function encodedOf(batch: WatchBatch, prevKv: boolean): Encoded {
   const cache = encodings[prevKv ? 1 : 0] as WeakMap<WatchBatch, Encoded>;
-  let encoded = cache.get(batch);
-  if (encoded === undefined) {
-    encoded = { events: encodeEvents(batch.events, prevKv), messages: new Map() };
-    cache.set(batch, encoded);
-  }
-  return encoded;
+  return cache.getOrInsertComputed(batch, () => ({
+    events: encodeEvents(batch.events, prevKv),
+    messages: new Map(),
+  }));
 }
 
 /**
@@ -58,12 +56,7 @@ export function splitBatch(
   maxBytes: number,
 ): readonly WatchBatch[] {
   const known = splits[prevKv ? 1 : 0];
-  let split = known.get(batch);
-  if (split === undefined) {
-    split = cutBetweenRevisions(batch, prevKv, maxBytes);
-    known.set(batch, split);
-  }
-  return split;
+  return known.getOrInsertComputed(batch, () => cutBetweenRevisions(batch, prevKv, maxBytes));
 }
 
 function cutBetweenRevisions(

@@ -33,12 +33,9 @@ function valueComparer(table: VersionTable): Comparer {
   const read = new Map<Row, Bytes>();
   const beginning = (row: Row): Bytes => {
     if (!table.isOnDisk(row)) return table.value(row).subarray(0, BEGINNING_BYTES);
-    let bytes = read.get(row);
-    if (bytes === undefined) {
-      bytes = Uint8Array.from(table.value(row).subarray(0, BEGINNING_BYTES));
-      read.set(row, bytes);
-    }
-    return bytes;
+    return read.getOrInsertComputed(row, () =>
+      Uint8Array.from(table.value(row).subarray(0, BEGINNING_BYTES)),
+    );
   };
   return (a, b) => Buffer.compare(beginning(a), beginning(b)) || compare(a, b);
 }
