@@ -231,7 +231,7 @@ async function startProxy(state, { beforeLoad, adopted = "null", ...more } = {})
   onTestFinished(async () => {
     await proxy.close();
     admin.close();
-    for (const path of [paths.home, paths.shared]) rmSync(path, { recursive: true });
+    for (const path of [paths.home, paths.shared]) rmSync(path, { recursive: true, force: true });
   });
   const status = { name: INGRESS_UNIT, active: "active", mainPid: 1 };
   const onChange = vi.fn();
