@@ -10,9 +10,7 @@ import type { Connection } from "./connection.js";
 import { readOutcome } from "./images.js";
 
 /** Returns the advice for a failed update. A machine never retries a release that it has rolled back. */
-export function failedUpdateHint({
-  machines,
-}: Pick<UpdateStatus, "update" | "machines">): string {
+export function failedUpdateHint({ machines }: Pick<UpdateStatus, "update" | "machines">): string {
   return machines.some(({ isRolledBack }) => isRolledBack)
     ? "run flotilla update rollback, or publish a fixed release under a new version and start that"
     : "run flotilla update rollback, or fix the cause and run flotilla update resume";

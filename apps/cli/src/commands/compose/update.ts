@@ -1,9 +1,4 @@
-import {
-  type DeploymentInfo,
-  type DeploymentPlan,
-  type ImageCheck,
-  type UpdateRequest,
-} from "@flotilla/client";
+import type { DeploymentInfo, DeploymentPlan, ImageCheck, UpdateRequest } from "@flotilla/client";
 import { requested } from "@flotilla/client/internal";
 import { familiarReference, formatReference, parseReference } from "@flotilla/image/reference";
 import { ownUndoOf, undoOf } from "@flotilla/internal/compose";

@@ -1,9 +1,4 @@
-import {
-  type Availability,
-  type MachineInfo,
-  type Rebalancing,
-  type UnitInfo,
-} from "@flotilla/client";
+import type { Availability, MachineInfo, Rebalancing, UnitInfo } from "@flotilla/client";
 import { harmless, requested } from "@flotilla/client/internal";
 import { type Command, Option } from "commander";
 import { getMachine } from "../../cluster/find-machine.js";
