@@ -15,7 +15,6 @@ const UNRECORDED: ReadonlySet<string> = new Set<Route>([
   "GET /flotilla/v1/deployments/:name/:id/progress",
   "GET /flotilla/v1/import-directories/:machine",
   "GET /flotilla/v1/join-tokens",
-  "GET /flotilla/v1/local-paths/:name/:machine",
   "GET /flotilla/v1/projects/:name/paths",
   "GET /flotilla/v1/secret-key/rotation",
   "GET /flotilla/v1/tokens",

@@ -190,8 +190,6 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "POST /flotilla/v1/docker-volumes": "refused",
   "POST /flotilla/v1/docker-writers": "refused",
   "POST /flotilla/v1/path-identity": "refused",
-  "GET /flotilla/v1/local-paths/:name/:machine": "refused",
-  "PUT /flotilla/v1/local-paths/:name/:machine": "refused",
   "POST /flotilla/v1/own-paths/check": "refused",
   "POST /flotilla/v1/volumes/:name/move": "refused",
   "POST /flotilla/v1/volumes/:name/promote": "refused",
