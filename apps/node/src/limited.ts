@@ -1,11 +1,10 @@
 import { setMaxListeners } from "node:events";
-import { anySignal } from "@flotilla/internal";
 
 /** Returns a signal that aborts with `signal`, or after `ms` milliseconds. */
 export function limited(signal: AbortSignal, ms: number): AbortSignal {
   const limit = new AbortController();
   setTimeout(() => limit.abort(timeoutError()), ms).unref();
-  const either = anySignal([signal, limit.signal]);
+  const either = AbortSignal.any([signal, limit.signal]);
   // A batch of requests may share it.
   setMaxListeners(0, either);
   return either;

@@ -1,17 +1,17 @@
 /**
  * Decodes a text file, which must be UTF-8, and drops its byte order mark. Otherwise it throws the error
- * that `failure` makes of a message, which names the file and the line, and of a hint.
+ * that `failure` makes of a message, which names the file and the line, a hint and the line's number.
  */
 export function decodeText(
   bytes: Uint8Array,
   name: string,
-  failure: (message: string, hint: string) => Error,
+  failure: (message: string, hint: string, line: number) => Error,
 ): string {
   try {
     return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
   } catch {
     const line = firstInvalidLine(bytes);
-    throw failure(`${name} is not UTF-8 text (line ${line})`, "save the file as UTF-8");
+    throw failure(`${name} is not UTF-8 text (line ${line})`, "save the file as UTF-8", line);
   }
 }
 

@@ -21,11 +21,11 @@ async function stall({ daemon }: Machine, ms: number): Promise<void> {
   daemon.resume();
 }
 
-it.each(["this build", ...(hasRelease ? ["4d61a1c0"] : [])])(
+it.each(["this build", ...(hasRelease ? ["0.7.0"] : [])])(
   "lengthens a slow worker's lease and shortens it again, with a manager of %s",
   async (release) => {
     await using site = new Site();
-    const bin = release === "this build" ? undefined : join(await releasedBuild(release), "bin");
+    const bin = release === "this build" ? undefined : join(await releasedBuild(), "bin");
     const manager = site.add("m", { bin, flags: (await site.local("m")).flags.slice(1) });
     const worker = await site.local("w", ...TTL);
     await manager.init();
@@ -33,7 +33,7 @@ it.each(["this build", ...(hasRelease ? ["4d61a1c0"] : [])])(
     await manager.api.put("web.service", { content: UNIT, desired: "launched" });
     const pids = await manager.pidsOf("web.service", 2);
 
-    // An older manager lacks some kinds of records, so its worker follows the store from the start.
+    // If the manager lacks a kind of record, its worker follows the store from the start.
     const logged = worker.daemon.output().length;
     await stall(worker, 5_000);
     await worker.printed(/"ttlSeconds":24,.*TTL has changed/);

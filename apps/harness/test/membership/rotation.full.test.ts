@@ -9,7 +9,6 @@ import { createClient } from "@flotilla/client";
 import { connect } from "@flotilla/kv/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { FLOTILLA, waitFor } from "../../src/index.js";
-import { hasRelease, releasedBuild } from "../compatibility/release.js";
 import { run } from "../run.js";
 import { printed, service, sha256 } from "../secrets/support.js";
 import { type Machine, Site } from "./machines.js";
@@ -283,17 +282,6 @@ describe("rotation of the cluster key and the CA", { timeout: 600_000 }, () => {
     cpSync(file("worker-pki"), join(worker.data, "pki"), { recursive: true });
     expect(await worker.setUp("join", await tokenOf(a))).toMatchObject({ code: 0 });
     expect([worker.id, issuerOf(worker)]).toEqual([id, "OU=CA 3"]);
-  });
-
-  it.runIf(hasRelease)("refuses to rotate while a machine runs release 0a7e35ad", async () => {
-    const { flags } = await site.local("previous");
-    const bin = join(await releasedBuild("0a7e35ad"), "bin");
-    const previous = site.add("previous", { bin, flags: flags.slice(1) });
-    await previous.join((await a.api.membership.createJoinToken({ role: "manager" })).token);
-    await expect(a.api.membership.rotateCa({})).rejects.toThrow("previous cannot follow");
-    await waitFor("its key", () => previous.api.secrets.readConfig("settings"));
-    await waitFor("its record", () => stored(`/flotilla/secret-managers/${previous.id}`));
-    await expect(a.api.secrets.rotateKey()).rejects.toThrow("previous is too old");
   });
 
   it("restores the backups from before the rotations", async () => {

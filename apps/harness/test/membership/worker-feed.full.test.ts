@@ -32,7 +32,7 @@ async function addFrom(site: Site, name: string, bin: string, ...flags: string[]
   return site.add(name, { bin, flags: (await site.local(name, ...flags)).flags.slice(1) });
 }
 
-describe.skipIf(!hasRelease)("three managers, a worker, and a worker of release 0a7e35ad", () => {
+describe.skipIf(!hasRelease)("three managers, a worker, and a worker of release 0.7.0", () => {
   // The tests share one cluster and run in order.
   const site = new Site();
   let managers: Machine[], worker: Machine, old: Machine;
@@ -42,7 +42,7 @@ describe.skipIf(!hasRelease)("three managers, a worker, and a worker of release 
     const ttl = "--machine-ttl=15";
     managers = await Promise.all(["m1", "m2", "m3"].map((name) => site.local(name, ttl)));
     worker = await site.local("new", ttl);
-    old = await addFrom(site, "old", join(await releasedBuild("0a7e35ad"), "bin"), ttl);
+    old = await addFrom(site, "old", join(await releasedBuild(), "bin"), ttl);
     const token = await managers[0].init();
     for (const manager of managers.slice(1)) await manager.join(token);
     await Promise.all([worker.join(token), old.join(token)]);
@@ -58,7 +58,7 @@ describe.skipIf(!hasRelease)("three managers, a worker, and a worker of release 
     await start(m1, "b.service", worker, "[X-Flotilla]\nWaitFor=a.service\nService=b\nPort=80\n");
     await m1.pidsOf("c.service", 1);
     pids = await m1.pidsOf("b.service", 1);
-    expect([await followed(worker), await followed(old)]).toEqual([2, 4]);
+    expect([await followed(worker), await followed(old)]).toEqual([2, 3]);
     await waitFor("the endpoint of b", () => get(old, "/flotilla/v1/services/b"));
   });
 
@@ -134,11 +134,11 @@ describe.skipIf(!hasRelease)("three managers, a worker, and a worker of release 
 });
 
 it.skipIf(!hasRelease)(
-  "runs a worker beside a manager of release 0a7e35ad, and narrows its view after the upgrade",
+  "runs a worker beside a manager of release 0.7.0, and has a narrow view after the manager's update",
   async () => {
     await using site = new Site();
     const bin = join(site.root, "bin");
-    symlinkSync(join(await releasedBuild("0a7e35ad"), "bin"), bin);
+    symlinkSync(join(await releasedBuild(), "bin"), bin);
     const manager = await addFrom(site, "old", bin, "--machine-ttl=10");
     const worker = await site.local("new", "--machine-ttl=10");
     await manager.init();
@@ -146,7 +146,6 @@ it.skipIf(!hasRelease)(
     await start(manager, "unrelated.service", manager);
     await start(manager, "own.service", worker);
     const pids = await worker.pidsOf("own.service", 1);
-    expect(await followed(worker)).toBe(2);
 
     manager.daemon!.signal("SIGUSR2");
     await waitFor("the handover", () => !manager.daemon!.running);

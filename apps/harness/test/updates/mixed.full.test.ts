@@ -10,7 +10,7 @@ import { LONG_LEASES } from "../support.js";
 import { LIMITS, settled, UpdateSite } from "./support.js";
 
 it.runIf(hasRelease)(
-  "updates a cluster of the first release as its machines get slots, one at a time",
+  "updates a cluster of 0.7.0 as its machines get slots, one at a time",
   { timeout: 900_000 },
   async () => {
     const release = await releasedBuild();
@@ -34,7 +34,7 @@ it.runIf(hasRelease)(
     const before = await pids();
 
     for (const [i, member] of cluster.members.entries()) {
-      const installed = { tree: join(site.bin, ".."), version: "0.0.0", format: 1 };
+      const installed = { tree: join(site.bin, ".."), version: "0.7.0", format: 1 };
       const launcher = await installLauncher(join(member.directory, "update"), installed);
       member.executable = join(site.root, `${member.name}.cjs`);
       writeFileSync(

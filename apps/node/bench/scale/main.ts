@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { anySignal, isOneOf, messageOf } from "@flotilla/internal";
+import { isOneOf, messageOf } from "@flotilla/internal";
 import { run } from "./run.js";
 
 const STORES = ["embedded", "etcd"] as const;
@@ -56,7 +56,7 @@ async function measure(store: (typeof STORES)[number]): Promise<boolean> {
   const limit = new AbortController();
   const late = new Error(`the run took more than LIMIT_SECONDS=${limitSeconds}`);
   const timer = setTimeout(() => limit.abort(late), limitSeconds * 1_000);
-  const signal = anySignal([limit.signal, interrupted.signal]);
+  const signal = AbortSignal.any([limit.signal, interrupted.signal]);
   const report = (what: string, result: string): void =>
     console.log(`  ${what.padEnd(41)}${result}`);
   try {

@@ -1,5 +1,5 @@
+import { stripVTControlCharacters } from "node:util";
 import { type JournalLine, PlainLog } from "@flotilla/client";
-import { withoutColours } from "@flotilla/internal";
 import { NodeError } from "../errors.js";
 import { numberOption } from "./query.js";
 
@@ -50,7 +50,8 @@ export async function* lastMatches<Line extends Omit<JournalLine, "machine">>(
 /** Tells whether a search for a text finds a line. */
 export function hasText(line: Omit<JournalLine, "machine">, text: string): boolean {
   const wanted = text.toLowerCase();
-  const isIn = (message = ""): boolean => withoutColours(message).toLowerCase().includes(wanted);
+  const isIn = (message = ""): boolean =>
+    stripVTControlCharacters(message).toLowerCase().includes(wanted);
   return isIn(line.message) || isIn(plainWordsOf(line));
 }
 

@@ -1,4 +1,3 @@
-import { PassThrough } from "node:stream";
 import { Connection, createClient } from "@flotilla/client";
 import { beforeEach, expect, it } from "vitest";
 import { serve } from "../../test/support/serve.js";
@@ -8,7 +7,7 @@ import { Router } from "./router.js";
 
 const UNIT = "media-player@1.service";
 
-/** Each machine's journal. `old` runs release 0.5.0, and `dead` does not answer. */
+/** Each machine's journal. `dead` does not answer. */
 let journals: Record<string, { timestamp: number; message: string }[]>;
 /** The unit's machines, and those that it has left. */
 let current: string[];
@@ -25,19 +24,13 @@ const noise = (length) =>
 async function openPeer(machine, { route, signal }) {
   const path = route.split(" ")[1];
   if (machine === "dead") throw new NodeError("machine-unreachable", "no answer");
-  if (machine === "old") {
-    const since = Number(new URLSearchParams(path.split("?")[1]).get("since"));
-    const wanted = journals.old.filter(({ timestamp }) => timestamp >= since);
-    const lines = wanted.map((line) => `${JSON.stringify({ ...line, machine })}\n`);
-    return new PassThrough().end(`\n${lines.join("")}`);
-  }
   const connection = new Connection({ endpoints: [(await startNode(machine)).url] });
   return connection.open({ method: "GET", path, signal });
 }
 
 function startNode(machineId) {
   const router = new Router();
-  const names = ["here", "there", "old", "dead"];
+  const names = ["here", "there", "third", "dead"];
   const departures = { modRevision: 2, value: { from: earlier.map((machine) => ({ machine })) } };
   machineRoutes(router, {
     view: {
@@ -64,15 +57,12 @@ async function search(query, unit = UNIT) {
   return lines.map(({ machine, message }) => `${machine}: ${message}`);
 }
 
-it.each(["here", "there", "old"])(
-  "finds one line among many on the machine %s",
-  async (machine) => {
-    current = [machine];
-    journals[machine] = noise(3_000).with(7, { timestamp: 7, message: "ERROR cannot open" });
-    expect(await search({ text: "error" })).toEqual([`${machine}: ERROR cannot open`]);
-    expect(await search({ text: "error", since: 8 })).toEqual([]);
-  },
-);
+it.each(["here", "there"])("finds one line among many on the machine %s", async (machine) => {
+  current = [machine];
+  journals[machine] = noise(3_000).with(7, { timestamp: 7, message: "ERROR cannot open" });
+  expect(await search({ text: "error" })).toEqual([`${machine}: ERROR cannot open`]);
+  expect(await search({ text: "error", since: 8 })).toEqual([]);
+});
 
 it("takes the text literally, and ignores colour codes", async () => {
   const messages = ["\u001b[31mFatal\u001b[0m: a.b (1)", "fatal: axb 1"];
@@ -88,10 +78,13 @@ it("finds a crash by the words in which Compose's logs show it", async () => {
 });
 
 it("returns the newest matches of all machines, and names one that is not searched", async () => {
-  [current, earlier] = [["here"], ["old", "there", "dead"]];
-  journals = { here: noise(1_001), old: noise(1_002), there: noise(1_003) };
+  [current, earlier] = [["here"], ["third", "there", "dead"]];
+  journals = { here: noise(1_001), third: noise(1_002), there: noise(1_003) };
   const found = await search({ text: "file", matches: 3 });
-  expect(found.slice(0, 2).sort()).toEqual(["old: scanned file 1001", "there: scanned file 1001"]);
+  expect(found.slice(0, 2).sort()).toEqual([
+    "third: scanned file 1001",
+    "there: scanned file 1001",
+  ]);
   expect(found.slice(2)).toEqual([
     "there: scanned file 1002",
     "dead: The log on dead-name was not searched: no answer",

@@ -85,7 +85,6 @@ async function* localMatches(
   }
 }
 
-/** A machine of release 0.5.0 ignores the search and sends all lines, so they are filtered here too. */
 async function* peerMatches(
   machine: string,
   search: UnitSearch,
@@ -96,10 +95,7 @@ async function* peerMatches(
   const path = `/flotilla/v1/local/units/${encodeURIComponent(unit)}/journal?${query}` as const;
   const body = await peers.open(machine, { route: `GET ${path}`, signal });
 
-  async function* batches(): AsyncGenerator<JournalLine[]> {
-    for await (const texts of readLineBatches(body, { silenceMs: SILENCE_MS })) {
-      yield texts.filter((line) => line !== "").map((line): JournalLine => JSON.parse(line));
-    }
+  for await (const texts of readLineBatches(body, { silenceMs: SILENCE_MS })) {
+    yield texts.filter((line) => line !== "").map((line): JournalLine => JSON.parse(line));
   }
-  yield* lastMatches(batches(), search);
 }

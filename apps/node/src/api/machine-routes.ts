@@ -7,7 +7,6 @@ import {
   readText,
   type UnitStatusReport,
 } from "@flotilla/client";
-import { anySignal } from "@flotilla/internal";
 import type { JobResult, Supervisor } from "@flotilla/supervisor";
 import type { Lifetime } from "../agent/status/creation-log.js";
 import { NodeError } from "../errors.js";
@@ -250,7 +249,7 @@ async function journal(call: Call, options: MachineRoutesOptions): Promise<void>
     if (isNew || machines.some((machine) => !view.machines.has(machine))) over.abort();
   });
   try {
-    const signal = anySignal([call.signal, over.signal]);
+    const signal = AbortSignal.any([call.signal, over.signal]);
     const query = earlier.length > 0 ? await history(machines, earlier, call, options) : call.query;
     // The client asks again, by which time the unit may have a machine.
     if (!follows || machines.length === 0) return void call.response.end();
@@ -324,7 +323,7 @@ async function journalsOf(
  */
 async function newLines(bodies: readonly IncomingMessage[], call: Call): Promise<void> {
   const over = new AbortController();
-  const signal = anySignal([call.signal, over.signal]);
+  const signal = AbortSignal.any([call.signal, over.signal]);
   const passed = bodies.map((body) => passLines(addAbortSignal(signal, body), { ...call, signal }));
   await Promise.race(passed).catch(() => undefined);
   over.abort();

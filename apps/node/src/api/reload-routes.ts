@@ -37,20 +37,8 @@ export function reloadRoutes(router: Router, options: ReloadRoutesOptions): void
 async function reloadOn(machine: string, call: Call, peers: Peers): Promise<RestartResult> {
   const { name } = unitName(call.parameters);
   const route = `POST /flotilla/v1/local/units/${encodeURIComponent(name)}/reload` as const;
-  try {
-    const response = await peers.open(machine, {
-      route,
-      signal: call.signal,
-      timeoutMs: RELOAD_MS,
-    });
-    return JSON.parse(await readText(response)) as RestartResult;
-  } catch (error) {
-    if (!NodeError.is(error) || error.code !== "not-found") throw error;
-    throw new NodeError("not-found", `cannot reload ${name}: its machine has an earlier release`, {
-      hint: `update the machine, or run flotilla restart ${name}`,
-      cause: error,
-    });
-  }
+  const response = await peers.open(machine, { route, signal: call.signal, timeoutMs: RELOAD_MS });
+  return JSON.parse(await readText(response)) as RestartResult;
 }
 
 async function reloadHere(

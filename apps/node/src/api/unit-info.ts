@@ -1,6 +1,5 @@
 import type { DesiredState, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { UnplacedReasons } from "../engine/placement/unplaced-reasons.js";
-import { upMachinesWithout } from "../state/capabilities/queries.js";
 import { arrivalOf } from "../state/placement/arrivals.js";
 import { mayRunOn } from "../state/placement/may-run-on.js";
 import { isBeingReplaced } from "../state/rollouts/replacements.js";
@@ -27,11 +26,6 @@ export class UnitReader {
 
   names(): string[] {
     return [...this.#view.units.keys()].sort();
-  }
-
-  /** While a machine runs 0.5.0, the CLI of 0.6.0 looks for a folder's units among those without `compose`. */
-  #listsFolders(): boolean {
-    return upMachinesWithout(this.#view, "path-treatments").length === 0;
   }
 
   info(name: string): UnitInfo | undefined {
@@ -73,7 +67,7 @@ export class UnitReader {
       run,
       ...(isCompletedJob(run) && { finished: true, finishedAt: run.at }),
       ...(run.type === "succeeded" && run.as === "container" && { exited: true }),
-      ...(compose && (!folder || this.#listsFolders()) && { compose }),
+      ...(compose && { compose }),
       ...(folder && { folder }),
       ...(containerName && { containerName }),
       ...(oneOff && { oneOff }),
@@ -166,7 +160,7 @@ export class UnitReader {
 
   /**
    * Cluster-wide timers are shown on the engine leader's machine, or on another while that is drained.
-   * The `drain` of earlier releases waits until no unit is shown on the machine.
+   * A client may wait until no unit is shown on a machine that it drains.
    */
   #machineOfTimers(): string | undefined {
     const { engine, machines } = this.#view;

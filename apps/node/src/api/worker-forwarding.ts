@@ -66,7 +66,7 @@ export function workerForwarding({ view, feed, tls }: WorkerForwardingOptions): 
       throw new NodeError("needs-manager", message, { hint: managerHint(view) });
     }
     if (!view.isPartial || !isWorkerRead(request)) return false;
-    // Other managers may be too old to accept it.
+    // The feed's manager is known to answer, and to have the store.
     const managers = liveManagers(view).filter(({ id }) => id === feed.manager);
     const headers = { [READ_AS_HEADER]: caller.role };
     const upstream = await connectToManager(call, { managers, tls: tls(), headers }).catch(

@@ -37,7 +37,7 @@ export function machineAccess(
       `${name} is not a setting and has no effect`,
     );
   }
-  for (const { what, hint } of exposedListeners(config)) log.warn({ hint, mend: hint }, what);
+  for (const { what, hint } of exposedListeners(config)) log.warn({ hint }, what);
   const trustsNetwork = !missesClientTls(config, misspelt);
   const isRemote = config.store !== "embedded";
   const isForeign = isRemote && machineRoleOf(config["store-cert-file"]) === undefined;

@@ -40,8 +40,7 @@ class ContributionLists implements Contributed {
   readonly #lists = new Map<ExtensionPoint<unknown>, unknown[]>();
 
   to<Value>(point: ExtensionPoint<Value>): Value[] {
-    const list = this.#lists.get(point) ?? [];
-    this.#lists.set(point, list);
+    const list = this.#lists.getOrInsert(point, []);
     return list as Value[];
   }
 

@@ -1,5 +1,5 @@
 import { hostname } from "node:os";
-import { anySignal, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 import { publishMachineName } from "../agent/discovery/machine-name.js";
 import type { MachinePresence } from "../agent/presence/machine-presence.js";
 import { newPeerKey, PeerKey } from "../api/auth/peer-key.js";
@@ -48,7 +48,7 @@ export class Registration {
     this.#core = core;
     this.#options = options;
     this.#closers = closers;
-    this.#signal = anySignal([core.signal, this.#cancel.signal]);
+    this.#signal = AbortSignal.any([core.signal, this.#cancel.signal]);
     closers.push({ what: "join", close: async () => this.cancel() });
 
     this.#contacted = this.#contactStore();

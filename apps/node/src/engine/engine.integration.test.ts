@@ -379,28 +379,3 @@ describe("Engine", () => {
     expect(waits?.reason).toBe("leaving on m1; less than 0.5 CPU free on m2");
   });
 });
-
-it("takes over from an engine of the first release, and from no other", async () => {
-  const putCurrentMachine = (id: string) => {
-    const of = { name: id, ip: "127.0.0.1", metadata: {}, api: "", version: "", directoryId: id };
-    const record = { id, ...of, bootId: id, schedulable: true, capabilities: [] };
-    return store.local.put(keys.machine(id), encodeRecord("machine", record));
-  };
-  await putMachine("old");
-  const old = await startEngine("old");
-  await expect.poll(() => old.engine.leading).toBe(true);
-  await putCurrentMachine("new");
-  // The older engine would win every campaign against this one.
-  const slow = withTransactions(async (request, options) => {
-    await expect.poll(() => store.local.get(keys.engine)).not.toBeNull();
-    return store.local.txn(request, options);
-  });
-  const current = await startEngine("new", slow);
-  await expect.poll(() => [old.engine.leading, current.engine.leading]).toEqual([false, true]);
-
-  await putCurrentMachine("third");
-  const third = await startEngine("third");
-  await putUnit("a.service");
-  await expect.poll(() => third.view.schedule.has("a.service")).toBe(true);
-  expect(third.view.engine?.value).toBe("new");
-});

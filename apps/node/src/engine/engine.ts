@@ -143,7 +143,7 @@ export class Engine implements AsyncDisposable {
   async #pass(): Promise<void> {
     const { view, presence, prepare } = this.#options;
     if (!view.connected || presence.lease === undefined) return;
-    if (view.engine === undefined || this.#leaderIsOlder()) await this.#campaign(presence.lease);
+    if (view.engine === undefined) await this.#campaign(presence.lease);
     const leadership = this.leading ? view.engine?.createRevision : undefined;
     if (leadership === undefined) return;
     await prepare?.();
@@ -180,22 +180,10 @@ export class Engine implements AsyncDisposable {
     }
   }
 
-  /**
-   * An engine of the first release cannot place containers, so a newer one overwrites its key. Deleting the
-   * key instead would let the older engine win every campaign while its machine leads the store. Its plans are
-   * fenced by the key's revision; a last write of one of its controllers is guarded by the records it changes.
-   */
-  #leaderIsOlder(): boolean {
-    const { view, machineId } = this.#options;
-    const leader = view.engine && view.machines.get(view.engine.value)?.value;
-    const isNewer = view.machines.get(machineId)?.value.capabilities !== undefined;
-    return isNewer && leader !== undefined && leader.capabilities === undefined;
-  }
-
   async #campaign(lease: bigint): Promise<void> {
     const { store, keys, machineId, view, log } = this.#options;
     const result = await store.txn({
-      compare: [unchanged(keys.engine, view.engine?.modRevision ?? 0)],
+      compare: [unchanged(keys.engine, 0)],
       success: [putOp(keys.engine, machineId, lease)],
     });
     if (!result.succeeded) return;

@@ -15,7 +15,7 @@ const AUTHORITY_LIFETIME_MS = 30 * 365 * 86_400_000;
 
 /**
  * The extension that names a certificate's project. It is critical, so TLS rejects the certificate
- * wherever projects are unknown: in older daemons, the store and etcd (RFC 5280, section 4.2). The
+ * wherever projects are unknown: in the store and etcd (RFC 5280, section 4.2). The
  * arc is open to identifiers that are derived from a UUID; Go cannot parse those of the arc 2.25.
  */
 const PROJECT_EXTENSION =

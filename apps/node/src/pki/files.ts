@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { messageOf } from "@flotilla/internal";
+import { decodeText, messageOf } from "@flotilla/internal";
 import { replaceFileSync } from "@flotilla/internal/node";
 import * as v from "valibot";
 import { NodeError } from "../errors.js";
@@ -16,8 +16,12 @@ export function writeDurably(path: string, text: string, mode = 0o600): void {
 
 /** Returns a file's text, or undefined if it does not exist. */
 export function readIfPresent(path: string): string | undefined {
+  return bytesIfPresent(path)?.toString("utf8");
+}
+
+function bytesIfPresent(path: string): Buffer | undefined {
   try {
-    return readFileSync(path, "utf8");
+    return readFileSync(path);
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     if (code === "ENOENT" || code === "ENOTDIR") return undefined;
@@ -30,10 +34,15 @@ export function readIfPresent(path: string): string | undefined {
 
 /** Reads and validates a JSON file. Returns undefined if it does not exist. */
 export function readJsonFile<T>(path: string, schema: v.GenericSchema<unknown, T>): T | undefined {
-  const text = readIfPresent(path);
-  if (text === undefined) return undefined;
+  const bytes = bytesIfPresent(path);
+  if (bytes === undefined) return undefined;
+  const text = decodeText(
+    bytes,
+    path,
+    (message, hint) => new NodeError("bad-option", message, { hint }),
+  );
   try {
-    return v.parse(schema, JSON.parse(text.replace(/^\uFEFF/, "")));
+    return v.parse(schema, JSON.parse(text));
   } catch (cause) {
     const field = v.isValiError(cause) ? v.getDotPath(cause.issues[0]) : null;
     const place = field === null ? path : `${path}: ${field}`;

@@ -4,7 +4,7 @@ import type { IncomingMessage } from "node:http";
 import { type RequestOptions, request } from "node:https";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import type { ErrorBody } from "@flotilla/client";
-import { anySignal, messageOf } from "@flotilla/internal";
+import { messageOf } from "@flotilla/internal";
 import { NodeError, type NodeErrorCode } from "../errors.js";
 import { limited } from "../limited.js";
 import { authorityFingerprint } from "./fingerprint.js";
@@ -147,7 +147,7 @@ async function firstAnswer<T>(
   ask: (api: string, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const done = new AbortController();
-  const attempt = limited(anySignal([signal, done.signal]), TIMEOUT_MS);
+  const attempt = limited(AbortSignal.any([signal, done.signal]), TIMEOUT_MS);
   try {
     return await Promise.any(apis.map((api) => ask(api, attempt)));
   } catch (error) {

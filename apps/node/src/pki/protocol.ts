@@ -55,9 +55,9 @@ export interface JoinRequest {
   /** SPKI, PEM. */
   readonly publicKey: string;
   readonly addresses: MachineAddresses;
-  /** The machine can run on an external etcd. Older versions cannot. */
+  /** Always true. Without it, a manager of 0.7.0 on an external etcd refuses the machine. */
   readonly canUseEtcd?: boolean;
-  /** Absent if the machine has container networks off, or an older version. */
+  /** Absent if the machine has container networks off. */
   readonly tunnel?: JoinTunnel;
 }
 

@@ -52,7 +52,7 @@ export const RECORD_FORMAT = 1;
 
 export function encodeRecord<K extends keyof Records>(kind: K, record: Records[K]): string {
   if (kind !== "machine") return JSON.stringify(record);
-  // An engine of the first release matches metadata only.
+  // The stored metadata includes the machine's facts, which `decodeAs` removes again.
   return JSON.stringify({ ...record, metadata: withFacts(record as MachineRecord) });
 }
 

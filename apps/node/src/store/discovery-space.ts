@@ -65,7 +65,7 @@ export class DiscoverySpace {
     const claim = JSON.stringify({ text: prefix });
     const ownerKey = `${DISCOVERY_ROOT}_flotilla/owners/${domain.toLowerCase()}`;
     const owner = await this.#putFirst(ownerKey, claim, signal).catch(unlessDenied);
-    // The older machines of an existing cluster know only /skydns. Doctor reports if that is shared.
+    // An existing cluster's records stay in /skydns. Doctor reports if that is shared.
     return isNew && owner !== undefined && owner !== claim ? own : "";
   }
 

@@ -1,4 +1,4 @@
-import { anySignal, messageOf } from "@flotilla/internal";
+import { messageOf } from "@flotilla/internal";
 import { NodeError } from "../errors.js";
 import { withDiscoveredCluster } from "./discovered-cluster.js";
 import { openEmbeddedStore } from "./embedded-store.js";
@@ -39,7 +39,7 @@ export async function openStore(
   });
   opened = store;
   store.failed.catch((error: unknown) => ending.abort(error));
-  return { store, signal: anySignal([options.signal, ending.signal]) };
+  return { store, signal: AbortSignal.any([options.signal, ending.signal]) };
 }
 
 async function open(

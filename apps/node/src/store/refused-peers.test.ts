@@ -12,9 +12,9 @@ it("logs each reason once across attempts, with a hint", () => {
     'member 2 is of cluster "theirs", member 1 of cluster "ours"',
   ];
   for (const reason of [...reasons, ...reasons]) refused.report(new Error(reason));
-  const logged = lines.map((line) => JSON.parse(line) as { reason: string; mend?: string });
+  const logged = lines.map((line) => JSON.parse(line) as { reason: string; hint?: string });
   expect(logged.map(({ reason }) => reason)).toEqual(reasons);
-  expect(logged.map(({ mend }) => mend)).toEqual([
+  expect(logged.map(({ hint }) => hint)).toEqual([
     expect.stringContaining("renew"),
     expect.stringContaining("--peer-trusted-ca-file"),
     undefined,

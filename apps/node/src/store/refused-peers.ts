@@ -35,7 +35,7 @@ export class RefusedPeers {
     if (this.#loggedAt.size === KNOWN_MAX) this.#loggedAt.clear();
     this.#loggedAt.set(reason, now);
     const hint = HINTS.find(([what]) => what.test(reason))?.[1];
-    this.#log.error({ reason, ...(hint && { hint, mend: hint }) }, "a peer connection was refused");
+    this.#log.error({ reason, ...(hint && { hint }) }, "a peer connection was refused");
   }
 }
 

@@ -16,7 +16,7 @@ import { exposedTcpPorts } from "./client-ports.js";
 import { hasSampledData, sampleData } from "./data-sample.js";
 import { type DataPlace, isFirstStart } from "./first-start.js";
 
-/** Compose's `start_interval` in milliseconds. Managers of every release accept a label. */
+/** Compose's `start_interval` in milliseconds. */
 const START_INTERVAL_LABEL = "flotilla.start-interval-ms";
 /** Docker's default. */
 const START_INTERVAL_MS = 5_000;

@@ -109,7 +109,7 @@ export async function startUnitHost(options: {
         const launch = left?.get(`${LAUNCHED}${unit}`);
         const known: Partial<Launched> = JSON.parse(left?.get(`${STARTED}${unit}`) ?? "{}");
         if (launch === undefined) return undefined;
-        // Earlier releases read and write only the first note.
+        // A helper outlives updates, and may hold only the first note.
         return known.launch === launch ? { ...known, launch } : { launch, started: "done" };
       },
       set(unit, launched) {

@@ -46,6 +46,6 @@ export function isDuplicate(error: unknown): error is NodeError {
 function mayBeOriginal(other: MachineRecord, own: MachineRecord): boolean {
   if (other.handedOver === true) return false;
   if (other.locationId !== undefined) return other.locationId !== own.locationId;
-  // The first release records no location, and an upgrade from it must adopt its units at once.
+  // A record that the first release has left has no location. Its units must be adopted at once.
   return other.name !== own.name && other.api !== own.api;
 }

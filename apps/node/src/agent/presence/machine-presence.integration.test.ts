@@ -113,8 +113,9 @@ it("takes its record over at once after a power cut if it is the store's only me
   const options = { store: member.local, keys, record, ttlSeconds: 0.1, log };
   const presence = new MachinePresence({ ...options, isOnlyMember: () => true });
   await presence.start(new AbortController().signal);
+  const stored = await member.local.get(keys.machine("m"));
   await presence.leave();
-  expect(presence.replaced).toMatchObject({ bootId: "earlier" });
+  expect(JSON.parse(Buffer.from(stored.value).toString())).toMatchObject({ bootId: "now" });
 });
 
 it("replaces the record of an earlier process that a restore of the store brought back", async () => {

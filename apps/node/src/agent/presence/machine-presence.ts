@@ -53,11 +53,6 @@ export class MachinePresence {
     return this.#lease.ttlSeconds;
   }
 
-  /** The previous process's record, if the first registration has taken one over. */
-  get replaced(): MachineRecord | undefined {
-    return this.#registration.replaced;
-  }
-
   /** The last error, while the machine is not registered. */
   get problem(): string | undefined {
     return this.#lease.current === undefined ? this.#lease.problem : undefined;

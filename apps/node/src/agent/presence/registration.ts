@@ -2,7 +2,7 @@ import { messageOf, sleep } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { RetryDelay } from "../../retry-delay.js";
-import { decodeRecord, encodeRecord, type MachineRecord } from "../../state/records.js";
+import { decodeRecord, encodeRecord } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/writes/registry.js";
 import type { ResizableLease } from "../../store/resizable-lease.js";
 import { ResizableLeases } from "../../store/resizable-leases.js";
@@ -35,7 +35,6 @@ export class Registration {
   readonly #listeners = new Set<(lease: bigint) => void>();
   /** The previous process's lease, to which that process's keys are still attached. */
   #predecessor: bigint | undefined;
-  #replaced: MachineRecord | undefined;
   /** The TTL of a record that another process has left under this machine's ID, as far as this one's may grow. */
   #foundTtlSeconds = 0;
   /** The revision of this process's last registration. */
@@ -45,11 +44,6 @@ export class Registration {
     this.#options = options;
     this.#parts = parts;
     this.#leases = options.adaptive?.leases ?? new ResizableLeases({ store: options.store });
-  }
-
-  /** The previous process's record, if the first registration has taken one over. */
-  get replaced(): MachineRecord | undefined {
-    return this.#replaced;
   }
 
   /** Calls `listener` with each new lease. */
@@ -134,8 +128,7 @@ export class Registration {
     );
     if (known !== null && known.lease !== 0n) this.#predecessor = known.lease;
     // On the first time, this process has yet to adopt its units.
-    if (isFirst) this.#replaced = other;
-    else await this.forgetPredecessor();
+    if (!isFirst) await this.forgetPredecessor();
 
     lease.current = granted;
     lease.noteContact(sent);

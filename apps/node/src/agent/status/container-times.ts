@@ -81,7 +81,7 @@ export class ContainerTimes {
     }
 
     const pid = state.settingUp ? 0 : state.mainPid;
-    // An earlier release publishes no times.
+    // A state that an earlier release has stored has no times.
     const { changedAt } = state;
     const estimate = { loadedAt: changedAt, ...(pid !== 0 && { startedAt: changedAt }) };
     const times = state.container ?? estimate;

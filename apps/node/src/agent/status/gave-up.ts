@@ -1,4 +1,4 @@
-import { shallRestart, type UnitStatus } from "@flotilla/supervisor";
+import { shouldRestart, type UnitStatus } from "@flotilla/supervisor";
 import type { UnitModel } from "@flotilla/units";
 
 /**
@@ -14,5 +14,5 @@ export function gaveUp(status: UnitStatus, model: UnitModel | undefined): boolea
       : exitSignal !== undefined
         ? ({ type: "signaled", signal: exitSignal, coreDumped: false } as const)
         : undefined;
-  return shallRestart(model.service, { result, exit, stopped: false });
+  return shouldRestart(model.service, { result, exit, stopped: false });
 }

@@ -5,7 +5,6 @@ import type { LocalSupervisor } from "@flotilla/supervisor";
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import { withLimit } from "../../limited.js";
-import { isUpWith } from "../../state/capabilities/queries.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import type { ReplacementCause } from "../../state/kinds/replacements.js";
 import { encodeRecord, type Records } from "../../state/records.js";
@@ -92,12 +91,12 @@ export class Replacements implements Disposable {
     });
   }
 
-  /** A leader of an earlier release would never end a replacement. An election is over soon. */
+  /** Only a leader ends a replacement. An election is over soon. */
   #hasLeader(): boolean {
     const { view, presence } = this.#options;
     if (presence.validMs <= 0) return false;
     if (view.engine === undefined) return true;
-    return isUpWith(view, view.engine.value, "replacements");
+    return view.machines.has(view.engine.value);
   }
 
   /** Returns undefined for a unit that serves no client now. */

@@ -1,5 +1,5 @@
 import type { ExecOutput } from "@flotilla/client";
-import { anySignal, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 import type { LocalSupervisor, ProcessExit } from "@flotilla/supervisor";
 import { unitStatus } from "../../agent/host/unit-status.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -64,7 +64,7 @@ export async function runHere(
     const exit = await supervisor.exec(unit.name, execCommand(argv), {
       ...settings,
       ...streams.given,
-      signal: anySignal([signal, broken.signal]),
+      signal: AbortSignal.any([signal, broken.signal]),
       onStarted(sendIt) {
         send = sendIt;
         streams.release();

@@ -221,8 +221,6 @@ export class FeedClient implements RecordFeed {
         askedPingMs = this.#pingMs;
         this.#ask({ pingMs: askedPingMs });
       }
-      // A manager up to 0.5.0 keeps the pace of the opening. If that is too slow, it counts as silent,
-      // and the next feed opens at the present pace.
       watchdog = setTimeout(tick, askedPingMs);
     };
     let watchdog = setTimeout(tick, stream.pingMs);

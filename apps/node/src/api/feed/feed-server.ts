@@ -4,7 +4,7 @@ import type { Logger } from "pino";
 import { backgroundTask } from "../../background-task.js";
 import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
-import { ALL_MACHINES, EVERYONE, machineTopic, peerTopic } from "../../state/view/topics.js";
+import { EVERYONE, machineTopic, peerTopic } from "../../state/view/topics.js";
 import { checked } from "../checked.js";
 import { type Call, inTime, type Router } from "../router.js";
 import { FeedRecords, type FeedSource } from "./feed-records.js";
@@ -96,8 +96,7 @@ export class FeedServer {
       if (canResume) session.held = new Map(opening.resume?.held);
 
       const { index } = this.#start();
-      const peers = opening.peersOnly ? peerTopic(opening.machine) : ALL_MACHINES;
-      const own = [EVERYONE, machineTopic(opening.machine), peers];
+      const own = [EVERYONE, machineTopic(opening.machine), peerTopic(opening.machine)];
       const include = ({ included }: FeedRequest): void => {
         session.included = included?.version ?? 0;
         session.isOwed = true;

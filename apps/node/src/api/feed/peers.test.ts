@@ -26,10 +26,10 @@ async function cluster(writes = {}) {
 
 it("sends each worker as many records in a large cluster as in a small one", async () => {
   /** All machines start, copy an image, run a unit and are drained. Then the last half fails. */
-  async function recordsPerWorker(size: number, opening = {}): Promise<number> {
+  async function recordsPerWorker(size: number): Promise<number> {
     const ids = named(size);
     const { write, addWorker } = await cluster(liveWorkers(["manager"], { worker: undefined }));
-    const { view } = await addWorker("m4", { opening });
+    const { view } = await addWorker("m4");
     let count = 0;
     view.onRecord(() => count++);
     for (const writes of [
@@ -49,8 +49,6 @@ it("sends each worker as many records in a large cluster as in a small one", asy
   }
   // Its own 9, and the copy, record, override and volume lease of each of the image's three sources.
   expect([await recordsPerWorker(10), await recordsPerWorker(100)]).toEqual([21, 21]);
-  // A worker of release b23d775c does not ask for less.
-  expect(await recordsPerWorker(100, { peersOnly: undefined })).toBe(554);
 });
 
 describe("a worker follows", () => {

@@ -19,7 +19,7 @@ export const FeedRequestSchema = v.object({
   revision: v.optional(count),
   /** Replaces the topics that the worker follows beyond its own. */
   included: v.optional(v.object({ version: count, topics: v.array(v.string()) })),
-  /** Changes the interval of pings. Managers up to 0.5.0 ignore it. */
+  /** Changes the interval of pings. */
   pingMs: v.optional(pingMs),
 });
 
@@ -30,11 +30,11 @@ export const FeedOpeningSchema = v.object({
   machine: v.string(),
   /** The folders of the kinds that the worker follows. The manager must know them all. */
   folders: v.array(v.string()),
-  /** The worker needs only its peers, and not the records of all machines. */
+  /** Always true. Without it, a manager of 0.7.0 sends the records of all machines. */
   peersOnly: v.optional(v.boolean()),
   /** The interval of the empty lines that show that the manager is alive and has the store. */
   pingMs,
-  /** Asks for the changes since an earlier feed instead of a listing. Managers up to 0.5.0 ignore it. */
+  /** Asks for the changes since an earlier feed instead of a listing. */
   resume: v.optional(
     v.object({
       /** The milliseconds since that feed was opened. */

@@ -44,7 +44,7 @@ export async function check({ flags }: Invocation, environment: Environment): Pr
     saved === undefined ? [] : await checkPorts(config, enrollment, addressesOf(config));
   if (saved === undefined) say("skipped  ports: this machine is in no cluster yet");
   for (const each of checks) {
-    if (each.outcome === "untested") say(`skipped  ports: ${each.api} is starting or too old`);
+    if (each.outcome === "untested") say(`skipped  ports: ${each.api} is starting`);
     else report(portProblems([each]), `the ports to and from the manager ${each.api} are open`);
   }
   if (saved === undefined) return exitCode;

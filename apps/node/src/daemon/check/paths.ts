@@ -12,7 +12,7 @@ export async function checkPaths(
     .open({ method, path })
     .then((response) => readOutcome<PathCheck[]>(response))
     .catch((error: unknown): PathCheck[] => {
-      // The daemon is stopped, is of an older release, or has no container network.
+      // The daemon is stopped, or has no container network.
       if (ClientError.is(error) && (error.code === "unreachable" || error.status === 404))
         return [];
       const what = `cannot test the container network: ${messageOf(error)}`;

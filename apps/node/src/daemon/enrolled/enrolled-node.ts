@@ -1,4 +1,4 @@
-import { anySignal, messageOf, sleep } from "@flotilla/internal";
+import { messageOf, sleep } from "@flotilla/internal";
 import { KvError } from "@flotilla/kv";
 import { openDataDirectory } from "../../config/data-directory.js";
 import type { Config } from "../../config/options.js";
@@ -130,7 +130,7 @@ export class EnrolledNode implements FlotillaNode {
     const { config, machineId } = await prepareStart(this.#options, { storeIsStale });
     const monitor = new MembershipMonitor(this.#options, config, machineId);
     const over = new AbortController();
-    const signal = anySignal([this.#options.signal, over.signal]);
+    const signal = AbortSignal.any([this.#options.signal, over.signal]);
     const monitoring = monitor.run(signal).finally(() => over.abort());
     monitoring.catch(() => undefined);
     try {

@@ -25,7 +25,7 @@ export interface SuccessorOptions {
 export async function waitForSuccessor(options: SuccessorOptions): Promise<string | undefined> {
   const { isManagerMissing, signal } = options;
   while (!signal.aborted) {
-    // A manager that is down, or of an earlier release, gives no answer.
+    // A manager that is down gives no answer.
     const api = isManagerMissing() ? await ask(options).catch(() => undefined) : undefined;
     if (api !== undefined) return api;
     await sleep(INTERVAL_MS, signal);

@@ -171,7 +171,7 @@ function launcherCommand(launcher: string, path: string): string[] {
   return [resolve(findProgram("perl", path) ?? ""), launcher];
 }
 
-/** Gives slots to a running machine that an earlier release set up without them. */
+/** Gives slots to a running machine whose data directory has none. */
 async function addSlots({ command, dataDirectory, environment }: Run): Promise<void> {
   const launcher = await setUpSlots(dataDirectory);
   if (launcher === undefined) return;

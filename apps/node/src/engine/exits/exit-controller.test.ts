@@ -72,10 +72,9 @@ it("lets a one-off that has succeeded be started again", async () => {
   expect(startsAgain(runOf(view, UNIT))).toBe(true);
 });
 
-it("keeps the end of a one-off on a machine of an earlier release", async () => {
+it("keeps the end of a one-off whose container never ran", async () => {
   const { report } = await withContainer("Label=flotilla.one-off=yes");
-  expect(await report({ active: "active", sub: "exited" })).toMatchObject({ exit: { code: 0 } });
-  expect(await report({ active: "active", sub: "running" })).toEqual({ launch });
+  expect(await report({ active: "failed", ended: launch, notStarted: true })).toEqual({ launch });
 });
 
 it("records a pod's run so that its containers take it for no request to start", async () => {
@@ -100,7 +99,7 @@ it("records a pod's run so that its containers take it for no request to start",
   const [whole, own] = [view.desired.get(pod), view.desired.get(UNIT)];
   expect(whole.value.lastRun).toEqual({ launch });
   expect(own.value).toEqual({ state: "loaded", follows: requestOf(whole.value) });
-  // An earlier release compares the revisions.
+  // A record without the ID is judged by the revisions.
   expect(own.modRevision).toBeGreaterThan(whole.modRevision);
   // A store that was restored from a backup has other revisions.
   await put("desired", pod, whole.value);

@@ -97,7 +97,11 @@ function lastRunOf(
   known: Run | undefined,
 ): Run | undefined {
   const reported = state.run?.launch === launch ? state.run : undefined;
-  if (isOneOff) return reported ?? earlierRun(state, launch, known) ?? known;
+  if (isOneOff) {
+    // A launch that has ended before its container ran has no run, and must not be repeated either.
+    const hasEndedEarly = state.run === undefined && state.ended === launch;
+    return reported ?? (hasEndedEarly ? { launch } : known);
+  }
   const run = reported ?? known;
   if (run === undefined || model === undefined) return run;
   // A job that has completed has its own record.
@@ -121,7 +125,7 @@ function timedRun(
   if (state.gaveUp || state.unprepared || (isKnown && known.exit)) return known;
   // A oneshot is also inactive if another unit has stopped it, or has prevented its restart.
   const isUnfinished = model?.service?.type === "oneshot" && !state.done;
-  // There is no exit code if the program never ran, or if the machine has an earlier release.
+  // There is no exit code if the program never ran.
   const failed = isUnfinished || !isExit(state, launch);
   return { launch, exit: { code: Number(failed), failed } };
 }
@@ -135,14 +139,4 @@ function isPlain({ isComposeService, model }: ParsedUnit): boolean {
 
 function isExit({ active, ended, notStarted, run }: StateRecord, launch: string): boolean {
   return active === "inactive" && ended === launch && !notStarted && !run?.exit?.failed;
-}
-
-/** Machines of earlier releases report no runs, and no exit codes. */
-function earlierRun(state: StateRecord, launch: string, known: Run | undefined): Run | undefined {
-  const hasSucceeded = isExit(state, launch) || (state.launched && state.sub === "exited");
-  if (state.run !== undefined) return undefined;
-  if (hasSucceeded) return { launch, exit: { code: 0, failed: false } };
-  // A container also looks exited for a moment between two restarts.
-  const isRestarted = known?.launch === launch && state.launched && state.active !== "inactive";
-  return state.ended === launch || isRestarted ? { launch } : undefined;
 }

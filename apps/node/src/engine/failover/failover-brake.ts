@@ -188,7 +188,7 @@ export class FailoverBrake {
     this.#delays = delays;
   }
 
-  /** Releases up to 0.5.0 do not record their TTL. */
+  /** A record that a release up to 0.5.0 has left has no TTL. */
   #ttlMsOf({ ttlSeconds }: MachineRecord): number {
     return ttlSeconds === undefined ? this.#options.ttlMs() : ttlSeconds * 1_000;
   }

@@ -232,8 +232,7 @@ export class Observer {
     state: StateRecord | "nowhere" | undefined,
     now: number,
   ): Observation {
-    const places = this.#observations.get(unit) ?? new Map<string, Observation>();
-    this.#observations.set(unit, places);
+    const places = this.#observations.getOrInsertComputed(unit, () => new Map());
     const seen = places.get(place);
     const known = seen?.hash === hash ? seen : undefined;
     const record = typeof state === "object" ? state : undefined;

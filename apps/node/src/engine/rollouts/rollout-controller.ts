@@ -92,7 +92,7 @@ export class RolloutController implements Controller {
   #byUnit(name: string, record: RolloutRecord): Write {
     const { keys, view } = this.#options;
     const look = (unit: string): UnitLook => this.#observer.look(unit, record);
-    // A leader of an earlier release ends a rollout without removing its extra instance.
+    // The record of a rollout that an earlier release has ended may still have its extra instance.
     if (record.surge && hasEnded(record)) {
       return this.#turn(name, record, { type: "turn", phase: record.phase, reason: record.reason });
     }

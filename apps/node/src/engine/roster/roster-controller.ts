@@ -1,4 +1,3 @@
-import { hasCapability } from "@flotilla/internal";
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type Records } from "../../state/records.js";
@@ -24,16 +23,12 @@ export function rosterChanges(
   const changes: Change[] = [];
   for (const [id, { value }] of machines) {
     const { name, ip } = value;
-    const inPlace = hasCapability(value, "in-place-changes");
-    const {
-      downSince,
-      inPlace: wasInPlace = false,
-      ...known
-    } = records.roster.get(id)?.value ?? { name: "", ip: "" };
+    const { downSince, ...known } = records.roster.get(id)?.value ?? { name: "", ip: "" };
     const isCurrent =
-      known.name === name && known.ip === ip && wasInPlace === inPlace && downSince === undefined;
+      known.name === name && known.ip === ip && known.inPlace === true && downSince === undefined;
     if (isCurrent || view.isUnreadable("roster", id)) continue;
-    changes.push([id, { ...known, name, ip, ...(inPlace && { inPlace }) }]);
+    // A manager of 0.7.0 refuses changes in place while a machine without `inPlace` is down.
+    changes.push([id, { ...known, name, ip, inPlace: true }]);
   }
   const down: [id: string, since: number][] = [];
   for (const [id, { value }] of records.roster) {

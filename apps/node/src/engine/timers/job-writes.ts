@@ -57,7 +57,7 @@ export function elapse(timer: ActiveTimer, now: number, context: JobContext): Ti
 }
 
 /**
- * Plans the write for a run that a command or an engine of an earlier release has launched. From then on
+ * Plans the write for a run that a command has launched, or whose record has no `timed`. From then on
  * it is closed like any other. Returns undefined if the timer knows the current run.
  */
 export function adoptRun(

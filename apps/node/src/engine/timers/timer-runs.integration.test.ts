@@ -25,7 +25,7 @@ const ONESHOT = "[Service]\nType=oneshot\nExecStart=/bin/job\n";
 const BESIDE_DB = `${ONESHOT}[X-Fleet]\nMachineOf=db.service\n`;
 const HOURLY = "[Timer]\nOnCalendar=hourly UTC\n";
 
-/** The leader's part is real. The test plays the machines m1 and m2, which report no more than 0.2.0 did. */
+/** The leader's part is real. The test plays the machines m1 and m2, which report no runs. */
 async function startCluster() {
   const member = await startStore();
   onTestFinished(() => member.stop());

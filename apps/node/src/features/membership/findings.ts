@@ -36,7 +36,7 @@ export function credentialFindings(view: ClusterView, now: number): KnownFinding
   });
 }
 
-/** An earlier release recorded no endpoints. It cannot have given out those of later machines. */
+/** A member record of an earlier release has no endpoints. It cannot have given out those of later machines. */
 function endpointsBefore(view: ClusterView, revision: number): string[] {
   return [...view.records.member.values()]
     .filter(({ createRevision }) => createRevision < revision)

@@ -1,5 +1,6 @@
 import type { Capability } from "@flotilla/internal";
 import type { Machine } from "@flotilla/scheduler";
+import { withConstantCapabilities } from "../../agent/presence/constant-capabilities.js";
 import { initFacts } from "../../state/capabilities/container-init.js";
 import { engineFacts } from "../../state/capabilities/docker-engine.js";
 import { withFacts } from "../../state/capabilities/machine-facts.js";
@@ -11,14 +12,7 @@ import type { ForecastOptions } from "./forecast.js";
 import { isPending, labelsOf } from "./record-helpers.js";
 
 /** Assumed until a machine has joined. Too few would keep the pool from ever creating its first. */
-const USUAL_CAPABILITIES: readonly Capability[] = [
-  "containers",
-  "images",
-  "network",
-  "secrets",
-  "variable-sets",
-  "volumes",
-];
+const USUAL_CAPABILITIES: readonly Capability[] = ["containers", "network", "secrets"];
 
 /** Collects the facts for a pool's forecast. */
 export function forecastInput(
@@ -52,9 +46,10 @@ function newMachine(name: string, view: ClusterView): Omit<Machine, "id"> {
     return { metadata: allFacts({ ...model, metadata }), capacity: model.capacity };
   }
   const leader = view.machines.get(view.engine?.value ?? "")?.value;
-  const capabilities = [...USUAL_CAPABILITIES, ...(leader?.capabilities ?? [])].filter(
-    (each) => each !== "manager" && each !== "pools",
-  );
+  const capabilities = withConstantCapabilities(
+    [...USUAL_CAPABILITIES, ...(leader?.capabilities ?? [])],
+    { isWorker: true },
+  ).filter((each) => each !== "manager" && each !== "pools");
   return { metadata: allFacts({ ...leader, capabilities, metadata }), capacity: pool.size };
 }
 

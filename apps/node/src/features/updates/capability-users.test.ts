@@ -16,14 +16,9 @@ it("has a lookup for exactly the capabilities on which records depend", async ()
   expect(unknown).toEqual(["of-a-newer-release"]);
 });
 
-it("names data and operations that no unit's file mentions", async () => {
+it("names data that no unit's file mentions", async () => {
   const { view, put } = await startImageState("m1");
-  await put("volumeCopy", "media@0123456789abcdef/m1", { path: "/srv/media" });
   await put("volumeCopy", "db@0123456789abcdef/m1", { snapshots: true });
-  const restart = { parts: [], healthyMs: 0, deadlineMs: 1, awaitLast: true, reason: "" };
-  await put("restart", "a@.service", { ...restart, phase: "running" });
-  await put("restart", "b@.service", { ...restart, phase: "done" });
-  expect(
-    ["volume-links", "snapshots", "restarts"].map((one) => capabilityUsers(one, view)),
-  ).toEqual([["volume media"], ["volume db"], ["the rolling restart of a@.service"]]);
+  await put("volumeCopy", "media@0123456789abcdef/m1", { path: "/srv/media" });
+  expect(capabilityUsers("snapshots", view)).toEqual(["volume db"]);
 });

@@ -3,11 +3,12 @@ import { capabilityUsers } from "../../daemon/features.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { rollback, start } from "./commands.js";
 import { LATEST, type Update } from "./context.js";
-import { nextPrevious, predecessorOf } from "./previous-release.js";
+import { nextPrevious } from "./previous-release.js";
 import { knownMachines, progressOf } from "./progress.js";
 
 const OLD = { id: "old", version: "1.0.0", format: 1 };
 const NEW = { id: "new", version: "1.1.0", format: 1 };
+const SUPPORTED = ["updates", "dashboard-proxy"];
 const PLATFORM = { architecture: "amd64", kind: "directory" };
 const POLICY = { channel: "stable", selector: {} } as Update["policy"];
 const REQUEST = { version: NEW.version, policy: POLICY, allowDowngrade: false };
@@ -17,7 +18,7 @@ const table = (entries: Record<string, unknown>): Map<string, unknown> =>
 
 /** Two machines, in the zones a and b, that run the new release. */
 function viewOf(update: Update): ClusterView {
-  const machine = (zone: string) => ({ metadata: { zone }, capabilities: ["updates"] });
+  const machine = (zone: string) => ({ metadata: { zone }, capabilities: [...SUPPORTED] });
   const report = { ...PLATFORM, current: NEW, step: "idle", failed: {} };
   return {
     machines: table({ a: machine("a"), b: machine("b") }),
@@ -67,15 +68,15 @@ it("refuses a rollback to a release that lacks a capability in use, and names th
   const turns = { a: { at: 1, outcome: "done", release: NEW.id, from: OLD } } as const;
   const view = viewOf({ ...REQUEST, phase: "done", reason: "", startedAt: 0, skipped: [], turns });
   const machine = view.machines.get("a").value;
-  const handedOver = predecessorOf({ step: "restarting", current: OLD }, { ...machine });
-  machine.capabilities = ["updates", "pods", "alerts"];
+  const handedOver = nextPrevious(undefined, { step: "restarting", current: OLD }, { ...machine });
+  machine.capabilities = [...SUPPORTED, "pods", "ca-rotation"];
   const report = { ...view.records.updateReport.get("a").value };
   report.previous = nextPrevious(handedOver, report, machine);
   // The earlier release is not known to lack a capability that a program adds later.
   machine.capabilities.push("backups");
   report.previous = nextPrevious(report.previous, report, machine);
   const records = { updateReport: table({ a: report }), backupSettings: table({ all: {} }) };
-  Object.assign(view.records, records, { alertReceiver: table({}) });
+  Object.assign(view.records, records, { authority: table({}) });
   Object.assign(view, { units: table({}), states: new Map() });
   expect(() => rollback(view, 2, capabilityUsers)).toThrow(
     expect.objectContaining({
@@ -87,10 +88,10 @@ it("refuses a rollback to a release that lacks a capability in use, and names th
 
   const content = "[X-Compose]\nProject=shop\nService=web\nMachineMetadata=flotilla.pods=yes\n";
   view.units.set("shop-web@1.service", { value: { content } });
-  view.records.alertReceiver.set("chat", {});
+  view.records.authority.set("next", { value: {} });
   const diagnostics = [
     "release 1.0.0 lacks pods, used by service web of project shop",
-    "release 1.0.0 lacks alerts, used by alert receiver chat",
+    "release 1.0.0 lacks ca-rotation, used by the rotation of the CA",
   ];
   expect(() => rollback(view, 2, capabilityUsers, true)).toThrow(
     expect.objectContaining({ diagnostics }),
@@ -98,14 +99,14 @@ it("refuses a rollback to a release that lacks a capability in use, and names th
 
   // A worker needs only the capabilities of its own units.
   machine.worker = true;
-  view.records.alertReceiver.clear();
+  view.records.authority.clear();
   expect(rollback(view, 2, capabilityUsers).restore).toEqual({ a: OLD });
 });
 
-const COMPARED = { id: OLD.id, capabilities: ["updates", "pools"], lacks: ["alerts"] };
+const COMPARED = { id: OLD.id, capabilities: [...SUPPORTED, "pools"], lacks: ["ca-rotation"] };
 const ON_TRIAL = { step: "verifying", current: OLD, previous: { ...COMPARED, lacks: undefined } };
-const LACKS = "release 1.0.0 lacks alerts, used by alert receiver chat";
-const MAY_LACK = "release 1.0.0 on a may lack alerts, used by alert receiver chat";
+const LACKS = "release 1.0.0 lacks ca-rotation, used by the rotation of the CA";
+const MAY_LACK = "release 1.0.0 on a may lack ca-rotation, used by the rotation of the CA";
 
 it.each([
   ["rebooted into its update", "up", {}, [MAY_LACK]],
@@ -115,14 +116,14 @@ it.each([
   ["has the new release on trial", "up", ON_TRIAL, [LACKS]],
   ["has the new release on trial", "down", ON_TRIAL, undefined],
 ])("checks a machine that %s and is %s", (_, state, report, diagnostics) => {
-  const view = updated(["alerts", "pools"]);
-  Object.assign(view.records, { alertReceiver: table({ chat: {} }), pool: table({ edge: {} }) });
+  const view = updated(["ca-rotation", "pools"]);
+  Object.assign(view.records, { authority: table({ next: {} }), pool: table({ edge: {} }) });
   const { updateReport, roster } = view.records;
   updateReport.set("a", { value: { ...updateReport.get("a").value, ...report } });
   roster.set("a", { value: { name: "a" } });
   if (state === "down") view.machines.delete("a");
   expect(refusal(view)?.diagnostics).toEqual(diagnostics);
-  view.records.alertReceiver.clear();
+  view.records.authority.clear();
   expect(refusal(view)).toBeUndefined();
 });
 
@@ -134,6 +135,30 @@ it("refuses a rollback that loses a capability of a newer release, unless it is 
     hint: expect.stringContaining("--force"),
   });
   expect(rollback(view, 2, capabilityUsers, true).restore).toEqual({ a: OLD });
+});
+
+it.each([
+  ["its version", { ...OLD, version: "0.6.0+0123456789ab" }, undefined],
+  ["its capabilities", OLD, { id: OLD.id, capabilities: ["updates"] }],
+])("refuses even a forced rollback to a release before 0.7.0, known by %s", (_, from, previous) => {
+  const view = updated([]);
+  view.records.update.get(LATEST).value.turns.a.from = from;
+  view.records.updateReport.get("a").value.previous = previous;
+  expect(() => rollback(view, 2, capabilityUsers, true)).toThrow(
+    `cannot roll back a to ${from.version}: releases before 0.7.0 are not supported`,
+  );
+});
+
+it("allows a downgrade to 0.7.0, and to nothing older", () => {
+  const view = updated([]);
+  const downgrade = (version: string): Update => {
+    view.records.release.set(version, {
+      value: { ...PLATFORM, id: version, version, readsFormat: 1 },
+    });
+    return start(view, { ...REQUEST, version, allowDowngrade: true }, 2);
+  };
+  expect(downgrade("0.7.0+0123456789ab").phase).toBe("running");
+  expect(() => downgrade("0.6.0")).toThrow("cannot update a to 0.6.0");
 });
 
 /** The machine `a` was updated. Both machines have these capabilities. */

@@ -1,5 +1,5 @@
 import { type FindingCode, failedUpdateHint, type KnownFinding } from "@flotilla/client";
-import { findOutdatedMachines } from "@flotilla/internal";
+import { isOutdated, OLDEST_RELEASE } from "@flotilla/internal";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { updateStatus } from "./progress.js";
 
@@ -10,11 +10,11 @@ export function updateFindings(view: ClusterView): KnownFinding[] {
   const warn = (code: FindingCode, where: string, what: string, hint: string): void => {
     findings.push({ severity: "warning", code, where, what, hint });
   };
-  const outdated = findOutdatedMachines([...view.machines.values()].map(({ value }) => value));
-  if (outdated !== undefined) {
-    const what = `${outdated.reason}, which cannot share a cluster with this release`;
+  for (const { value: machine } of view.machines.values()) {
+    if (!isOutdated(machine)) continue;
+    const what = `it runs a release before ${OLDEST_RELEASE}, which cannot share a cluster with this one`;
     const hint = "stop flotillad there, unless flotilla update status shows that an update follows";
-    findings.push({ severity: "error", code: "mixed-versions", where: "cluster", what, hint });
+    findings.push({ severity: "error", code: "mixed-versions", where: machine.name, what, hint });
   }
   const name = `the ${update?.isRollback ? "rollback of" : "update to"} ${update?.version}`;
   if (update?.phase === "failed") {

@@ -16,7 +16,6 @@ import { updateFindings } from "./findings.js";
 import { redirectInstalledCommands } from "./installed-commands.js";
 import { launchedSlots, launcherPath } from "./launcher.js";
 import { refuseOutdatedCluster } from "./outdated-cluster.js";
-import { predecessorOf } from "./previous-release.js";
 import { UPDATE_KINDS } from "./records.js";
 import { ReleaseStore } from "./release-store.js";
 import { releasePeers, updateRoutes } from "./routes/update-routes.js";
@@ -72,8 +71,6 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
       if (slots !== undefined) {
         const isJoined = (): boolean => presence.validMs > 0;
         const statuses = () => units.supervisor.list();
-        const report = view.records.updateReport.get(machineId)?.value;
-        const predecessor = predecessorOf(report, presence.replaced);
         const { attachedUnits } = images;
         const agent = new UpdateAgent({
           store,
@@ -87,7 +84,6 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
           log,
           slots,
           releases,
-          predecessor,
         });
         tasks.push(agent);
       }

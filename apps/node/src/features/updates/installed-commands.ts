@@ -26,7 +26,7 @@ fi
 
 /**
  * Makes the commands of the archive that a machine was installed from run the current slot's. The daemon
- * does this, so that it also works for the archive of an earlier release.
+ * does this, because an installed archive outlives updates.
  */
 export function redirectInstalledCommands(dataDirectory: string): void {
   // The second update replaces the first slot's link to the installation.

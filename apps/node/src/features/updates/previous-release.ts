@@ -5,15 +5,6 @@ type Previous = Report["previous"];
 type Capabilities = Pick<Records["machine"], "capabilities"> | undefined;
 
 /**
- * Returns the release that has just handed the machine over, from its last report and its record.
- * The record is preferred to the report's own `previous`, which an unsupported release may not have written.
- */
-export function predecessorOf(report: Report | undefined, machine: Capabilities): Previous {
-  if (report?.step !== "restarting" || machine === undefined) return undefined;
-  return { id: report.current.id, capabilities: machine.capabilities ?? [] };
-}
-
-/**
  * Returns the next report's `previous`. The two releases are compared once, right after the update,
  * because capabilities also change later when programs are installed.
  */

@@ -40,8 +40,6 @@ type Progress = Pick<Report, "step" | "error" | "trial">;
 export interface UpdateAgentOptions extends UpdateContext {
   readonly slots: Slots;
   readonly releases: ReleaseStore;
-  /** The release that has handed the machine over to this process, if one has. */
-  readonly predecessor: Report["previous"];
   /** Whether the store answers this machine's heartbeats. */
   readonly isJoined: () => boolean;
   readonly models: LocalUnits["models"];
@@ -58,12 +56,9 @@ export class UpdateAgent implements AsyncDisposable {
   readonly #stopListening: () => void;
   /** The failure of the latest turn, in case it could not be reported. */
   #error: Report["error"];
-  /** It is kept until it has been reported. */
-  #predecessor: Report["previous"];
 
   constructor(options: UpdateAgentOptions) {
     this.#options = options;
-    this.#predecessor = options.predecessor;
     const { view, log } = options;
     this.#loop = new PassLoop({
       task: "check for this machine's update",
@@ -232,9 +227,8 @@ export class UpdateAgent implements AsyncDisposable {
     const { slots, store, keys, view, machineId } = this.#options;
     const status = await slots.status();
     const current = currentOf(status);
-    const known = this.#predecessor ?? this.#reported()?.previous;
     const previous = nextPrevious(
-      known,
+      this.#reported()?.previous,
       { ...progress, current },
       view.machines.get(machineId)?.value,
     );
@@ -255,7 +249,6 @@ export class UpdateAgent implements AsyncDisposable {
     ];
     const result = await store.txn({ compare, success }, { signal });
     await view.reaches(result.revision, signal);
-    if (result.succeeded) this.#predecessor = undefined;
     return result.succeeded;
   }
 

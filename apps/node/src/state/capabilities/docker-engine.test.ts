@@ -47,6 +47,6 @@ it("keeps a container with an init off a machine that says that it has none", as
   const without = machineWith("containers", "network", "no-container-init");
   expect(await unmet("RunInit=true", without)).toEqual(["flotilla.container-init"]);
   expect(await unmet("", without)).toEqual([]);
-  // A machine of release 0a7e35ad says nothing about it.
+  // The machine does not advertise it.
   expect(await unmet("RunInit=true", NATIVE)).toEqual([]);
 });

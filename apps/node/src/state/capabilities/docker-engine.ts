@@ -23,7 +23,7 @@ const CGROUP_SETTINGS = [
 
 /**
  * The capabilities that only a Docker Engine lacks, each with a test for the units that need it. They
- * are derived rather than advertised and pinned, so stored units and older machines have them too.
+ * are derived rather than advertised and pinned, so they also apply to stored units.
  */
 const LACKING: Readonly<Record<string, (model: Container) => boolean>> = {
   "user-namespaces": ({ container }) => container.userNamespace === "auto",

@@ -10,7 +10,7 @@ it.each([
   ["User=$USER", true],
   ["Volume=U:/U:z\nLogDriver=journald\nExec=echo $USER", false],
   ["[X-Compose]\nAutoUpdate=daily", false],
-])("keeps a container or pod with %j from older machines: %s", async (lines, isKept) => {
+])("makes a container or pod with %j require quadlet-keys: %s", async (lines, isKept) => {
   const alone = await resolveUnit([], "a.service", `[Container]\nImage=web\n${lines}\n`);
   expect(alone.includes(REQUIREMENT)).toBe(isKept);
 

@@ -14,7 +14,7 @@ const NEWER_LINES: readonly RegExp[] = [
   /^(?!(?:Exec|Entrypoint|Environment|HealthCmd|Label)=).*\$[\w{]/,
 ];
 
-/** Whether a container or pod needs a machine with `quadlet-keys`. */
+/** Whether a container or pod gets the pin `quadlet-keys`. The pin is part of stored files, so the rule cannot change. */
 export function needsQuadletKeys(content: string): boolean {
   if (!mayHaveContainers(content)) return false;
   return parseUnitFile(content).assignments.some(

@@ -5,8 +5,8 @@
  * resources: a unit, a revision, a checkpoint, or an operation in progress. A *claim* states that need.
  *
  * Claims have no records of their own. Each feature derives them from the records of its holders
- * ({@link ClaimSource}), so a claim ends with its holder, cannot leak, and also exists for the records
- * of earlier releases. An operation takes all of its claims in one transaction, and waits only while it
+ * ({@link ClaimSource}), so a claim ends with its holder, cannot leak, and needs no
+ * migration. An operation takes all of its claims in one transaction, and waits only while it
  * has none that block others, so there is no deadlock.
  *
  * A decision is made from the view. Its transaction must include {@link claimFence}, or a concurrent

@@ -23,7 +23,7 @@ export function expandDirectory(source: string): string {
 
 /**
  * Returns a mount's source on a machine, or on any if none is given. It stays as it is if that machine has
- * another home, or runs a release that would not pause the path's writers.
+ * another home.
  */
 export function sourceOnMachine(
   view: Pick<ClusterView, "machines">,

@@ -92,7 +92,7 @@ const schemas = {
     schedulable: v.boolean(),
     /** CPU architecture as OCI names it: `amd64`, `arm64`. */
     architecture: v.exactOptional(v.string()),
-    /** Features that units may require. Absent on machines of the first release. */
+    /** Features that units may require. Absent in a record of the first release. */
     capabilities: v.exactOptional(v.array(v.string())),
     /** Present if it runs containers itself. Releases up to 0.5.0 do not record it. */
     containerHost: v.exactOptional(fields({ runtime: v.string(), hasAppArmor: v.boolean() })),

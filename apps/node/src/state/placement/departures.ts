@@ -78,7 +78,7 @@ function schedulerReason(reason: string): string {
     : `it could no longer run there: ${refusal}`;
 }
 
-/** An older version leaves the record behind when it destroys a unit. */
+/** The store may have the record of a unit that an earlier release has destroyed. */
 function storedDepartures(view: ClusterView, unit: string): Records["departure"]["from"] {
   const record = view.records.departure.get(unit);
   const created = view.units.get(unit)?.createRevision ?? Infinity;

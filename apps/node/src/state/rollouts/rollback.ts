@@ -7,7 +7,7 @@ import { isExtraInstance } from "./surge.js";
 
 /**
  * The record that starts a requested rollback. Its `before` gives every instance a version other
- * than the deployed one, so an engine of any release can carry it out. Throws NodeError if there is
+ * than the deployed one, so it runs like any rollout. Throws NodeError if there is
  * nothing to roll back.
  */
 export function newRollback(name: string, record: RolloutRecord, view: ClusterView): RolloutRecord {

@@ -24,7 +24,7 @@ export function hashOfLaunch(launch: string): string {
   return launch.split("/", 1)[0] ?? "";
 }
 
-/** Returns the ID of a launch's run. The first release names no runs. */
+/** Returns the ID of a launch's run. Records of the first release name no runs. */
 export function runOfLaunch(launch: string): string | undefined {
   return launch.slice(hashOfLaunch(launch).length + 1) || undefined;
 }

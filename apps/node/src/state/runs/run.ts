@@ -113,7 +113,7 @@ export function startsAgain(run: UnitRun, repeatsCompleted = false): boolean {
 }
 
 function notLaunched({ run, updateStop }: Records["desired"], states: StateRecord[]): UnitRun {
-  // The first release names no runs.
+  // Records of the first release name no runs.
   if (run === undefined && !states.some(({ launched }) => launched)) return { type: "created" };
   const by = updateStop?.run === (run ?? "") ? "update" : "request";
   return { type: "stopped", by, isConfirmed: !states.some(isUp) };

@@ -4,18 +4,16 @@ import { nextFile } from "./next-file.js";
 
 const name = "shop-web@1.service";
 const content = "[Container]\nImage=localhost/web\n";
-const UPDATED = { value: { capabilities: ["in-place-changes"] } };
 
 function cluster() {
-  const machines = new Map([["manager", UPDATED]]);
-  const view = { units: new Map(), machines, revision: 1 };
+  const view = { units: new Map(), revision: 1 };
   function deploy(hash: string): string {
     const value = nextFile(view, name, { content, hash });
     view.units.set(name, { value });
     view.revision++;
     return dockerId({ unit: { name, ...value, global: false }, state: undefined });
   }
-  return { units: view.units, machines, deploy };
+  return { units: view.units, deploy };
 }
 
 it("gives a container a new ID after a rollback, and after its removal", () => {
@@ -33,15 +31,4 @@ it("keeps the ID in a change in place, also one that an earlier release has give
   expect(deploy("a")).toBe(
     dockerId({ unit: { name, hash: "a", global: false }, state: undefined }),
   );
-});
-
-it("gives the ID that a machine of 0.5.0 derives, and keeps it through that machine's update", () => {
-  const { machines, deploy } = cluster();
-  const released = dockerId({ unit: { name, hash: "b", global: false }, state: undefined });
-  deploy("a");
-  machines.set("worker", { value: { capabilities: ["containers"] } });
-  expect(deploy("b")).toBe(released);
-
-  machines.set("worker", UPDATED);
-  expect(deploy("b")).toBe(released);
 });

@@ -1,4 +1,3 @@
-import { upMachinesWithout } from "../capabilities/queries.js";
 import type { UnitRecord } from "../records.js";
 import type { ClusterView } from "../view/cluster-view.js";
 
@@ -7,25 +6,13 @@ import type { ClusterView } from "../view/cluster-view.js";
  * that it differs from an earlier container with the same file. A change in place keeps the generation.
  */
 export function nextFile(
-  view: Pick<ClusterView, "units" | "machines" | "revision">,
+  view: Pick<ClusterView, "units" | "revision">,
   unit: string,
   { content, hash }: Pick<UnitRecord, "content" | "hash">,
 ): UnitRecord {
   const known = view.units.get(unit)?.value;
   const isNewContainer = known?.hash !== hash && content.includes("[Container]");
   const next = { ...known, content, hash };
-  if (!isNewContainer) return next;
-
   // The store's revision makes it unique without randomness.
-  if (allKnowGenerations(view)) next.generation = view.revision;
-  else delete next.generation;
-  return next;
-}
-
-/**
- * A machine of 0.5.0 ignores generations, so its update would change the IDs of running containers.
- * nginx-proxy would then miss itself in the list. Generations came in the same release as changes in place.
- */
-function allKnowGenerations({ machines }: Pick<ClusterView, "machines">): boolean {
-  return upMachinesWithout({ machines }, "in-place-changes").length === 0;
+  return isNewContainer ? { ...next, generation: view.revision } : next;
 }

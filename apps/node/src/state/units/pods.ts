@@ -36,7 +36,7 @@ export function isLeftOver(content: string, view: ClusterView): boolean {
   return view.units.get(pod.unit)?.value.hash !== pod.hash;
 }
 
-/** Returns the ID of a pod's last request. Earlier releases change only the state and the run. */
+/** Returns the ID of a pod's last request. A record of an earlier release has only the state and the run. */
 export function requestOf({ state, run = "", request = "" }: Records["desired"]): string {
   return `${state}/${run}/${request}`;
 }

@@ -1,4 +1,4 @@
-import { anySignal, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 import type { Compare, KeyValue } from "@flotilla/kv";
 import { RetryDelay } from "../../retry-delay.js";
 import type { RegistryKeys } from "../keys.js";
@@ -119,7 +119,7 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
     while (!this.listed && !this.isSaved) {
       const changed = new AbortController();
       const stop = this.onChange(() => changed.abort());
-      await sleep(REACH_MS, anySignal([signal, changed.signal]));
+      await sleep(REACH_MS, AbortSignal.any([signal, changed.signal]));
       stop();
       signal.throwIfAborted();
     }
@@ -312,7 +312,7 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
     };
     await feed.follow(() => this.revision, onBatch, signal);
     const served = new AbortController();
-    const until = anySignal([signal, served.signal]);
+    const until = AbortSignal.any([signal, served.signal]);
     void feed.untilServed(until).then(() => served.abort());
     this.#feed = undefined;
     try {

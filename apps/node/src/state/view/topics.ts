@@ -14,7 +14,7 @@ export const machineTopic = (id: string): string => `machine:${id}`;
 /** The record of a live machine, and its overrides. */
 export const peerTopic = (id: string): string => `peer:${id}`;
 
-/** All that machines report about themselves. Workers of release b23d775c expect to get it. */
+/** All that machines report about themselves. */
 export const ALL_MACHINES = "machines";
 
 /** Returns the links that make the followers of some topics follow these machines. */

@@ -8,7 +8,7 @@ type Step = Records["authorityReport"]["step"];
 export interface RotatingMachine {
   readonly name: string;
   readonly isUp: boolean;
-  /** Its release can follow a rotation. Known only while it is up. */
+  /** It has certificates of the built-in CA, and so can follow a rotation. Known only while it is up. */
   readonly canFollow: boolean;
   /** The last step of this rotation that it has finished. */
   readonly step: Step | undefined;

@@ -65,7 +65,7 @@ export class CaRotator {
     if (unable.length > 0) {
       const names = unable.map(({ name }) => name).join(", ");
       throw new NodeError("membership-conflict", `cannot rotate the CA: ${names} cannot follow`, {
-        hint: "update those machines first; one with hand-made certificates must join with a token",
+        hint: "a machine with hand-made certificates must first join with a token",
       });
     }
     const generation = generationOf(current.certificate) + 1;

@@ -84,10 +84,6 @@ async function join(context: MembershipContext, { request, signal }: Call): Prom
   const body = checked(JoinRequestSchema, await readSmallJson(request));
   const authority = await context.authority();
   const { role: granted, poolMachine } = await validToken(context, body, signal);
-  if (context.storeMembers === undefined && !body.canUseEtcd) {
-    const message = "the cluster runs on an external etcd, which this version cannot join";
-    throw new NodeError("membership-conflict", message, { hint: "install the managers' version" });
-  }
   const { machineId: id, addresses } = body;
   const publicKey = parsePublicKey(body.publicKey);
   const fingerprint = keyFingerprint(publicKey);

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { anySignal, messageOf } from "@flotilla/internal";
+import { messageOf } from "@flotilla/internal";
 import { compareVersions, isSelected } from "@flotilla/update";
 import type { ChannelSource, Outcome } from "@flotilla/update/channels";
 import { backgroundTask } from "../../../background-task.js";
@@ -63,7 +63,7 @@ export class ChannelController implements Controller {
   async #work(name: string, channel: Channel, revision: number, leadership: number): Promise<void> {
     const { keys, connect } = this.#options;
     const over = new AbortController();
-    const signal = limited(anySignal([this.#options.signal, over.signal]), CHECK_MS);
+    const signal = limited(AbortSignal.any([this.#options.signal, over.signal]), CHECK_MS);
     const { error: _, ...kept } = channel;
     const next = await connect(name, channel, signal)
       .then((source) => this.#advance(kept, source, signal))
