@@ -105,9 +105,9 @@ describe.runIf(canRunNetworkCluster).concurrent("compose up --dry-run", () => {
     );
     const pidOf = (unit) => states.find(({ name }) => name === unit)?.mainPid ?? 0;
     return new Map(
-      containers.map(({ name, hash, finished, compose: { service }, pod }) => [
+      containers.map(({ name, hash, finishedAt, compose: { service }, pod }) => [
         name,
-        { hash, pid: pidOf(name), finished, service, isInPod: pod !== undefined },
+        { hash, pid: pidOf(name), finishedAt, service, isInPod: pod !== undefined },
       ]),
     );
   }
@@ -115,7 +115,7 @@ describe.runIf(canRunNetworkCluster).concurrent("compose up --dry-run", () => {
   function effectOn(before, after): string | undefined {
     if (before === undefined || after === undefined) return before ? "remove" : "create";
     if (before.hash !== after.hash) return "replace";
-    if (before.pid === after.pid && before.finished === after.finished) return undefined;
+    if (before.pid === after.pid && before.finishedAt === after.finishedAt) return undefined;
     return before.pid === 0 ? "start" : "restart";
   }
 
