@@ -65,7 +65,7 @@ it("refuses a release that does not fit the machine", () => {
   expect(check({ format: 1 }, { allowDowngrade: true })).toBe("old-format");
 });
 
-it("orders the three releases that report 0.1.0 before 0.4.0, whatever their digests", () => {
+it("orders releases by their versions, whatever their digests", () => {
   const machine = { architecture: "amd64", kind: "directory", format: 1 };
   const update = (from, to) => () =>
     checkRelease({ ...machine, version: to }, { ...machine, version: from });
