@@ -20,7 +20,7 @@ export type { JournalSettings, SupervisorOptions } from "./options.js";
 export type * from "./preparation/hook.js";
 export type * from "./runtime.js";
 export { removeStalePaths } from "./service/cleanup-paths.js";
-export { type ServiceEnd, shallRestart, shouldRestart } from "./service/restart.js";
+export { type ServiceEnd, shouldRestart } from "./service/restart.js";
 export { machineSize } from "./settings/machine-size.js";
 export type * from "./types.js";
 export { whyUnsupported } from "./unit-entry.js";

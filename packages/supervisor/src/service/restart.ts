@@ -63,6 +63,3 @@ function policyRestarts(policy: RestartPolicy, result: ServiceResult): boolean {
       return result === "watchdog";
   }
 }
-
-/** @deprecated Use {@link shouldRestart}. */
-export const shallRestart: typeof shouldRestart = (service, end) => shouldRestart(service, end);
