@@ -31,6 +31,10 @@ export function decodeUserData(input: string | Uint8Array): string | Diagnostic 
   }
 }
 
-function notText(message: string, hint: string, line = 1): Error & { hint: string; line: number } {
+function notText(
+  message: string,
+  hint: string,
+  line: number,
+): Error & { hint: string; line: number } {
   return Object.assign(new Error(message), { hint, line });
 }
