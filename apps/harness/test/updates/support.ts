@@ -19,13 +19,13 @@ export const LIMITS = { rejoinMs: 150_000, healthyMs: 0 };
 
 /**
  * Makes a directory with the layout of the self-contained archive. It runs the programs of `checkout`
- * with this Node, after the shell commands in `before`.
+ * with `node`, after the shell commands in `before`.
  */
-export function cheapTree(parent: string, before = "", checkout = REPOSITORY): string {
+export function cheapTree(parent: string, before = "", checkout = REPOSITORY, node = process.execPath): string {
   const top = mkdtempSync(join(parent, "tree-"));
   mkdirSync(join(top, "bin"));
   mkdirSync(join(top, "lib/flotilla/bin"), { recursive: true });
-  symlinkSync(process.execPath, join(top, "lib/flotilla/node"));
+  symlinkSync(node, join(top, "lib/flotilla/node"));
   for (const name of ["flotilla", "flotillad"]) {
     const program = JSON.stringify(join(checkout, "bin", name));
     writeFileSync(join(top, "lib/flotilla/bin", name), `import(${program});\n`);
