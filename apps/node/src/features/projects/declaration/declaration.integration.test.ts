@@ -4,6 +4,7 @@ import { service, startWorld } from "../../../../test/support/deployment-world.j
 import { Registry } from "../../../state/writes/registry.js";
 import { removeProject } from "../removal.js";
 import { declarationOf, listData, loadDeclaration, routesOf, settingsOf } from "./index.js";
+import { withRecordSettings } from "./record-settings.js";
 
 const UPDATE = { atOnce: 3, healthyMs: 0, deadlineMs: 60_000, revert: true, surge: false };
 const GUARDED = "[X-Flotilla]\nIngress=a.test/admin 80 allow=::1";
@@ -20,13 +21,15 @@ async function pass(world) {
   for (let ticks = 0; ticks < 3; ticks++) await world.tick();
 }
 
-/** Removes the project's declaration, and those in its revisions. */
+/** Removes the project's declaration, and those in its revisions. Its own record gets the settings. */
 async function dropDeclarations(world) {
   const prefix = `${world.keys.privatePrefix}project-revisions/`;
   for (const { key, value } of (await world.store.range(prefix, { prefix: true })).kvs) {
     const { spec: _, ...revision } = JSON.parse(Buffer.from(value).toString());
     await world.store.put(key, JSON.stringify(revision));
   }
+  const record = withRecordSettings(world.ownership.project("shop"), stored(world));
+  await world.put("project", "shop", record);
   await world.remove("declaration", "shop");
 }
 
