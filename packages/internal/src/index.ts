@@ -1,7 +1,5 @@
 export {
   type Advertiser,
-  allUpDeployersHave,
-  allUpHave,
   CAPABILITIES,
   type Capability,
   hasCapability,
@@ -14,10 +12,8 @@ export { isWithin } from "./is-within.js";
 export { MASKED_KERNEL_PATHS, READONLY_KERNEL_PATHS } from "./kernel-paths.js";
 export { findOutdatedMachines, isOutdated, OLDEST_RELEASE } from "./oldest-release.js";
 export { printable } from "./printable.js";
-export { readAhead } from "./read-ahead.js";
 export { shellWord } from "./shell-word.js";
-export { abortable, anySignal, sleep } from "./signals.js";
-export { findUnfinishedUpdate } from "./unfinished-update.js";
+export { abortable, sleep } from "./signals.js";
 
 /** Returns an error's message, or the text of any other thrown value. */
 export function messageOf(error: unknown): string {

@@ -1,23 +1,6 @@
-import { getEventListeners, once } from "node:events";
-import { setImmediate as nextTurn } from "node:timers/promises";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+import { getEventListeners } from "node:events";
 import { describe, expect, it } from "vitest";
-import { abortable, anySignal } from "./signals.js";
-
-setFlagsFromString("--expose-gc");
-const collectGarbage = runInNewContext("gc");
-
-describe("anySignal", () => {
-  it("fires with a timeout that nothing else refers to, although garbage is collected", async () => {
-    const inner = () => anySignal([undefined, AbortSignal.timeout(200)]);
-    const aborted = once(anySignal([new AbortController().signal, inner()]), "abort");
-    await nextTurn();
-    collectGarbage();
-    const [event] = await aborted;
-    expect(event.target.reason.name).toBe("TimeoutError");
-  });
-});
+import { abortable } from "./signals.js";
 
 describe("abortable", () => {
   it("settles as the work does, and leaves no listener", async () => {

@@ -29,17 +29,3 @@ export function abortable<T>(
     work.finally(() => signal.removeEventListener("abort", abort)).then(resolve, reject);
   });
 }
-
-const sourcesOf = new WeakMap<AbortSignal, readonly AbortSignal[]>();
-
-/**
- * Returns a signal that aborts when any of `signals` does. Use it in place of `AbortSignal.any`, whose
- * result does not keep its sources alive: Node can then collect an `AbortSignal.timeout` among them,
- * which never fires. Any signal from a caller may be such a timeout.
- */
-export function anySignal(signals: readonly (AbortSignal | undefined)[]): AbortSignal {
-  const sources = signals.filter((signal) => signal !== undefined);
-  const combined = AbortSignal.any(sources);
-  sourcesOf.set(combined, sources);
-  return combined;
-}

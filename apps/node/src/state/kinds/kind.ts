@@ -21,9 +21,9 @@ export interface RecordKind {
   mayWrite?(write: WorkerWrite<never>): boolean;
   /**
    * The units that are planned again when a record changes: the one that its key names (`unit`),
-   * those that data may tie to a machine (`tied`), or `all`.
+   * or those that data may tie to a machine (`tied`).
    */
-  readonly replans?: "unit" | "tied" | "all";
+  readonly replans?: "unit" | "tied";
   /** The key is a template's name, and destroying the template deletes the record. */
   readonly belongsToTemplate?: boolean;
   /** For records that decide access: their changes are saved at once, and apply to the restore of any backup. */

@@ -1,4 +1,3 @@
-import { MACHINE_FACT_PREFIX } from "@flotilla/client";
 import { type ClusterState, type Machine, requestsOf, type UnitJob } from "@flotilla/scheduler";
 import { isValidUnitName, parseUnitName, type UnitModel } from "@flotilla/units";
 import { initFacts, withInitNeed } from "../capabilities/container-init.js";
@@ -184,7 +183,7 @@ export function jobFrom(
   return {
     name,
     desired,
-    fleet: view ? onCapableMachines(fleet, model, view) : fleet,
+    fleet,
     ...placement,
     ...(model.flotilla.rebalance && !placement.spread?.length && { spread: [MACHINE_FACT] }),
     requests,
@@ -205,18 +204,6 @@ function underTimer(
   if (model === undefined || placement === undefined) return job;
   const fleet = onNamedMachines(model.fleet, model.flotilla.machines);
   return withTimerRules(job, { ...placement, name, fleet });
-}
-
-function onCapableMachines(
-  fleet: UnitModel["fleet"],
-  model: UnitModel,
-  view: ClusterView,
-): UnitModel["fleet"] {
-  const needed = view.constraints.flatMap((rule) => rule.capabilities?.(model, view) ?? []);
-  if (needed.length === 0) return fleet;
-  const machineMetadata = new Map(fleet.machineMetadata);
-  for (const name of needed) machineMetadata.set(`${MACHINE_FACT_PREFIX}${name}`, ["yes"]);
-  return { ...fleet, machineMetadata };
 }
 
 function onNamedMachines(fleet: UnitModel["fleet"], names?: readonly string[]): UnitModel["fleet"] {

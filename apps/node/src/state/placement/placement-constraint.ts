@@ -55,6 +55,4 @@ export interface PlacementConstraint extends ClaimSource {
   fencesVolume?(name: string, view: ClusterView): boolean;
   /** Lists the data that would be lost with its machine. */
   storedData?(view: ClusterView): readonly StoredData[];
-  /** Returns the capabilities that the unit's machine needs, besides those that its pins name. */
-  capabilities?(model: UnitModel, view: ClusterView): readonly string[];
 }

@@ -4,7 +4,7 @@ import { NodeError } from "../../errors.js";
 /** The unit that declares the dashboard's host name. */
 export const DASHBOARD_UNIT = "flotilla-ingress-dashboard.service";
 
-/** Releases up to 0.7.0 store this unit, whose routes no supported proxy needs. */
+/** Releases up to 0.7.0 store this unit, which never runs. Ingress ignores it, and a migration deletes it. */
 export const GUARD_UNIT = "flotilla-ingress-guard.service";
 
 /** The units that Flotilla makes itself. No project may own their names. */

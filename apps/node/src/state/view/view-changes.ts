@@ -56,7 +56,6 @@ export class ViewChanges {
     if (this.#everything) return;
     if (replans === "unit") this.#units.add(name);
     else if (replans === "tied") this.#ties = true;
-    else if (replans === "all") this.#everything = true;
     else if (folder === "machines" || folder === "overrides") this.#machines.add(name);
     else if (folder === "schedule") this.#schedule.add(name);
     else if (folder === "states") this.#states.add(name);
