@@ -30,7 +30,7 @@ async function openPeer(machine, { route, signal }) {
 
 function startNode(machineId) {
   const router = new Router();
-  const names = ["here", "there", "third", "dead"];
+  const names = ["here", "there", "other", "dead"];
   const departures = { modRevision: 2, value: { from: earlier.map((machine) => ({ machine })) } };
   machineRoutes(router, {
     view: {
@@ -78,11 +78,11 @@ it("finds a crash by the words in which Compose's logs show it", async () => {
 });
 
 it("returns the newest matches of all machines, and names one that is not searched", async () => {
-  [current, earlier] = [["here"], ["third", "there", "dead"]];
-  journals = { here: noise(1_001), third: noise(1_002), there: noise(1_003) };
+  [current, earlier] = [["here"], ["other", "there", "dead"]];
+  journals = { here: noise(1_001), other: noise(1_002), there: noise(1_003) };
   const found = await search({ text: "file", matches: 3 });
   expect(found.slice(0, 2).sort()).toEqual([
-    "third: scanned file 1001",
+    "other: scanned file 1001",
     "there: scanned file 1001",
   ]);
   expect(found.slice(2)).toEqual([

@@ -74,7 +74,7 @@ it("lets a one-off that has succeeded be started again", async () => {
 
 it("keeps the end of a one-off whose container never ran", async () => {
   const { report } = await withContainer("Label=flotilla.one-off=yes");
-  expect(await report({ active: "failed", ended: launch, notStarted: true })).toEqual({ launch });
+  expect(await report({ active: "failed", ended: launch, notStarted: launch })).toEqual({ launch });
 });
 
 it("records a pod's run so that its containers take it for no request to start", async () => {

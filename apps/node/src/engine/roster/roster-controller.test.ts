@@ -11,7 +11,7 @@ const changes = ({ live = {}, roster = {}, member = {} }) =>
     },
     77,
   );
-const n1 = { name: "n1", ip: "10.0.0.1" };
+const n1 = { name: "n1", ip: "10.0.0.1", inPlace: true };
 
 it("follows a machine that joins, dies, returns and is removed", () => {
   const down = { ...n1, later: true, downSince: 77 };
