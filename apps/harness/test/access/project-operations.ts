@@ -286,7 +286,6 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
     GET /volume-snapshots, POST /volume-snapshots/:id/restore, DELETE /volume-snapshots/:id,
     GET /backups, POST /backups, POST /backups/verify, POST /backups/restore,
     GET /backup-dumps/:name, GET /backup-files, GET /backup-files/:name, POST /own-paths/check,
-    GET /local-paths/:name/:machine, PUT /local-paths/:name/:machine,
     PUT /networks/:name, DELETE /networks/:name,
     PUT /kept-identities/:name, DELETE /kept-identities/:name,
     POST /images/push, POST /images/load, POST /images/prune,

@@ -30,7 +30,8 @@ describe.runIf(canOpenFixtures)("an empty machine", { timeout: LIMIT_MS }, () =>
     const sources = ["--restore=/srv/backup/store.db", "--cluster-key=/srv/backup/cluster.key"];
     await machine.launch([...INIT, ...sources], READY);
     // The store has neither the images' layers nor the volumes' files, so no container runs.
-    await expectWhole(machine, "0.1.0", recording, { ignored: OF_MACHINES, hasContainers: false });
+    const ignored = [...OF_MACHINES, /^api units.* current$/, /^api volumes \S+ machineUp$/];
+    await expectWhole(machine, "0.1.0", recording, { ignored, hasContainers: false });
 
     await machine.ok("flotilla volume restore restored backup/plain.tar");
     const archive = await machine.ok(

@@ -27,6 +27,7 @@ const VOLATILE: RegExp[] = [
   /^api (network|ingress) .*(attachments|backends) /,
   /^api units\S* (\S+ )?states /,
   /^api images \S+ units /,
+  /^api autoscalers \S+ status /,
   /^api volumes \S+ standby (snapshotAt|lagMs)/,
   // The daemon renews these.
   /^store \/flotilla\/ingress-certificates\//,
@@ -59,12 +60,18 @@ export const OF_MACHINES: RegExp[] = [
   /^api backup-status items \S+ bytes$/,
 ];
 
+function identityOf(element: unknown): string {
+  if (typeof element !== "object" || element === null) return "";
+  const first = IDENTITY.map((field) => element[field]).find(Boolean) ?? "";
+  // The name of a service is unique only in its network.
+  return "network" in element ? `${first}.${element.network}` : `${first}`;
+}
+
 /** Labels each element of a list: by its identity, and among equal ones by its position. */
 function labelled(list: unknown[]): [string, unknown][] {
   const counts = new Map<string, number>();
   return list.map((element) => {
-    const isRecord = typeof element === "object" && element !== null;
-    const identity = (isRecord && IDENTITY.map((field) => element[field]).find(Boolean)) || "";
+    const identity = identityOf(element);
     const count = counts.get(identity) ?? 0;
     counts.set(identity, count + 1);
     return [`${identity}#${count}`, element];
