@@ -51,7 +51,9 @@ describe.runIf(canOpenFixtures)("an empty machine", { timeout: LIMIT_MS }, () =>
         "--password-file=/srv/backup/password",
       ];
       await machine.launch([...INIT, ...sources], READY);
-      await expectWhole(machine, version, recording, { ignored: OF_MACHINES });
+      // From a backup of 0.2.0, a path in place returns as a volume in the data directory.
+      const paths = version === "0.2.0" ? [/^api volumes \S+ path$/] : [];
+      await expectWhole(machine, version, recording, { ignored: [...OF_MACHINES, ...paths] });
     },
   );
 });

@@ -53,7 +53,9 @@ describe.runIf(canOpenFixtures).each(RECORDED.slice(1))(
     it.runIf(has("0.2.0"))("restores a project from the release's backup", async () => {
       const inner = has("0.4.0") ? "/data/logs/log" : "";
       await runIn(opened.manager.api, "shop-web@1", `echo changed | tee /data/rows ${inner}`);
-      await onManager("flotilla backup restore --project shop");
+      // The backups of 0.5.0 lack the files of overrides.
+      const consent = version === "0.5.0" ? "--accept not-restored:/srv/shop/ui.yml" : "";
+      await onManager(`flotilla backup restore --project shop ${consent}`);
       await expectIn(
         "shop-db@1",
         "cat /plain/rows /pooled/rows /anonymous/rows",
