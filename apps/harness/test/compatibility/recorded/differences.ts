@@ -44,6 +44,8 @@ const MIGRATED: RegExp[] = [
 const DERIVED: RegExp[] = [
   // The default network of builds.
   /^api build-settings network$/,
+  // The default backup method in a folder.
+  /^api backup-status items board\S* method$/,
   // The names and methods of the paths that a backup saves or leaves out.
   /^api backup-status items (\w+:)?\//,
 ];
