@@ -51,8 +51,8 @@ describe.runIf(canOpenFixtures)("an empty machine", { timeout: LIMIT_MS }, () =>
         "--password-file=/srv/backup/password",
       ];
       await machine.launch([...INIT, ...sources], READY);
-      // From a backup of 0.2.0, a path in place returns as a volume in the data directory.
-      const paths = version === "0.2.0" ? [/^api volumes \S+ path$/] : [];
+      // From a backup before 0.4.0, a path in place returns as a volume in the data directory.
+      const paths = isSince(version, "0.4.0") ? [] : [/^api volumes \S+ path$/];
       await expectWhole(machine, version, recording, { ignored: [...OF_MACHINES, ...paths] });
     },
   );

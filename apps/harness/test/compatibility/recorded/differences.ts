@@ -58,7 +58,7 @@ export const OF_MACHINES: RegExp[] = [
   /^(store \/flotilla\/volumes\/|api volumes )\S+ (id|epoch|standby)\b/,
   // The recording is a little later than the backup, and a restored cluster has a lineage of its own.
   /^(store \/flotilla\.private\/audit\/|api audit )/,
-  /^store \/flotilla\/backup-(results\/|settings\/cluster (lineage|since))/,
+  /^store \/flotilla\/backup-(results\/|items\/\S+ since|settings\/cluster (lineage|since))/,
   /^api backup-status items \S+ bytes$/,
 ];
 
