@@ -1,7 +1,9 @@
 import { splitPins } from "@flotilla/client";
+import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { withoutRecreateMark } from "@flotilla/internal/compose";
 import { parseUnitFile } from "@flotilla/units";
 import { parseUnit } from "../../../state/units/unit-models.js";
+import { pinnedImages } from "../../images/index.js";
 import { versionOf } from "../../projects/index.js";
 import type { ProjectState } from "./project-state.js";
 import type { Wanted } from "./wanted.js";
@@ -33,20 +35,25 @@ export function changedKeys(wanted: Wanted, stored: string, state: ProjectState)
   return keys.size === 0 ? ["layout"] : [...keys];
 }
 
-/** Tells whether a service is to run an image digest that the stored file does not pin. */
+/** Tells whether a reference is to name another digest than in the stored file. A pod has several references. */
 export function hasNewImage(wanted: Wanted, stored: string, state: ProjectState): boolean {
-  const pinned = Object.values(splitPins(stored).pins);
-  return wantedDigests(wanted, state).some((digest) => !pinned.includes(digest));
+  const pinned = pinnedImages(stored);
+  const images = wantedImages(wanted, state);
+  return images.entries().some(([reference, digest]) => pinned.get(reference) !== digest);
 }
 
-/** Returns the digests that a rollback's file pins, or else those that the image references name now. */
-function wantedDigests(wanted: Wanted, state: ProjectState): string[] {
-  if (wanted.isRestored) {
-    const pins = Object.entries(splitPins(wanted.content).pins);
-    return pins.filter(([reference]) => reference.startsWith("image:")).map(([, digest]) => digest);
+/** Returns the digests that a rollback's file pins, or else those that its references name now. */
+function wantedImages(wanted: Wanted, state: ProjectState): Map<string, string> {
+  if (wanted.isRestored) return pinnedImages(wanted.content);
+
+  const images = new Map<string, string>();
+  for (const { model } of wanted.members) {
+    const image = model.container?.image ?? "";
+    const reference = tryParseReference(image);
+    const digest = state.digestOf(image);
+    if (reference && digest) images.set(formatReference(reference), digest);
   }
-  const references = wanted.members.map(({ model }) => model.container?.image ?? "");
-  return references.flatMap((reference) => state.digestOf(reference) ?? []);
+  return images;
 }
 
 /** Tells whether a wanted pod has other containers than its stored file. */
