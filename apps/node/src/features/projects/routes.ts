@@ -137,7 +137,7 @@ export function nameOf({ parameters: { name = "" } }: Pick<Call, "parameters">):
   });
 }
 
-/** Lists folders only on request. The CLI of 0.6.0 refuses a folder that has the name of a listed project. */
+/** Lists folders only on request. */
 function list(withFolders: boolean, options: RoutesOptions): ProjectInfo[] {
   const services = servicesByProject(options);
   return [...options.view.records.project.keys()]
