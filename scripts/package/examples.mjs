@@ -45,7 +45,25 @@ async function saveBaseImage(project) {
   await project.succeed([node, await project.write("base.js", script)]);
 }
 
-const CHECKS = {
+/** Pushes the layers of `saveBaseImage` for two platforms, with the tag 1. */
+async function pushBaseImage(project, repository) {
+  const script = `
+    import { openImageStore } from "@flotilla/image";
+    import { createRegistryClient } from "@flotilla/image/registry";
+    await using store = await openImageStore({ directory: "base" });
+    await using registry = createRegistryClient();
+    const layers = [await store.diff({ upperDirectory: "1" }), await store.diff({ upperDirectory: "2" })];
+    const digests = [];
+    for (const architecture of ["amd64", "arm64"]) {
+      const platform = { os: "linux", architecture };
+      digests.push((await store.createImage({ layers, platform, config: { Env: ["PATH=/"] } })).digest);
+    }
+    await store.pushIndex(digests, registry.repository(process.argv[2]), { tag: "1" });`;
+  await project.succeed([node, await project.write("push.js", script), repository]);
+}
+
+/** Each runs the examples of one library in an `ExampleProject`. */
+export const CHECKS = {
   async client(project) {
     const deploy = await project.example("deploy");
     const data = join(project.directory, "data");
@@ -94,7 +112,7 @@ const CHECKS = {
       "cat",
       "/version",
     ]);
-    assert.match(output, /^greedy .*SIGKILL.*\nnew\nimage .*code: 0/s);
+    assert.match(output, /^a\nb\n false\n.*SIGKILL.* true\nnew\n/s);
   },
 
   async discovery(project) {
@@ -110,12 +128,7 @@ const CHECKS = {
     await saveBaseImage(project);
     await waitFor("the registry", async () => (await fetch(`http://${host}/v2/`)).ok);
     const skopeo = (...args) => project.succeed(["skopeo", "--insecure-policy", ...args]);
-    await skopeo(
-      "copy",
-      "--dest-tls-verify=false",
-      "oci-archive:base.tar",
-      `docker://${host}/base:1`,
-    );
+    await pushBaseImage(project, `${host}/base`);
     await project.write("site/index.html", "ahoy");
 
     // As nobody, in a mount namespace where /usr/bin is only BusyBox, so that there is no Perl.
@@ -208,19 +221,8 @@ const CHECKS = {
   },
 
   async units(project) {
-    const lint = await project.example("lint");
-    const socket = await project.write(
-      "echo@.socket",
-      "[Socket]\nListenStream=/run/echo-%i\nService=echo@%i.service\n",
-    );
-    assert.equal(await project.succeed([node, lint, socket]), "");
-    const { output, code } = await project.run([
-      node,
-      lint,
-      await project.write("a.service", "[Service]\nExecStrat=/a\n"),
-    ]);
-    assert.match(output, /Did you mean ExecStart=/);
-    assert.equal(code, 1);
+    const output = await project.succeed([node, await project.example("write-unit")]);
+    assert.match(output, /^ExecStart="\/opt\/my app\/web" .*50%%/m);
   },
 };
 
