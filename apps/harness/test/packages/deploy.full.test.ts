@@ -5,6 +5,7 @@ import { isActiveDeployment } from "@flotilla/client";
 import { deployProject, followDeployment, planProject } from "@flotilla/deploy";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { hasHistory } from "../../../../scripts/releases.mjs";
 import { FLOTILLA } from "../../src/index.js";
 import { shellProject, updatedWhen } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
@@ -16,6 +17,7 @@ import {
 } from "../network/cluster.js";
 import { run } from "../run.js";
 import { PackedProject } from "./packed-project.js";
+import { releasedPrograms } from "./released-programs.js";
 
 let cluster: NetworkCluster;
 
@@ -56,36 +58,45 @@ describe.runIf(canRunNetworkCluster)("@flotilla/deploy", { timeout: 600_000 }, (
   }, 600_000);
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-  it("runs its README's program from the tarballs, and leaves nothing for compose up to do", async () => {
-    const packed = await PackedProject.create(["deploy", "client", "compose", "image", "units"]);
-    onTestFinished(() => packed.remove());
-    const program = await packed.save(
-      "deploy",
-      await packed.readmeProgram("deploy", "deployProject"),
-    );
-    const check = updatedWhen("grep -q built /built && grep -q hunter2 /run/secrets/password");
-    const web = script("exec sleep 1000", {
-      ...check,
-      image: undefined,
-      build: ".",
-      secrets: ["password"],
-    });
-    const model = { services: { web }, secrets: { password: { file: "password" } } };
-    const files = { Dockerfile: `FROM ${BUSYBOX}\nRUN echo built >/built\n`, password: "hunter2" };
-    const app = shellProject(cluster, "shop", model, files);
+  it.for(["current", "released"])(
+    "runs the %s README's program from the tarballs, and leaves nothing for compose up to do",
+    async (version, { skip }) => {
+      skip(version === "released" && !hasHistory, "needs the git history");
+      const packed = await PackedProject.create(["deploy", "client", "compose", "image", "units"]);
+      onTestFinished(() => packed.remove());
+      const source =
+        version === "released"
+          ? releasedPrograms().get("packages/deploy/README.md#1")
+          : await packed.readmeProgram("deploy", "deployProject");
+      const program = await packed.save("deploy", source);
+      const check = updatedWhen("grep -q built /built && grep -q hunter2 /run/secrets/password");
+      const web = script("exec sleep 1000", {
+        ...check,
+        image: undefined,
+        build: ".",
+        secrets: ["password"],
+      });
+      const model = { services: { web }, secrets: { password: { file: "password" } } };
+      const files = {
+        Dockerfile: `FROM ${BUSYBOX}\nRUN echo built >/built\n`,
+        password: "hunter2",
+      };
+      const name = `${version}-shop`;
+      const app = shellProject(cluster, name, model, files);
 
-    const env = { HOME: packed.directory, FLOTILLA_ENDPOINT: app.env.FLOTILLA_ENDPOINT };
-    const { code, stdout, stderr } = await run(process.execPath, [program, app.directory], {
-      env,
-      timeoutMs: 300_000,
-    });
-    expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
-    expect(stdout).toMatch(/kind: 'build', reference: '.*shop-web.*web-1: healthy/s);
-    expect(stdout).not.toContain("hunter2");
+      const env = { HOME: packed.directory, FLOTILLA_ENDPOINT: app.env.FLOTILLA_ENDPOINT };
+      const { code, stdout, stderr } = await run(process.execPath, [program, app.directory], {
+        env,
+        timeoutMs: 300_000,
+      });
+      expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+      expect(stdout).toMatch(/kind: 'build', reference: '.*shop-web.*web-1: healthy/s);
+      expect(stdout).not.toContain("hunter2");
 
-    expect(await app.ok("flotilla compose up")).toContain("Project shop is up to date.");
-    expect(await phasesOf("shop")).toEqual(["done"]);
-  });
+      expect(await app.ok("flotilla compose up")).toContain(`Project ${name} is up to date.`);
+      expect(await phasesOf(name)).toEqual(["done"]);
+    },
+  );
 
   it("plans without a change, and reports a failed update and its rollback as data", async () => {
     const { app, options } = project("failing", "true");

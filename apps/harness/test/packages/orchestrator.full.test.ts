@@ -1,32 +1,39 @@
 // examples/orchestrator as its README runs it, outside the checkout and from tarballs.
-import { copyFile, cp, mkdir, readFile, symlink, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { cp, readFile, writeFile } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { createRuntime } from "@flotilla/container";
-import { openImageStore } from "@flotilla/image";
-import { packPath } from "@flotilla/image/build/context";
-import { createRegistryClient } from "@flotilla/image/registry";
 import { freePorts, PATIENCE, waitFor } from "@flotilla/test-support";
 import { expect, it, onTestFinished } from "vitest";
+import { hasHistory } from "../../../../scripts/releases.mjs";
 import { REPOSITORY } from "../../src/cluster/executables.js";
-import { RealProcess } from "../../src/index.js";
 import { canRunImages } from "../images/support.js";
-import { temporaryDirectory } from "../support.js";
+import { serveBusybox } from "./busybox-registry.js";
 import { PackedProject } from "./packed-project.js";
+import { releasedFile, releasedPaths } from "./released-programs.js";
 
 const EXAMPLE = join(REPOSITORY, "examples/orchestrator");
 /** The libraries that those of the example depend on. */
 const INDIRECT = ["raft", "runtime-api", "units"];
 const MEMBERS = { "127.0.0.1": "a", "127.0.0.2": "b", "127.0.0.3": "c" };
 
+/** The example's versions. Each copies its files into a directory. */
+const VERSIONS = {
+  current: (directory: string) => cp(EXAMPLE, directory, { recursive: true }),
+  async released(directory: string) {
+    for (const path of releasedPaths("examples/orchestrator")) {
+      await writeFile(join(directory, basename(path)), releasedFile(path));
+    }
+  },
+};
+
 /** Installs and compiles the example, with free ports in place of the store's. */
-async function install(): Promise<PackedProject> {
+async function install(version: string): Promise<PackedProject> {
   const { dependencies } = JSON.parse(await readFile(join(EXAMPLE, "package.json"), "utf8"));
   const libraries = Object.keys(dependencies).map((name) => name.replace("@flotilla/", ""));
   const project = await PackedProject.create([...libraries, ...INDIRECT]);
   onTestFinished(() => project.remove());
   const { directory } = project;
-  await cp(EXAMPLE, directory, { recursive: true });
-  await symlink(join(REPOSITORY, "node_modules/@types"), join(directory, "node_modules/@types"));
+  await VERSIONS[version](directory);
 
   const ports = await freePorts(6);
   const addresses = await readFile(join(directory, "cluster.ts"), "utf8");
@@ -35,33 +42,8 @@ async function install(): Promise<PackedProject> {
   await writeFile(join(directory, "cluster.ts"), patient);
   expect(ports).toEqual([]);
 
-  const compiler = project.start(join(REPOSITORY, "node_modules/@typescript/native/bin/tsc"));
-  expect(await compiler.ended, compiler.lines.join("\n")).toBe(0);
+  await project.compile();
   return project;
-}
-
-/** Starts a registry that needs no login, pushes an image of busybox, and returns its name. */
-async function serveBusybox(): Promise<string> {
-  const directory = temporaryDirectory();
-  const host = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const storage = { filesystem: { rootdirectory: directory } };
-  const settings = join(directory, "registry.yml");
-  await writeFile(settings, JSON.stringify({ version: "0.1", storage, http: { addr: host } }));
-  const log = join(directory, "log");
-  const server = new RealProcess({ command: "docker-registry", args: ["serve", settings], log });
-  onTestFinished(() => server.kill());
-  await waitFor("the registry", async () => (await fetch(`http://${host}/v2/`)).ok);
-
-  const bin = join(directory, "bin");
-  await mkdir(bin);
-  await copyFile("/bin/busybox", join(bin, "busybox"));
-  for (const name of ["sh", "mkdir", "httpd"]) await symlink("busybox", join(bin, name));
-  await using store = await openImageStore({ directory: join(directory, "images") });
-  await using registry = createRegistryClient();
-  const layer = await store.createLayer(packPath(bin, { name: "bin", reproducible: true }));
-  const image = await store.createImage({ layers: [layer] });
-  await store.push(image.digest, registry.repository(`${host}/busybox`), { tag: "1" });
-  return `${host}/busybox:1`;
 }
 
 /** Resolves with the page at an address, or with undefined if nothing listens there. */
@@ -73,11 +55,12 @@ async function pageAt(address: string): Promise<string | undefined> {
   return (await response?.text())?.trim();
 }
 
-it.skipIf(!canRunImages)(
-  "places, publishes, edits and removes units, and survives a member's loss",
+it.skipIf(!canRunImages).for(Object.keys(VERSIONS))(
+  "the %s example places, publishes, edits and removes units, and survives a member's loss",
   { timeout: 900_000 },
-  async () => {
-    const [project, image] = await Promise.all([install(), serveBusybox()]);
+  async (version, { skip }) => {
+    skip(version === "released" && !hasHistory, "needs the git history");
+    const [project, image] = await Promise.all([install(version), serveBusybox()]);
     // A runtime that closes in order removes the cgroups and mounts of a killed one.
     onTestFinished(async () => {
       for (const name of Object.values(MEMBERS)) {

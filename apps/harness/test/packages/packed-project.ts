@@ -32,11 +32,11 @@ export class PackedProject {
     this.directory = directory;
   }
 
-  /** Unpacks these folders of packages/, and links the third-party packages that they declare. */
+  /** Unpacks these `@flotilla` packages, and links the third-party packages that they declare. */
   static async create(libraries: readonly string[]): Promise<PackedProject> {
     const directory = await mkdtemp(join(tmpdir(), "flotilla-packed-"));
     const flags = ["--json", "--ignore-scripts", `--pack-destination=${directory}`];
-    const folders = libraries.map((name) => `--workspace=packages/${name}`);
+    const folders = libraries.map((name) => `--workspace=@flotilla/${name}`);
     const options = { cwd: REPOSITORY, maxBuffer: 2 ** 26 };
     const { stdout } = await run("npm", ["pack", ...flags, ...folders], options);
     for (const { name, filename } of JSON.parse(stdout)) {
@@ -53,6 +53,24 @@ export class PackedProject {
       }
     }
     return new PackedProject(directory);
+  }
+
+  /** Lets the project's own programs import these third-party packages. */
+  async link(...names: string[]): Promise<void> {
+    for (const name of names) {
+      const link = join(this.directory, "node_modules", name);
+      await mkdir(dirname(link), { recursive: true });
+      await symlink(join(REPOSITORY, "node_modules", name), link);
+    }
+  }
+
+  /** Compiles the project as its tsconfig.json says. Rejects with the compiler's errors. */
+  async compile(): Promise<void> {
+    await this.link("@types/node");
+    const compiler = join(REPOSITORY, "node_modules/@typescript/native/bin/tsc");
+    await run(process.execPath, [compiler], { cwd: this.directory }).catch((error) => {
+      throw new Error(`cannot compile ${this.directory}:\n${error.stdout}${error.stderr}`);
+    });
   }
 
   /** Returns the first program of a library's README that contains `text`. */
