@@ -8,7 +8,7 @@ import { esm, oneInitializerName, TEXT_LOADERS, toAscii } from "../../tsup.base.
 const LIBRARIES = ["commander", "valibot", "yaml"];
 /** The imports of everyday commands. */
 const BUNDLED =
-  /^(commander|yaml|@flotilla\/(client(\/context|\/docker|\/internal|\/ssh)?|internal(\/.*)?|compose(\/convert|\/internal)?|deploy\/internal(\/light)?|units(\/node)?|image\/(reference|build\/context)|raft))$/;
+  /^(commander|yaml|@flotilla\/((client|compose|internal|deploy\/internal)(\/.*)?|units(\/node|\/internal)?|image\/(reference|build\/context|internal\/build-context)|raft))$/;
 
 function licenceOf(name: string): string {
   const entry = createRequire(import.meta.url).resolve(name);
@@ -46,17 +46,24 @@ const directImports: NonNullable<Options["esbuildPlugins"]>[number] = {
     const modules: Record<string, Map<string, string>> = {
       "@flotilla/deploy/internal": modulesOf("deploy/src/internal.ts"),
       "@flotilla/deploy/internal/light": modulesOf("deploy/src/light.ts"),
+      "@flotilla/client/internal": modulesOf("client/src/internal.ts"),
+      "@flotilla/compose/internal": modulesOf("compose/src/internal.ts"),
       "@flotilla/units": modulesOf("units/src/index.ts"),
+      "@flotilla/units/internal": modulesOf("units/src/internal.ts"),
       "@flotilla/image/registry": modulesOf("image/src/registry/index.ts", /docker-config/),
+      "@flotilla/image/internal/registry": modulesOf(
+        "image/src/registry/internal.ts",
+        /docker-config/,
+      ),
     };
-    const rewrite = (_: string, list: string, from: string): string =>
-      namesIn(list)
-        .map(
-          (name) => `import { ${name} } from ${JSON.stringify(modules[from]?.get(name) ?? from)};`,
-        )
+    const rewrite = (statement: string, list: string, from: string): string => {
+      const known = modules[from];
+      if (known === undefined) return statement;
+      return namesIn(list)
+        .map((name) => `import { ${name} } from ${JSON.stringify(known.get(name) ?? from)};`)
         .join("");
-    const imports =
-      /^import \{([^}]*)\} from "(@flotilla\/(?:deploy\/internal(?:\/light)?|units|image\/registry))";/gm;
+    };
+    const imports = /^import \{([^}]*)\} from "(@flotilla\/[^"]*)";/gm;
     build.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
       loader: "ts",
       contents: toAscii(readFileSync(path, "utf8")).replace(imports, rewrite),

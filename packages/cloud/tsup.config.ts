@@ -9,5 +9,7 @@ export default defineConfig(
     "local/index": "src/local/index.ts",
     "openstack/index": "src/openstack/index.ts",
     "providers/index": "src/providers/index.ts",
+    internal: "src/internal.ts",
+    "host-packages/internal": "src/host-packages/internal.ts",
   }),
 );

@@ -4,5 +4,6 @@ import { esm } from "../../tsup.base.js";
 export default defineConfig(
   esm({
     index: "src/index.ts",
+    internal: "src/internal.ts",
   }),
 );

@@ -8,5 +8,6 @@ export default defineConfig(
     "clients/undici": "src/clients/undici.ts",
     "dns/index": "src/dns/index.ts",
     "testing/index": "src/testing/index.ts",
+    internal: "src/internal.ts",
   }),
 );

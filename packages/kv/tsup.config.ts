@@ -6,5 +6,6 @@ export default defineConfig(
     index: "src/index.ts",
     "client/index": "src/client/index.ts",
     "recipes/index": "src/recipes/index.ts",
+    internal: "src/internal.ts",
   }),
 );

@@ -1,4 +1,4 @@
 import { defineConfig } from "tsup";
 import { esm } from "../../tsup.base.js";
 
-export default defineConfig(esm({ index: "src/index.ts" }));
+export default defineConfig(esm({ index: "src/index.ts", internal: "src/internal.ts" }));

@@ -5,5 +5,6 @@ export default defineConfig(
   esm({
     index: "src/index.ts",
     "systemd/index": "src/systemd/index.ts",
+    internal: "src/internal.ts",
   }),
 );

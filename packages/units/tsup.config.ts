@@ -11,5 +11,6 @@ export default defineConfig(
     editor: "src/editor/index.ts",
     lint: "src/lint/main.ts",
     node: "src/node/index.ts",
+    internal: "src/internal.ts",
   }),
 );

@@ -2,5 +2,10 @@ import { defineConfig } from "tsup";
 import { esm } from "../../tsup.base.js";
 
 export default defineConfig(
-  esm({ index: "src/index.ts", channels: "src/channels/index.ts", os: "src/os/index.ts" }),
+  esm({
+    index: "src/index.ts",
+    channels: "src/channels/index.ts",
+    os: "src/os/index.ts",
+    internal: "src/internal.ts",
+  }),
 );

@@ -1,11 +1,11 @@
-import { Connection, type ConnectionOptions, createClient } from "@flotilla/client";
+import { type ConnectionOptions, createClient } from "@flotilla/client";
+import { Connection, harmless } from "@flotilla/client/internal";
 import {
   CONTEXT_OPTIONS,
   endpointsOf,
   readCredentials,
   resolveSettings,
-} from "@flotilla/client/context";
-import { harmless } from "@flotilla/client/internal";
+} from "@flotilla/client/internal/context";
 import { throughTunnel } from "@flotilla/client/ssh";
 import type { Command } from "commander";
 import type { Context } from "./command-context.js";

@@ -2,7 +2,8 @@
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
-import { loadUnit, parseUnitFile, podContainerFiles } from "@flotilla/units";
+import { loadUnit, parseUnitFile } from "@flotilla/units";
+import { podContainerFiles } from "@flotilla/units/internal";
 
 const FILES = {
   "app.conf": "a=1",

@@ -1,7 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ClientError, Connection } from "@flotilla/client";
+import { ClientError } from "@flotilla/client";
+import { Connection } from "@flotilla/client/internal";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Certificates, makeCertificates } from "../src/cluster/certificates.js";
 import { FLOTILLA, FlotillaCluster, waitFor } from "../src/index.js";

@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
-import { ClientError, Connection, type Health, readText, type TlsOptions } from "@flotilla/client";
+import { ClientError, type Health, type TlsOptions } from "@flotilla/client";
+import { Connection, readText } from "@flotilla/client/internal";
 
 /** `refused` means that the host is up and no daemon listens. */
 export type ProbeResult = "answers" | "refused" | "silent";

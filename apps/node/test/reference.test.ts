@@ -1,5 +1,5 @@
 // Generates options.md and findings.md in docs/reference. `npm run docs` updates them.
-import { FINDING_CODES } from "@flotilla/client";
+import { FINDING_CODES } from "@flotilla/client/internal";
 import { Command, type Option } from "commander";
 import { expect, it, vi } from "vitest";
 import { OPTIONS } from "../src/config/options.js";

@@ -37,7 +37,7 @@ export interface ConnectionOptions {
    * `isPartial` means that the node has restarted since, and knows only its own units.
    */
   readonly onStale?: (stale: { readonly endpoint: string; readonly isPartial: boolean }) => void;
-  /** Called with the value of {@link CA_HEADER} if a response has it. */
+  /** Called with the value of the header `flotilla-ca` if a response has it. */
   readonly onCa?: (header: string) => void;
 }
 

@@ -1,9 +1,15 @@
-export { AlertClient } from "./alerts.js";
+export type { AlertClient } from "./alerts.js";
 export type * from "./api/alerts.js";
 export type * from "./api/audit.js";
 export type * from "./api/auto-update.js";
 export type * from "./api/backups.js";
-export * from "./api/ca-rotation.js";
+export type {
+  CaRotation,
+  CaRotationRoutes,
+  PostCaRotation,
+  PostContextRenewal,
+  RenewedContext,
+} from "./api/ca-rotation.js";
 export * from "./api/checkpoints.js";
 export type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 export type * from "./api/consequences.js";
@@ -19,10 +25,60 @@ export type * from "./api/docker-socket.js";
 export type { Diagnosis, Finding, FindingMatch, KnownFinding, KnownMatch } from "./api/doctor.js";
 export type { ErrorBody, ErrorReason } from "./api/errors.js";
 export type * from "./api/events.js";
-export * from "./api/exec.js";
+export type { ExecInput, ExecOutput, PostExec, TerminalSize } from "./api/exec.js";
 export type * from "./api/history.js";
-export * from "./api/images.js";
-export * from "./api/ingress.js";
+export type {
+  AciQuery,
+  BuildSettings,
+  ContainerChange,
+  CredentialsByRegistry,
+  DiffQuery,
+  ImageArchiveQuery,
+  ImageDetail,
+  ImageEvent,
+  ImageFailure,
+  ImageHistoryEntry,
+  ImageInfo,
+  ImageProgress,
+  ImageRemoval,
+  ImageRemovalEvent,
+  ImageRoutes,
+  PostAci,
+  PostBuild,
+  PostCommit,
+  PostPrune,
+  PostPull,
+  PostPush,
+  PostRun,
+  PostTag,
+  ProjectImageQuery,
+  RegistryCa,
+  RegistryCredentials,
+  RunEvent,
+  RunProgress,
+  RunResult,
+} from "./api/images.js";
+export type {
+  AcmeBinding,
+  AcmeDnsChange,
+  AcmeDnsSettings,
+  AcmeSettings,
+  IngressAddress,
+  IngressAddressCandidate,
+  IngressAddressSettings,
+  IngressBackend,
+  IngressCertificate,
+  IngressInfo,
+  IngressLog,
+  IngressLogQuery,
+  IngressProxy,
+  IngressRequest,
+  IngressRoute,
+  IngressRoutes,
+  IngressSettings,
+  PutAcmeSettings,
+  PutIngressAddress,
+} from "./api/ingress.js";
 export type {
   Availability,
   Departure,
@@ -38,24 +94,66 @@ export * from "./api/membership.js";
 export type * from "./api/network.js";
 export type * from "./api/paths.js";
 export type { PlannedMove, PlannedUnit, PlanRequest, PlanResult, SideEffect } from "./api/plan.js";
-export * from "./api/pools.js";
-export * from "./api/projects.js";
+export type {
+  PoolInfo,
+  PoolMachineInfo,
+  PoolMachineState,
+  PoolProblem,
+  PoolRoutes,
+  ProviderSettings,
+  PutPool,
+  PutPoolSize,
+  RemovePoolQuery,
+} from "./api/pools.js";
+export type {
+  ChangesQuery,
+  PostDeployment,
+  PostProjectCheck,
+  PostProjectGrants,
+  PostProjectRollback,
+  ProjectCheck,
+  ProjectDetail,
+  ProjectGrants,
+  ProjectInfo,
+  ProjectLimits,
+  ProjectRefusal,
+  ProjectResourceKind,
+  ProjectResources,
+  ProjectRevision,
+  ProjectRollback,
+  ProjectRoutes,
+  RevisionChanges,
+  RevisionFile,
+  RevisionService,
+  RevisionsQuery,
+  RevokedUse,
+  ServiceChange,
+  SettingChange,
+} from "./api/projects.js";
 export type { MachineReport, Reports, UnitUsage } from "./api/reports.js";
 export type { PutRollingRestart, RollingRestartInfo } from "./api/restarts.js";
 export type { PutRollout, RolloutFailure, RolloutInfo, RolloutRevision } from "./api/rollouts.js";
-export {
-  API_PREFIX,
-  type JournalQuery,
-  type JournalSearchQuery,
-  type RestartQuery,
-  type RolloutQuery,
-  type Route,
-  type Routes,
+export type {
+  JournalQuery,
+  JournalSearchQuery,
+  RestartQuery,
+  RolloutQuery,
+  Route,
+  Routes,
 } from "./api/routes.js";
 export type { FailedRun, JobInputs, StoppedRun, SucceededRun, UnitRun } from "./api/runs.js";
 export type * from "./api/scaling.js";
-export * from "./api/secrets.js";
-export * from "./api/sources.js";
+export type {
+  KeyRotation,
+  PutSecretResult,
+  RemoveSecretQuery,
+  RotationBlocker,
+  SecretInfo,
+  SecretKey,
+  SecretRoutes,
+  SecretValue,
+} from "./api/secrets.js";
+export type { ProjectSource, SourceFile, SourceInfo, SourceQuery } from "./api/sources.js";
 export * from "./api/stores.js";
 export type { NewToken, PostToken, Role, TokenInfo } from "./api/tokens.js";
 export type * from "./api/trust.js";
@@ -77,65 +175,25 @@ export type {
 export type * from "./api/updates.js";
 export * from "./api/volumes.js";
 export type * from "./api/warnings.js";
-export * from "./backups.js";
-export { type CallOptions, Client, createClient } from "./client.js";
-export { composeCommand } from "./compose-command.js";
-export {
-  Connection,
-  type ConnectionOptions,
-  type Request,
-  readText,
-  STALE_HEADER,
-  type TlsOptions,
-} from "./connection.js";
-export * from "./containers.js";
-export { DashboardClient } from "./dashboard.js";
-export * from "./deployments.js";
-export { DockerSocketClient } from "./docker-socket.js";
-export { machineDown, noQuorum, unitDown } from "./doctor/causes.js";
-export { FINDING_CODES, type FindingCode } from "./doctor/codes.js";
-export { type DiagnosisInput, diagnose } from "./doctor/diagnose.js";
-export { type Endpoint, parseEndpoint } from "./endpoint.js";
+export type { BackupClient } from "./backups.js";
+export { type CallOptions, type Client, createClient } from "./client.js";
+export type { Connection, ConnectionOptions, Request, TlsOptions } from "./connection.js";
+export type { ContainerClient } from "./containers.js";
+export type { DashboardClient } from "./dashboard.js";
+export type { DeploymentClient } from "./deployments.js";
+export type { DockerSocketClient } from "./docker-socket.js";
+export type { FindingCode } from "./doctor/codes.js";
+export type { Endpoint } from "./endpoint.js";
 export { ClientError } from "./errors.js";
-export {
-  decodeExecFrames,
-  EXEC_FRAMES,
-  encodeExecMessage,
-  type RawExecInput,
-  type RawExecOutput,
-} from "./exec-frames.js";
-export { openExec } from "./exec-stream.js";
-export * from "./images.js";
-export { batchesInOrder, inOrder } from "./in-order.js";
-export * from "./ingress.js";
-export { withJournalEvent } from "./journal-events.js";
-export { readLineBatches, readLines } from "./lines.js";
-export * from "./membership.js";
-export { oneOffSection } from "./one-offs.js";
-export { MACHINE_FACT_PREFIX, type Pins, splitPins, withPins } from "./pins.js";
-export * from "./pools.js";
-export * from "./projects.js";
-export { isActiveRollout } from "./rollouts.js";
-export * from "./scaling.js";
-export * from "./secrets.js";
-export {
-  composeNameOf,
-  composeServiceOf,
-  containerName,
-  isServiceContainer,
-  type PlacedUnit,
-  type UnitLookup,
-  withComposeNames,
-} from "./status/container-name.js";
-export { containerStatus, statesOfUnit } from "./status/container-status.js";
-export type { ContainerProblem, ContainerVerdict } from "./status/container-verdict.js";
-export { PlainLog } from "./status/plain-log.js";
-export {
-  judgeServices,
-  type ServiceCondition,
-  type ServiceVerdict,
-} from "./status/service-verdict.js";
-export * from "./stores.js";
-export * from "./trust.js";
-export * from "./updates.js";
-export * from "./volumes.js";
+export type { RawExecInput, RawExecOutput } from "./exec-frames.js";
+export type { ImageClient, ProgressOptions } from "./images.js";
+export type { IngressClient } from "./ingress.js";
+export type { MembershipClient } from "./membership.js";
+export type { PoolClient } from "./pools.js";
+export type { ProjectClient } from "./projects.js";
+export type { ScalingClient } from "./scaling.js";
+export type { SecretClient, SecretKind } from "./secrets.js";
+export type { StoreClient } from "./stores.js";
+export type { TrustClient } from "./trust.js";
+export type { UpdateClient } from "./updates.js";
+export type { VolumeClient } from "./volumes.js";

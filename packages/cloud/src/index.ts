@@ -7,7 +7,7 @@ export {
   validateCloudConfig,
 } from "./config/parse.js";
 export { CloudError, type CloudErrorCode } from "./errors.js";
-export { checkGenerateOptions, type GenerateOptions, generateUserData } from "./generate.js";
+export { type GenerateOptions, generateUserData } from "./generate.js";
 export type {
   Addresses,
   AddressName,

@@ -2,12 +2,8 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import {
-  HOST_PACKAGES,
-  INSTALL_PACKAGES_SCRIPT,
-  installCommand,
-  PERL_MODULES,
-} from "../src/host-packages/index.js";
+import { HOST_PACKAGES, INSTALL_PACKAGES_SCRIPT } from "../src/host-packages/index.js";
+import { installCommand, PERL_MODULES } from "../src/host-packages/packages.js";
 import { scratch } from "./support.js";
 
 /** Runs the script on a PATH of stand-ins, whose package manager fails for `unavailable`. */

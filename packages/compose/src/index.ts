@@ -1,4 +1,3 @@
-export { dependencyOrder } from "./dependency-order.js";
 export type { ComposeErrorCode, ComposeErrorOptions, Refusal, SourceLocation } from "./errors.js";
 export { ComposeError, formatLocation } from "./errors.js";
 export { formatProject, type ProjectFormat } from "./format-project.js";
@@ -9,6 +8,4 @@ export type * from "./model/project.js";
 export type * from "./model/service.js";
 export type * from "./model/values.js";
 export type { LoadOptions } from "./options.js";
-export { splitCommand, type Words } from "./syntax/command.js";
 export { parseDuration } from "./syntax/duration.js";
-export { type PortEntry, parsePort } from "./syntax/port.js";

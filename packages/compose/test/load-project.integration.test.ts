@@ -2,8 +2,8 @@
 import { basename, join, relative } from "node:path";
 import { Readable } from "node:stream";
 import { describe, expect, it } from "vitest";
+import { dependencyOrder } from "../src/dependency-order.js";
 import {
-  dependencyOrder,
   formatProject,
   type KeyPath,
   type LoadOptions,

@@ -4,14 +4,8 @@ export { createRuntime, type RuntimeOptions } from "./create-runtime.js";
 export { openDockerEngine } from "./engine/open.js";
 export type { DockerEngine, DockerEngineOptions, EngineImage } from "./engine/types.js";
 export { ContainerError, type ContainerErrorCode } from "./errors.js";
-export { checkContainerSupport, findInit, hasUserNamespaces } from "./image/support.js";
+export { checkContainerSupport } from "./image/support.js";
 export type { LocalRuntime, LocalSandbox } from "./local-runtime.js";
-export {
-  type InstalledOciRuntime,
-  listOciRuntimes,
-  type OciProgram,
-  type OciRuntime,
-} from "./oci/detect.js";
 export { OUTPUT_WINDOW_BYTES } from "./process/output-gate.js";
 export type { Warning } from "./process/sandbox.js";
 export {

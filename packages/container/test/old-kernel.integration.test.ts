@@ -4,7 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { canMountMappedOverlay } from "../src/image/mapped-overlay.js";
-import { checkContainerSupport, hasUserNamespaces } from "../src/index.js";
+import { hasUserNamespaces } from "../src/image/support.js";
+import { checkContainerSupport } from "../src/index.js";
 import { stepsCommand } from "../src/oci/steps.js";
 
 vi.mock("node:os", async (original) => ({

@@ -3,19 +3,13 @@ export {
   type DiscoveryServiceOptions,
   startDiscoveryService,
 } from "./bootstrap/discovery-service.js";
-export { configOf, readConfig, watchConfig } from "./config.js";
+export { readConfig, watchConfig } from "./config.js";
 export { type DnsServer, type DnsServerOptions, startDnsServer } from "./dns/dns-server.js";
 export { DiscoveryError, type DiscoveryErrorCode } from "./errors.js";
 export type * from "./key-value.js";
-export {
-  DEFAULT_DOMAIN,
-  DEFAULT_DOMAIN_ALIAS,
-  instanceKey,
-  instanceLabel,
-  servicePrefix,
-} from "./keys.js";
+export { instanceKey, instanceLabel, servicePrefix } from "./keys.js";
 export type { Endpoint, Protocol, ServiceConfig } from "./record.js";
 export { type Registration, register } from "./register.js";
-export { type RegisterOptions, recordOf as encodeEndpoint } from "./register-options.js";
+export type { RegisterOptions } from "./register-options.js";
 export { type ResolveOptions, resolve } from "./resolve.js";
 export { type ServiceSnapshot, type WatchServiceOptions, watchService } from "./watch-service.js";

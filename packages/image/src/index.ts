@@ -1,4 +1,3 @@
-export { ACI_MANIFEST_LABEL } from "./aci/labels.js";
 export type * from "./api/image.js";
 export type * from "./api/image-store.js";
 export type * from "./api/options.js";
@@ -6,9 +5,15 @@ export type * from "./api/transfer.js";
 export { ImageError, type ImageErrorCode, type ImageErrorOptions } from "./errors.js";
 export { createImageHook } from "./hook/image-hook.js";
 export type * from "./hook/types.js";
-export { digestOf, isDigest } from "./oci/digest.js";
-export { MANIFEST_MEDIA_TYPES, MAX_MANIFEST_BYTES, MediaType } from "./oci/media-types.js";
-export { formatPlatform, hostPlatform, parsePlatform, platformMatches } from "./oci/platform.js";
-export type * from "./oci/types.js";
+export { parsePlatform } from "./oci/platform.js";
+export type {
+  ContainerConfig,
+  Descriptor,
+  Digest,
+  Healthcheck,
+  HistoryEntry,
+  ImageConfig,
+  Manifest,
+  Platform,
+} from "./oci/types.js";
 export { openImageStore } from "./store/open.js";
-export { currentDigest } from "./transfer/current-digest.js";

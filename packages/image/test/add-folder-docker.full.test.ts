@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dockerUnavailable, TestDocker } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { packPath } from "../src/build/context/index.js";
-import { digestOf } from "../src/index.js";
+import { digestOf } from "../src/oci/digest.js";
 import { directory, file, stream, symlink, tar } from "./support/images.js";
 import { useScratch } from "./support/stores.js";
 

@@ -3,7 +3,8 @@ import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { gunzipSync } from "node:zlib";
 import { describe, expect, it } from "vitest";
-import { packPath, TarReader } from "../src/build/context/index.js";
+import { packPath } from "../src/build/context/index.js";
+import { TarReader } from "../src/tar/reader.js";
 import { directory, file, hardlink, stream, symlink, tar } from "./support/images.js";
 import { useScratch } from "./support/stores.js";
 

@@ -3,8 +3,9 @@ import { chownSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { canMount } from "@flotilla/test-support/abilities";
 import { beforeAll, describe, expect, it } from "vitest";
-import { digestOf, type ImageStore, type Layer } from "../src/index.js";
+import type { ImageStore, Layer } from "../src/index.js";
 import { readUpperDirectory } from "../src/layer/upper-directory.js";
+import { digestOf } from "../src/oci/digest.js";
 import { describeTree, describeXattrs, installed, mountOverlay, run } from "./support/host.js";
 import { file, stream, symlink, tar } from "./support/images.js";
 import {

@@ -1,7 +1,8 @@
 import { mkdirSync } from "node:fs";
 import { canMount } from "@flotilla/test-support/abilities";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Image, type ImageStore, MediaType } from "../src/index.js";
+import type { Image, ImageStore } from "../src/index.js";
+import { MediaType } from "../src/oci/media-types.js";
 import { createRegistryClient } from "../src/registry/index.js";
 import { describeTree, installed, mountOverlay, run } from "./support/host.js";
 import { directory, file, hardlink, stream, symlink, tar } from "./support/images.js";

@@ -2,13 +2,9 @@ import { randomBytes } from "node:crypto";
 import { statSync, writeFileSync } from "node:fs";
 import { canMount } from "@flotilla/test-support/abilities";
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import {
-  hostPlatform,
-  ImageError,
-  type ImageStore,
-  MediaType,
-  type ProgressEvent,
-} from "../src/index.js";
+import { ImageError, type ImageStore, type ProgressEvent } from "../src/index.js";
+import { MediaType } from "../src/oci/media-types.js";
+import { hostPlatform } from "../src/oci/platform.js";
 import { readBlob } from "../src/transfer/read-blob.js";
 import { file, MemorySource, stream, tar } from "./support/images.js";
 import {

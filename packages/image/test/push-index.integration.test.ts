@@ -1,7 +1,8 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type ImageStore, MediaType, parsePlatform } from "../src/index.js";
+import { type ImageStore, parsePlatform } from "../src/index.js";
+import { MediaType } from "../src/oci/media-types.js";
 import { createRegistryClient } from "../src/registry/index.js";
 import { installed } from "./support/host.js";
 import { file, stream, tar } from "./support/images.js";

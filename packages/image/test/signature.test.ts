@@ -1,7 +1,8 @@
 import { generateKeyPairSync, sign } from "node:crypto";
 import { HttpResponse, http } from "msw";
 import { describe, expect, test } from "vitest";
-import { digestOf, MediaType } from "../src/index.js";
+import { digestOf } from "../src/oci/digest.js";
+import { MediaType } from "../src/oci/media-types.js";
 import { createRegistryClient } from "../src/registry/index.js";
 import {
   checkSignature,

@@ -4,7 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { canMount } from "@flotilla/test-support/abilities";
 import { beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { type CreateImageOptions, digestOf, type ImageStore } from "../src/index.js";
+import type { CreateImageOptions, ImageStore } from "../src/index.js";
+import { digestOf } from "../src/oci/digest.js";
 import { collect, file, MemorySource, stream, symlink, tar } from "./support/images.js";
 import {
   blobPath,

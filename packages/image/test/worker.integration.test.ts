@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { canMount } from "@flotilla/test-support/abilities";
 import { describe, expect, test, vi } from "vitest";
-import { digestOf } from "../src/index.js";
+import { digestOf } from "../src/oci/digest.js";
 import { CHUNK_BYTES } from "../src/system/files.js";
 import { SLOTS } from "../src/worker/protocol.js";
 import { useBuilder } from "./build/support.js";

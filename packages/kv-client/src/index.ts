@@ -1,5 +1,32 @@
-export * from "./api/errors.js";
-export type * from "./api/types.js";
+export { KvError, type KvErrorCode, type StatusName } from "./api/errors.js";
+export type {
+  AlarmType,
+  Bytes,
+  Compare,
+  CompareResult,
+  DeleteRangeRequest,
+  DeleteRangeResult,
+  KeyValuePair,
+  LeaseId,
+  LimitChange,
+  Permission,
+  PermissionType,
+  PrefixLimits,
+  PrefixUsage,
+  PutRequest,
+  PutResult,
+  RaisedAlarm,
+  RangeRequest,
+  RangeResult,
+  RequestOp,
+  ResponseOp,
+  SortOrder,
+  SortTarget,
+  StoreMemberInfo,
+  TxnRequest,
+  TxnResult,
+  WatchEvent,
+} from "./api/types.js";
 export type { AuthAdmin, PasswordOrHash } from "./client/auth-admin.js";
 export type { ClusterAdmin } from "./client/cluster-admin.js";
 export { type ConnectOptions, connect, KeyValueClient, type LeaseLife } from "./client/connect.js";

@@ -14,8 +14,19 @@ export * as limitsPb from "#gen/limitspb/limits_pb.js";
 export * as kvPb from "#gen/mvccpb/kv_pb.js";
 export * as electionPb from "#gen/v3electionpb/v3election_pb.js";
 export * as lockPb from "#gen/v3lockpb/v3lock_pb.js";
+export { KV_ERRORS } from "./api/errors.js";
 export { CLUSTER_ID, HAS_LEADER, TOKEN } from "./api/metadata.js";
 export { TIMER_MS_MAX } from "./api/timer.js";
+export type {
+  AlarmAction,
+  AuthAction,
+  Author,
+  Command,
+  CommandResult,
+  LeaseCheckpoint,
+  PlainCommand,
+  ResponseHeader,
+} from "./api/types.js";
 export { allowManyListeners, unlessAborted, untilAny } from "./client/abort.js";
 export { type CallFailure, grpcFailure } from "./client/call-failure.js";
 export { Caller } from "./client/caller.js";

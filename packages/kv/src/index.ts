@@ -1,13 +1,8 @@
 export type {
-  AlarmAction,
   AlarmType,
-  AuthAction,
-  Author,
   Bytes,
   BytesLike,
   CallOptions,
-  Command,
-  CommandResult,
   Compare,
   CompareResult,
   DeleteRangeRequest,
@@ -16,13 +11,11 @@ export type {
   KeyValue,
   KeyValuePair,
   KvErrorCode,
-  LeaseCheckpoint,
   LeaseGrantOptions,
   LeaseId,
   LimitChange,
   Permission,
   PermissionType,
-  PlainCommand,
   PrefixLimiter,
   PrefixLimits,
   PrefixUsage,
@@ -34,7 +27,6 @@ export type {
   RangeRequest,
   RangeResult,
   RequestOp,
-  ResponseHeader,
   ResponseOp,
   SortOrder,
   SortTarget,
@@ -47,11 +39,9 @@ export type {
   WatchEvent,
   WatchOptions,
 } from "@flotilla/kv-client";
-export { jsonOf, KV_ERRORS, KvError, keyOf, prefixEnd, putJson, textOf } from "@flotilla/kv-client";
+export { jsonOf, KvError, keyOf, prefixEnd, putJson, textOf } from "@flotilla/kv-client";
 export type * from "./access/types.js";
-export { API_VERSION } from "./api/version.js";
 export type * from "./audit/types.js";
-export { type Lineage, readLineage } from "./member/lineage.js";
 export type { MemberAdmin } from "./member/member-admin.js";
 export { type ClusterOptions, type StoreCluster, startCluster } from "./member/start-cluster.js";
 export { startMember, startStore } from "./member/start-member.js";

@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { freePorts } from "@flotilla/test-support";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { ForcedStore, MemberOptions, StoreMember } from "../src/index.js";
-import { readLineage, startMember } from "../src/index.js";
+import { startMember } from "../src/index.js";
+import { readLineage } from "../src/member/lineage.js";
 import { etcdctl, hasEtcdctl, NO_ETCDCTL } from "./support/etcd.js";
 import { temporaryDirectory } from "./support/temporary.js";
 

@@ -1,4 +1,4 @@
-import type { Command, CommandResult } from "@flotilla/kv-client";
+import type { Command, CommandResult } from "@flotilla/kv-client/internal";
 import { expect, it } from "vitest";
 import { MvccStore } from "../src/store/mvcc-store.js";
 

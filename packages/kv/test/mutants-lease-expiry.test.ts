@@ -1,4 +1,4 @@
-import type { Command } from "@flotilla/kv-client";
+import type { Command } from "@flotilla/kv-client/internal";
 import { expect, it, vi } from "vitest";
 import { Expiry } from "../src/member/tasks/expiry.js";
 import type { Backend } from "../src/server/backend.js";

@@ -1,12 +1,8 @@
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import {
-  commandRunner,
-  DNS_PORT,
-  type Endpoint,
-  type PublishedPorts,
-  STORE_PORT,
-} from "../src/index.js";
+import { commandRunner } from "../src/host/commands.js";
+import type { Endpoint, PublishedPorts } from "../src/index.js";
+import { DNS_PORT, STORE_PORT } from "../src/names.js";
 import { ask, canRun, type Machine, type Place, Site } from "./site.js";
 
 const UDP = { protocol: "udp" } as const;

@@ -1,7 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { waitFor } from "@flotilla/test-support";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { commandRunner, HostNetwork, HostWatch, removeNetwork } from "../src/index.js";
+import { commandRunner } from "../src/host/commands.js";
+import { HostNetwork, HostWatch, removeNetwork } from "../src/index.js";
 import { ask, canRun, has, type Machine, type Place, Site } from "./site.js";
 
 const SETTINGS = "/proc/sys/net/ipv4";

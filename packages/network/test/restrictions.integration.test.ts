@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { ineffectiveDockerRules } from "../src/host/docker-user.js";
 import { allowForwarding, removeForwarding } from "../src/host/other-firewalls.js";
-import { ineffectiveDockerRules } from "../src/index.js";
 import { ask, canRun, has, type Machine, type Place, Site } from "./site.js";
 
 const published = (host, container) => ({ host, container, count: 1, protocol: "tcp" });

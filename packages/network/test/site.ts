@@ -1,20 +1,19 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { canCreateNetworks, type TestHost, TestNetwork } from "@flotilla/test-support";
+import { contains } from "../src/addresses.js";
+import { commandRunner } from "../src/host/commands.js";
+import { generateWireguardKey, wireguardPublicKey } from "../src/host/wireguard.js";
 import {
   type Backend,
   type ConnectOptions,
   type Container,
-  commandRunner,
-  contains,
-  generateWireguardKey,
   HostNetwork,
   type HostState,
   type Pause,
   type Run,
   type Service,
   type Subnet,
-  wireguardPublicKey,
 } from "../src/index.js";
 
 export const has = (program: string): boolean =>

@@ -5,17 +5,10 @@ import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { commandRunner } from "../src/host/commands.js";
 import { removeForwarding } from "../src/host/other-firewalls.js";
-import {
-  commandRunner,
-  DASHBOARD_PORT,
-  DNS_OVERFLOW_PORT,
-  DNS_PORT,
-  HostNetwork,
-  HostWatch,
-  type Run,
-  removeNetwork,
-} from "../src/index.js";
+import { HostNetwork, HostWatch, type Run, removeNetwork } from "../src/index.js";
+import { DASHBOARD_PORT, DNS_OVERFLOW_PORT, DNS_PORT } from "../src/names.js";
 import { parseListing } from "../src/plan/table.js";
 import { ask, canRun, has, type Machine, type Place, Site, STORE_PORT } from "./site.js";
 

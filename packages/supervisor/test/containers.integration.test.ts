@@ -22,11 +22,11 @@ import {
   unpackToContainer,
 } from "@flotilla/container";
 import { isAlive } from "@flotilla/test-support";
-import { withPodContainers } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { healthCommand } from "../src/container/until-healthy.js";
 import {
   createSupervisor,
-  healthCommand,
   type ImageRunConfig,
   type PreparationHook,
   type Prepared,

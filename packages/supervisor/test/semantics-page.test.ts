@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { findSection } from "@flotilla/units";
+import { findSection } from "@flotilla/units/internal";
 import { expect, it } from "vitest";
 import { CHECKS } from "../src/conditions/checks.js";
 import { effectOf } from "../src/settings/effects.js";

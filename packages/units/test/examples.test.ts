@@ -4,9 +4,11 @@ import { describe, expect, it } from "vitest";
 import * as analyze from "../src/analyze/index.js";
 import * as editor from "../src/editor/index.js";
 import * as units from "../src/index.js";
+import * as internal from "../src/internal.js";
 import * as node from "../src/node/index.js";
 
 const PUBLIC: Readonly<Record<string, unknown>> = { ...units, ...analyze, ...editor, ...node };
+const ALL: Readonly<Record<string, unknown>> = { ...PUBLIC, ...internal };
 
 const SOURCES = join(import.meta.dirname, "../src");
 const DOCUMENTED =
@@ -28,14 +30,14 @@ for (const path of readdirSync(SOURCES, { recursive: true, encoding: "utf8" })) 
 const RESULT =
   /^(?!const |let |import )(.*);\s*\/\/ (throws|["[{`\d-].*|true|false|undefined)(?:: .*)?$/gm;
 
-async function run(code: string): Promise<void> {
+async function run(code: string, exported: typeof ALL): Promise<void> {
   const body = code
     .replace(/^import .*$/gm, "")
     .replace(RESULT, (_, call: string, result: string) =>
       result === "throws" ? `throws(() => ${call});` : `equal(${call}, ${result});`,
     );
   const scope = {
-    ...PUBLIC,
+    ...exported,
     equal: (found: unknown, reported: unknown) => expect(found).toEqual(reported),
     throws: (call: () => unknown) => expect(call).toThrow(),
   };
@@ -44,9 +46,9 @@ async function run(code: string): Promise<void> {
 }
 
 describe("the example of", () => {
-  const functions = Object.keys(PUBLIC).filter((name) => typeof PUBLIC[name] === "function");
+  const functions = Object.keys(ALL).filter((name) => typeof ALL[name] === "function");
   it.each(functions)("%s runs and returns the documented result", async (name) => {
     expect(examples.has(name)).toBe(true);
-    await run(examples.get(name)!);
+    await run(examples.get(name)!, name in PUBLIC ? PUBLIC : ALL);
   });
 });

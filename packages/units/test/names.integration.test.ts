@@ -1,12 +1,8 @@
 import { spawnSync } from "node:child_process";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import {
-  escapeUnitName,
-  formatMicroseconds,
-  parseMicroseconds,
-  unescapeUnitName,
-} from "../src/index.js";
+import { escapeUnitName, unescapeUnitName } from "../src/index.js";
+import { formatMicroseconds, parseMicroseconds } from "../src/values/time-span.js";
 import { NEEDS_SYSTEMD, systemdVersion } from "./systemd.js";
 
 const installed = systemdVersion() !== undefined;

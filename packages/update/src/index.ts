@@ -1,13 +1,6 @@
 export { UpdateError, type UpdateErrorCode } from "./errors.js";
-export { createSigningKey, type PublicKey, parsePublicKey } from "./releases/keys.js";
-export {
-  checkRelease,
-  compareVersions,
-  type Manifest,
-  ociArchitecture,
-  type Release,
-  type Target,
-} from "./releases/release.js";
+export { createSigningKey, type PublicKey } from "./releases/keys.js";
+export { checkRelease, type Manifest, type Release, type Target } from "./releases/release.js";
 export {
   type OpenRelease,
   openRelease,
@@ -15,12 +8,18 @@ export {
   writeRelease,
 } from "./releases/release-file.js";
 export { type FormatSupport, usableFormat } from "./rollout/format.js";
-export * from "./rollout/policy.js";
-export { type MaintenanceWindow, parseWindow, untilWindow } from "./rollout/window.js";
+export {
+  planRollout,
+  type RolloutMachine,
+  type RolloutPhase,
+  type RolloutPlan,
+  type RolloutPolicy,
+  type RolloutSituation,
+  type Turn,
+} from "./rollout/policy.js";
 export {
   DirectorySlots,
   type DirectorySlotsOptions,
-  INSTALLED,
   installLauncher,
 } from "./slots/directory-slots.js";
 export type { SlotRelease, SlotStatus, Slots, TrialLimits } from "./slots/slots.js";

@@ -1,6 +1,6 @@
 import { dirname, join } from "node:path";
 import type { Client, UnitInfo } from "@flotilla/client";
-import { podNameOf } from "@flotilla/units";
+import { podNameOf } from "@flotilla/units/internal";
 import { podFileOf } from "../unit-files/pod-files.js";
 import { unitArgument } from "../unit-files/unit-argument.js";
 import { readTemplateFile, readUnitFile } from "../unit-files/unit-source.js";

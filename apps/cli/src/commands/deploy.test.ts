@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { type JournalLine, type RolloutInfo, withJournalEvent } from "@flotilla/client";
+import type { JournalLine, RolloutInfo } from "@flotilla/client";
+import { withJournalEvent } from "@flotilla/client/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { main } from "../main.js";
 import { wordsOfFailed } from "./deploy.js";

@@ -1,10 +1,5 @@
-import {
-  isActiveRollout,
-  type JournalLine,
-  type PutRollout,
-  type RolloutInfo,
-  type RolloutRevision,
-} from "@flotilla/client";
+import type { JournalLine, PutRollout, RolloutInfo, RolloutRevision } from "@flotilla/client";
+import { isActiveRollout } from "@flotilla/client/internal";
 import type { Command } from "commander";
 import { withOutcomes } from "../cluster-units/outcome.js";
 import { podPathOf } from "../cluster-units/pod-arguments.js";

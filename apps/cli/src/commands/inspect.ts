@@ -1,5 +1,6 @@
 import { getSystemErrorName } from "node:util";
-import { type Explanation, splitPins, type UnitStatusReport } from "@flotilla/client";
+import type { Explanation, UnitStatusReport } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import type { Command } from "commander";
 import { withContainerArguments } from "../cluster-units/pod-arguments.js";
 import { Selection } from "../cluster-units/selection.js";

@@ -1,11 +1,11 @@
-import {
-  type DesiredState,
-  type PlannedMove,
-  type PlannedUnit,
-  type PlanRequest,
-  type PlanResult,
-  splitPins,
+import type {
+  DesiredState,
+  PlannedMove,
+  PlannedUnit,
+  PlanRequest,
+  PlanResult,
 } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { Argument, type Command } from "commander";
 import { getMachine } from "../cluster/find-machine.js";
 import type { Context } from "../command-context.js";

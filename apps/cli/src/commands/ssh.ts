@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import type { MachineInfo } from "@flotilla/client";
-import { type SshOptions, sshArguments, sshHost, throughGate } from "@flotilla/client/ssh";
+import { sshArguments, sshHost, throughGate } from "@flotilla/client/internal/context";
+import type { SshOptions } from "@flotilla/client/ssh";
 import { Command } from "commander";
 import { findMachine, machineOfUnit } from "../cluster/find-machine.js";
 import type { Context, ContextOf } from "../command-context.js";

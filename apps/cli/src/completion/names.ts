@@ -1,5 +1,5 @@
 import type { Client } from "@flotilla/client";
-import { readContexts } from "@flotilla/client/context";
+import { readContexts } from "@flotilla/client/internal/context";
 import type { Environment } from "../options/global-options.js";
 import { type CompletedCommand, serviceNames } from "./services.js";
 

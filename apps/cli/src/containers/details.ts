@@ -1,5 +1,10 @@
-import { type Client, splitPins } from "@flotilla/client";
-import { type DockerDetails, describeContainer, type ImageConfig } from "@flotilla/client/docker";
+import type { Client } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
+import {
+  type DockerDetails,
+  describeContainer,
+  type ImageConfig,
+} from "@flotilla/client/internal/docker";
 import { ifAbsent } from "@flotilla/deploy/internal/light";
 import { concurrently } from "@flotilla/internal";
 import { type ContainerSection, loadUnit, parseUnitFile, type UnitModel } from "@flotilla/units";

@@ -4,7 +4,7 @@ import {
   dockerContainers,
   isExpired,
   matchContainers,
-} from "@flotilla/client/docker";
+} from "@flotilla/client/internal/docker";
 import { readSnapshot, type Snapshot } from "@flotilla/deploy/internal/light";
 import { CliError } from "../errors.js";
 import { printable } from "../output/printable.js";

@@ -6,7 +6,8 @@ import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { createGunzip, createGzip } from "node:zlib";
-import { packPath, TarReader } from "@flotilla/image/build/context";
+import { packPath } from "@flotilla/image/build/context";
+import { TarReader } from "@flotilla/image/internal/build-context";
 import { allocatorExports } from "@flotilla/internal/allocator";
 import { makeDirectories } from "@flotilla/internal/node";
 

@@ -1,7 +1,7 @@
 /** Finds the units of a folder, and does what `systemctl enable` would do for each of its files. */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { BUILTIN_TARGETS } from "@flotilla/supervisor";
+import { BUILTIN_TARGETS } from "@flotilla/supervisor/internal";
 import { CliError } from "../errors.js";
 import type { Draft } from "./draft.js";
 import {

@@ -2,7 +2,8 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import { isEnvironmentName, parseEnvironmentFile, splitWords } from "@flotilla/units";
+import { parseEnvironmentFile, splitWords } from "@flotilla/units";
+import { isEnvironmentName } from "@flotilla/units/internal";
 import { readUnitText } from "../unit-files/unit-file-limit.js";
 import type { Draft, Line } from "./draft.js";
 import type { LocalVariables } from "./folder.js";

@@ -1,9 +1,5 @@
-import {
-  containerNameOf,
-  type Diagnostic,
-  type UnitName,
-  withPodContainers,
-} from "@flotilla/units";
+import { containerNameOf, type Diagnostic, type UnitName } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 import type { Draft, Line } from "./draft.js";
 import type { PathMount } from "./mounts.js";
 

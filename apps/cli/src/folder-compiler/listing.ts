@@ -1,6 +1,7 @@
 import { accessSync, constants, readdirSync, statSync } from "node:fs";
 import { basename, extname, join, resolve } from "node:path";
-import { QUADLET_TYPES, UNIT_TYPES } from "@flotilla/units";
+import { UNIT_TYPES } from "@flotilla/units";
+import { QUADLET_TYPES } from "@flotilla/units/internal";
 import { readUnmarkedText } from "../unit-files/unit-file-limit.js";
 
 const TYPES: ReadonlySet<string> = new Set([...UNIT_TYPES, ...QUADLET_TYPES]);

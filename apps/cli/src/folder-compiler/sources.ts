@@ -1,7 +1,6 @@
 import { basename, dirname, extname, join, relative } from "node:path";
 import {
   type Diagnostic,
-  isQuadletName,
   isValidUnitName,
   loadQuadlet,
   parseUnitFile,
@@ -9,8 +8,8 @@ import {
   quadletDropIns,
   serviceNameOf,
   type UnitFile,
-  unitDropIns,
 } from "@flotilla/units";
+import { isQuadletName, unitDropIns } from "@flotilla/units/internal";
 import { Draft, fileDiagnostic } from "./draft.js";
 import { entriesOf, readPlainText, textOf, unitFilesIn } from "./listing.js";
 import { dropInsAmong } from "./tree/drop-ins.js";

@@ -1,6 +1,7 @@
 /** Applies a unit's local env files. Those of a container's [Service] only give values to its `${NAME}`. */
 import { dirname } from "node:path";
-import { expandKeyVariables, parseUnitFile, quoteWord, splitWords } from "@flotilla/units";
+import { parseUnitFile, quoteWord, splitWords } from "@flotilla/units";
+import { expandKeyVariables } from "@flotilla/units/internal";
 import type { Draft } from "./draft.js";
 import { readEnvFiles } from "./env-files.js";
 import type { LocalVariables } from "./folder.js";

@@ -1,6 +1,7 @@
 /** Finds a folder's units in the cluster. Each has an [X-Folder] section. */
 import { basename, resolve } from "node:path";
-import { type Client, splitPins, type UnitDetail } from "@flotilla/client";
+import type { Client, UnitDetail } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { concurrently } from "@flotilla/internal";
 import { parseUnitFile, parseUnitName } from "@flotilla/units";
 import { CliError } from "../errors.js";

@@ -10,10 +10,9 @@ import {
   isValidUnitName,
   parseUnitFile,
   parseUnitName,
-  podContainerFiles,
-  podNameOf,
   serviceNameOf,
 } from "@flotilla/units";
+import { podContainerFiles, podNameOf } from "@flotilla/units/internal";
 import type { Context } from "../command-context.js";
 import { Draft } from "../folder-compiler/draft.js";
 import { HANDLERS, INSTALLS, linksOf } from "../folder-compiler/links.js";

@@ -1,5 +1,7 @@
 /** Finds the dependencies that name no unit, but nearly one of the folder. Their unit would wait in vain. */
-import { closest, type Diagnostic, serviceNameOf } from "@flotilla/units";
+
+import { type Diagnostic, serviceNameOf } from "@flotilla/units";
+import { closest } from "@flotilla/units/internal";
 import type { Context } from "../command-context.js";
 import type { Draft } from "../folder-compiler/draft.js";
 import { draftsOf, type Folder } from "../folder-compiler/folder.js";

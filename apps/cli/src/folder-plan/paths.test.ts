@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { writableUploadName } from "@flotilla/compose/convert";
+import { writableUploadName } from "@flotilla/compose/internal";
 import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../test/context.js";
 import { container, folderWith } from "../../test/folder.js";

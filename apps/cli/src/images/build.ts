@@ -116,7 +116,7 @@ async function openContext(
       exitCode: 2,
     });
   }
-  const { contextImages } = await import("@flotilla/image/build/context");
+  const { contextImages } = await import("@flotilla/image/internal/build-context");
   const dockerfile = file === "-" ? { content: await text(process.stdin) } : file;
   const images = await contextImages({ directory, dockerfile, target, buildArgs, contexts });
   return { images, source: { directory, dockerfile, contexts } };

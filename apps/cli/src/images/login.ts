@@ -63,7 +63,7 @@ async function readCa(path: string): Promise<string> {
   const content = await readFile(path, "utf8").catch((error: unknown) => {
     throw new CliError(`cannot read the CA file ${path}: ${messageOf(error)}`);
   });
-  return (await import("@flotilla/image/registry")).parseCertificates(content, path);
+  return (await import("@flotilla/image/internal/registry")).parseCertificates(content, path);
 }
 
 function usage(message: string): CliError {

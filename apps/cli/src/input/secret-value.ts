@@ -1,5 +1,5 @@
 import { createReadStream } from "node:fs";
-import { SECRET_BYTES_MAX } from "@flotilla/client";
+import { SECRET_BYTES_MAX } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import { CliError } from "../errors.js";
 

@@ -1,11 +1,5 @@
-import {
-  batchesInOrder,
-  ClientError,
-  type JournalLine,
-  type JournalQuery,
-  type UnitInfo,
-} from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import { ClientError, type JournalLine, type JournalQuery, type UnitInfo } from "@flotilla/client";
+import { batchesInOrder, harmless } from "@flotilla/client/internal";
 import { withContainerArguments } from "../cluster-units/pod-arguments.js";
 import { Selection } from "../cluster-units/selection.js";
 import type { Context } from "../command-context.js";

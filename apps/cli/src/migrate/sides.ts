@@ -1,4 +1,5 @@
-import { type Client, splitPins } from "@flotilla/client";
+import type { Client } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { deployedServices } from "@flotilla/deploy/internal";
 import { type ContainerSection, loadUnit, parseUnitFile } from "@flotilla/units";
 import { CliError } from "../errors.js";

@@ -1,7 +1,8 @@
 import { lstatSync, type Stats } from "node:fs";
 import { lstat, readdir } from "node:fs/promises";
 import type { Client } from "@flotilla/client";
-import { packPath, type UnpackPathOptions, unpackPath } from "@flotilla/image/build/context";
+import { packPath } from "@flotilla/image/build/context";
+import { type UnpackPathOptions, unpackPath } from "@flotilla/image/internal/build-context";
 import { applyDeletions, type SentPaths } from "./deletions.js";
 import type { CopiedPath } from "./run-mounts.js";
 

@@ -2,7 +2,8 @@ import { mkdir, mkdtemp, readdir, readFile, rm, utimes, writeFile } from "node:f
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { RunProgress } from "@flotilla/client";
-import { packPath, unpackPath } from "@flotilla/image/build/context";
+import { packPath } from "@flotilla/image/build/context";
+import { unpackPath } from "@flotilla/image/internal/build-context";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { contextOf } from "../../test/context.js";
 import { runOneOff } from "./one-off.js";

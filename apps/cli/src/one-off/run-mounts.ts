@@ -2,7 +2,7 @@ import { realpath, stat } from "node:fs/promises";
 import { posix, resolve } from "node:path";
 import { harmless } from "@flotilla/client/internal";
 import { isWindowsPath, makeDirectories, withSlashes } from "@flotilla/internal/node";
-import { isDockerSocket } from "@flotilla/units";
+import { isDockerSocket } from "@flotilla/units/internal";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { printable } from "../output/printable.js";

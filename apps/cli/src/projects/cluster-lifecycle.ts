@@ -1,5 +1,5 @@
 import type { Client } from "@flotilla/client";
-import { ContainerLifecycle, type DockerContainer } from "@flotilla/client/docker";
+import { ContainerLifecycle, type DockerContainer } from "@flotilla/client/internal/docker";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { ClusterPoller } from "./cluster-poller.js";

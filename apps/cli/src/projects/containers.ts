@@ -1,6 +1,6 @@
 import { constants } from "node:os";
-import { type Client, containerName, type UnitInfo, type UnitStateInfo } from "@flotilla/client";
-import { runStatus } from "@flotilla/client/status";
+import type { Client, UnitInfo, UnitStateInfo } from "@flotilla/client";
+import { containerName, runStatus } from "@flotilla/client/internal/status";
 import {
   type DeployedService,
   deployedServices,

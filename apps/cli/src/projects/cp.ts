@@ -1,6 +1,7 @@
 import { lstat } from "node:fs/promises";
 import { basename, resolve } from "node:path";
-import { packPath, unpackPath } from "@flotilla/image/build/context";
+import { packPath } from "@flotilla/image/build/context";
+import { unpackPath } from "@flotilla/image/internal/build-context";
 import { messageOf } from "@flotilla/internal";
 import { chunksOf, freeingChunks, isWindowsPath, withSlashes } from "@flotilla/internal/node";
 import { CliError } from "../errors.js";

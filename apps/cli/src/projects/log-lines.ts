@@ -1,4 +1,5 @@
-import { type JournalLine, PlainLog } from "@flotilla/client";
+import type { JournalLine } from "@flotilla/client";
+import { PlainLog } from "@flotilla/client/internal/status";
 
 /** The number of additional lines to read for `--tail`, because some are left out. */
 export const TAIL_MARGIN = 100;

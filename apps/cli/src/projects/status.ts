@@ -1,10 +1,10 @@
 import type { ContainerStatus } from "@flotilla/client";
 
+export type { ContainerStatus as Status } from "@flotilla/client";
 export {
-  type ContainerStatus as Status,
   containerStatus as statusOf,
   statesOfUnit as statesOf,
-} from "@flotilla/client";
+} from "@flotilla/client/internal/status";
 
 /** Returns true for a container that is up and passes its health check, if it has one. */
 export function isServing(status: ContainerStatus): boolean {

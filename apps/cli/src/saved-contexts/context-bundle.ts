@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { ContextBundle, NamedContext } from "@flotilla/client/context";
+import type { ContextBundle, NamedContext } from "@flotilla/client/internal/context";
 import type { Environment } from "../options/global-options.js";
 import { certificatesDirectory, writePrivateFile } from "./contexts-file.js";
 

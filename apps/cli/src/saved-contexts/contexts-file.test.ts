@@ -2,7 +2,7 @@ import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { contextsPath } from "@flotilla/client/context";
+import { contextsPath } from "@flotilla/client/internal/context";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { storeBundle } from "./context-bundle.js";
 import { writeContexts } from "./contexts-file.js";

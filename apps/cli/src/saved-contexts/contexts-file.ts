@@ -1,5 +1,5 @@
 import { dirname, join } from "node:path";
-import { type Contexts, contextsPath } from "@flotilla/client/context";
+import { type Contexts, contextsPath } from "@flotilla/client/internal/context";
 import { replaceFileSync } from "@flotilla/internal/node";
 import type { Environment } from "../options/global-options.js";
 

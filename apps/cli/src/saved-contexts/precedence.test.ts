@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { readContexts } from "@flotilla/client/context";
+import { readContexts } from "@flotilla/client/internal/context";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { main } from "../main.js";
 

@@ -1,7 +1,8 @@
 import { createPrivateKey, createPublicKey, sign, X509Certificate } from "node:crypto";
 import { readFileSync, realpathSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { type Client, caGeneration, RENEWAL_STATEMENT } from "@flotilla/client";
+import type { Client } from "@flotilla/client";
+import { caGeneration, RENEWAL_STATEMENT } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import { replaceFileSync } from "@flotilla/internal/node";
 import { CliError } from "../errors.js";

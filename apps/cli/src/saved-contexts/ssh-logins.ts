@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { contextsPath } from "@flotilla/client/context";
+import { contextsPath } from "@flotilla/client/internal/context";
 import type { SshOptions } from "@flotilla/client/ssh";
 import type { Environment } from "../options/global-options.js";
 import { writePrivateFile } from "./contexts-file.js";

@@ -1,7 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type UnitInfo, withPins } from "@flotilla/client";
+import type { UnitInfo } from "@flotilla/client";
+import { withPins } from "@flotilla/client/internal";
 import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../test/context.js";
 import { withOutcomes } from "../cluster-units/outcome.js";

@@ -1,10 +1,5 @@
-import {
-  type Client,
-  ClientError,
-  splitPins,
-  type UnitDetail,
-  type UnitInfo,
-} from "@flotilla/client";
+import { type Client, ClientError, type UnitDetail, type UnitInfo } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { parseUnitName } from "@flotilla/units";
 import { CliError } from "../errors.js";
 import { instanceDropIns, withDropIns } from "./local-drop-ins.js";

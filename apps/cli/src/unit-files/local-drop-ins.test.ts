@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { withPins } from "@flotilla/client";
+import { withPins } from "@flotilla/client/internal";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../test/context.js";

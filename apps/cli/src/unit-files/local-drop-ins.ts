@@ -1,6 +1,6 @@
 import { readdirSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import {
   checkDropIn,
   containerNameOf,
@@ -8,12 +8,11 @@ import {
   isValidUnitName,
   parseUnitFile,
   parseUnitName,
-  podNameOf,
   quadletDropIns,
   serviceNameOf,
   type UnitName,
-  unitDropIns,
 } from "@flotilla/units";
+import { podNameOf, unitDropIns } from "@flotilla/units/internal";
 import { CliError } from "../errors.js";
 import { checkUnitSize, limitedFileSystem, readUnmarkedText } from "./unit-file-limit.js";
 

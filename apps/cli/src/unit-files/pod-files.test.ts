@@ -1,7 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { parseUnitFile, podContainerFiles } from "@flotilla/units";
+import { parseUnitFile } from "@flotilla/units";
+import { podContainerFiles } from "@flotilla/units/internal";
 import { expect, it, onTestFinished } from "vitest";
 import { podPathOf } from "../cluster-units/pod-arguments.js";
 import { unitArgument } from "./unit-argument.js";

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import { splitPins, type UnitDetail, withPins } from "@flotilla/client";
-import { hasHiddenValues } from "@flotilla/client/internal";
+import type { UnitDetail } from "@flotilla/client";
+import { hasHiddenValues, splitPins, withPins } from "@flotilla/client/internal";
 
 /** Tells whether a local file is the one that the cluster has. */
 export function isSameFile({ content, hash, pod }: UnitDetail, local: string): boolean {

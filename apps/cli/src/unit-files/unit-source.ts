@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { containerNameOf, parseUnitFile, podNameOf, withPodContainers } from "@flotilla/units";
+import { containerNameOf, parseUnitFile } from "@flotilla/units";
+import { podNameOf, withPodContainers } from "@flotilla/units/internal";
 import { CliError } from "../errors.js";
 import {
   type DropInOwner,

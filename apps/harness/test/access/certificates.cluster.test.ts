@@ -1,7 +1,8 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Connection, createClient, readText } from "@flotilla/client";
+import { createClient } from "@flotilla/client";
+import { Connection, readText } from "@flotilla/client/internal";
 import { resolve } from "@flotilla/discovery";
 import { connect, type KeyValueClient } from "@flotilla/kv/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

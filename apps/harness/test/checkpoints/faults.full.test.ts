@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { waitFor } from "@flotilla/test-support";
 import { sampleOf } from "@flotilla/test-support/campaign";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

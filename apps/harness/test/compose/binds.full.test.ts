@@ -9,7 +9,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { FLOTILLA } from "../../src/index.js";

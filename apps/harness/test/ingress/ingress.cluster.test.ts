@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { INGRESS_UNIT } from "@flotilla/client";
+import { INGRESS_UNIT } from "@flotilla/client/internal";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { freePorts, waitFor } from "../../src/index.js";
 import { type Machine, Site } from "../membership/machines.js";

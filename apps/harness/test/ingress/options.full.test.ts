@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { INGRESS_UNIT } from "@flotilla/client";
+import { INGRESS_UNIT } from "@flotilla/client/internal";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { freePorts, waitFor } from "../../src/index.js";
 import { hasRelease, releasedBuild } from "../compatibility/release.js";

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { INGRESS_UNIT } from "@flotilla/client";
+import { INGRESS_UNIT } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { findRelease } from "../../src/bench/release.js";
 import { RELEASE } from "../../src/bench/table.js";

@@ -1,6 +1,6 @@
 import { readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { Connection, readText } from "@flotilla/client";
+import { Connection, readText } from "@flotilla/client/internal";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { REPOSITORY } from "../../src/cluster/executables.js";
 import { waitFor } from "../../src/index.js";

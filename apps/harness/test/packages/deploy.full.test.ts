@@ -1,7 +1,7 @@
 // @flotilla/deploy on a real cluster: its README's program from the tarballs, its events, and its aborts.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { deployProject, followDeployment, planProject } from "@flotilla/deploy";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { Connection, createClient, readText } from "@flotilla/client";
+import { createClient } from "@flotilla/client";
+import { Connection, readText } from "@flotilla/client/internal";
 import { RealProcess } from "../../src/index.js";
 import type { NetworkCluster } from "../network/cluster.js";
 

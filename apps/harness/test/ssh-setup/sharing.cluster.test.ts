@@ -5,7 +5,8 @@ import * as fs from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { createClient } from "@flotilla/client";
-import { shareConnection, throughTunnel } from "@flotilla/client/ssh";
+import { shareConnection } from "@flotilla/client/internal/context";
+import { throughTunnel } from "@flotilla/client/ssh";
 import {
   afterAll,
   afterEach,

@@ -9,7 +9,8 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { allocatorExports } from "@flotilla/internal/allocator";
-import { createSigningKey, ociArchitecture, writeRelease } from "@flotilla/update";
+import { createSigningKey, writeRelease } from "@flotilla/update";
+import { ociArchitecture } from "@flotilla/update/internal";
 import { REPOSITORY } from "../../src/cluster/executables.js";
 import { freePorts, RealProcess, waitFor } from "../../src/index.js";
 import { type Machine, Site } from "../membership/machines.js";
@@ -21,7 +22,12 @@ export const LIMITS = { rejoinMs: 150_000, healthyMs: 0 };
  * Makes a directory with the layout of the self-contained archive. It runs the programs of `checkout`
  * with `node`, after the shell commands in `before`.
  */
-export function cheapTree(parent: string, before = "", checkout = REPOSITORY, node = process.execPath): string {
+export function cheapTree(
+  parent: string,
+  before = "",
+  checkout = REPOSITORY,
+  node = process.execPath,
+): string {
   const top = mkdtempSync(join(parent, "tree-"));
   mkdirSync(join(top, "bin"));
   mkdirSync(join(top, "lib/flotilla/bin"), { recursive: true });

@@ -1,5 +1,5 @@
-import { type DesiredState, readText, type Warning } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import type { DesiredState, Warning } from "@flotilla/client";
+import { harmless, readText } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import type { Supervisor } from "@flotilla/supervisor";
 import { isFromCompose } from "../state/units/unit-models.js";

@@ -1,4 +1,4 @@
-import { composeServiceOf } from "@flotilla/client";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import { awaitedDependencies } from "../state/ordering/dependencies.js";
 import { namesOf, unmetConditions } from "../state/ordering/start-conditions.js";
 import { stoppedDependency } from "../state/ordering/stopped-dependency.js";

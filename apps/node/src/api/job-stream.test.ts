@@ -1,4 +1,4 @@
-import { Connection, readLines } from "@flotilla/client";
+import { Connection, readLines } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { serve } from "../../test/support/serve.js";
 import { streamJob } from "./job-stream.js";

@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from "node:util";
-import { type JournalLine, PlainLog } from "@flotilla/client";
+import type { JournalLine } from "@flotilla/client";
+import { PlainLog } from "@flotilla/client/internal/status";
 import { NodeError } from "../errors.js";
 import { numberOption } from "./query.js";
 

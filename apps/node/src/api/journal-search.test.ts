@@ -1,4 +1,5 @@
-import { Connection, createClient } from "@flotilla/client";
+import { createClient } from "@flotilla/client";
+import { Connection } from "@flotilla/client/internal";
 import { beforeEach, expect, it } from "vitest";
 import { serve } from "../../test/support/serve.js";
 import { NodeError } from "../errors.js";

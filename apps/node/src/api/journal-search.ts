@@ -1,4 +1,5 @@
-import { type JournalLine, readLineBatches } from "@flotilla/client";
+import type { JournalLine } from "@flotilla/client";
+import { readLineBatches } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import type { Supervisor } from "@flotilla/supervisor";
 import { nameOfMachine } from "../state/membership/roster.js";

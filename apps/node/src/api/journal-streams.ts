@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { ClientError, type JournalLine, readLineBatches, withJournalEvent } from "@flotilla/client";
+import { ClientError, type JournalLine } from "@flotilla/client";
+import { readLineBatches, withJournalEvent } from "@flotilla/client/internal";
 import type { JournalEntry, JournalOptions, Supervisor } from "@flotilla/supervisor";
 import { filteredValue, isFiltered } from "./response-filter.js";
 import type { Call } from "./router.js";

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { addAbortSignal, PassThrough } from "node:stream";
-import { Connection, readLines } from "@flotilla/client";
+import { Connection, readLines } from "@flotilla/client/internal";
 import { pino } from "pino";
 import { beforeEach, expect, it } from "vitest";
 import { serve } from "../../test/support/serve.js";

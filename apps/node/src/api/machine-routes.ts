@@ -1,12 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { addAbortSignal } from "node:stream";
-import {
-  batchesInOrder,
-  type JournalLine,
-  type RestartResult,
-  readText,
-  type UnitStatusReport,
-} from "@flotilla/client";
+import type { JournalLine, RestartResult, UnitStatusReport } from "@flotilla/client";
+import { batchesInOrder, readText } from "@flotilla/client/internal";
 import type { JobResult, Supervisor } from "@flotilla/supervisor";
 import type { Lifetime } from "../agent/status/creation-log.js";
 import { NodeError } from "../errors.js";

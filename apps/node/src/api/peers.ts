@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
-import { ClientError, Connection, type ConnectionOptions } from "@flotilla/client";
+import { ClientError, type ConnectionOptions } from "@flotilla/client";
+import { Connection } from "@flotilla/client/internal";
 import type { ApiTls } from "../config/api-access.js";
 import { NodeError, type NodeErrorCode } from "../errors.js";
 import type { ClusterView } from "../state/view/cluster-view.js";

@@ -1,5 +1,5 @@
-import { type PlannedUnit, type PlanResult, splitPins, type Warning } from "@flotilla/client";
-import { hasHiddenValues } from "@flotilla/client/internal";
+import type { PlannedUnit, PlanResult, Warning } from "@flotilla/client";
+import { hasHiddenValues, splitPins } from "@flotilla/client/internal";
 import type { Changes, Strategy, UnitJob } from "@flotilla/scheduler";
 import { parseUnitName, type UnitName } from "@flotilla/units";
 import * as v from "valibot";

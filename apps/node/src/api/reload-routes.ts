@@ -1,4 +1,5 @@
-import { type RestartResult, readText } from "@flotilla/client";
+import type { RestartResult } from "@flotilla/client";
+import { readText } from "@flotilla/client/internal";
 import { type LocalSupervisor, SupervisorError } from "@flotilla/supervisor";
 import { NodeError } from "../errors.js";
 import { sendJson } from "./http-errors.js";

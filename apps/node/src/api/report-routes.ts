@@ -6,9 +6,9 @@ import {
   type Health,
   type MachineReport,
   type Reports,
-  readText,
   type UnitUsage,
 } from "@flotilla/client";
+import { readText } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import type { Supervisor } from "@flotilla/supervisor";
 import { cgroupControllers } from "../cgroup-controllers.js";

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createRequire } from "node:module";
-import type { API_PREFIX, Route } from "@flotilla/client";
+import type { Route } from "@flotilla/client";
+import type { API_PREFIX } from "@flotilla/client/internal";
 import { NodeError } from "../errors.js";
 import { USER_ROLES } from "../state/membership/identity.js";
 import type { Access } from "./auth/authenticator.js";

@@ -1,5 +1,6 @@
 import type { ServerResponse } from "node:http";
-import { API_PREFIX, CA_HEADER, type Health, STALE_HEADER } from "@flotilla/client";
+import type { Health } from "@flotilla/client";
+import { API_PREFIX, CA_HEADER, STALE_HEADER } from "@flotilla/client/internal";
 import { NodeError } from "../errors.js";
 import { CURRENT_AUTHORITY } from "../state/kinds/membership.js";
 import type { ClusterView } from "../state/view/cluster-view.js";

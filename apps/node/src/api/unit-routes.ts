@@ -1,18 +1,18 @@
 import type { Explanation, PutUnitResult, UnitDetail, Warning } from "@flotilla/client";
 import { harmless, hasHiddenValues } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
-import { whyUnsupported } from "@flotilla/supervisor";
+import { whyUnsupported } from "@flotilla/supervisor/internal";
 import {
   checkContainerIntent,
   containerNameOf,
   formatDiagnostic,
   parseUnitFile,
   parseUnitName,
-  podNameOf,
   serviceNameOf,
   type UnitModel,
   type UnitName,
 } from "@flotilla/units";
+import { podNameOf } from "@flotilla/units/internal";
 import * as v from "valibot";
 import { waitForBacklog } from "../engine/placement/backlog.js";
 import { NodeError } from "../errors.js";

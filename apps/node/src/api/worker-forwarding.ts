@@ -3,7 +3,7 @@ import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from "node:h
 import { request as httpsRequest } from "node:https";
 import type { Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
-import { STALE_HEADER } from "@flotilla/client";
+import { STALE_HEADER } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import type { ApiTls } from "../config/api-access.js";
 import { NodeError } from "../errors.js";

@@ -1,4 +1,4 @@
-import { closest } from "@flotilla/units";
+import { closest } from "@flotilla/units/internal";
 import { type ConfigSources, environmentName, unknownVariables } from "./load-config.js";
 import { type Config, OPTIONS, type OptionName } from "./options.js";
 

@@ -2,7 +2,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { createRuntime } from "@flotilla/container";
-import { removeStalePaths } from "@flotilla/supervisor";
+import { removeStalePaths } from "@flotilla/supervisor/internal";
 import type { DataDirectory } from "../config/data-directory.js";
 
 /**

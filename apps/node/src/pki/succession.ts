@@ -1,5 +1,5 @@
 import { sign, verify, X509Certificate } from "node:crypto";
-import { caGeneration } from "@flotilla/client";
+import { caGeneration } from "@flotilla/client/internal";
 import type { Authority } from "./authority.js";
 
 /** The record of the last rotation of the CA. */

@@ -1,4 +1,4 @@
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { CatalogWriter } from "../../src/features/images/catalog-writer.js";
 import { UnusedImages } from "../../src/features/images/garbage/unused-images.js";

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdirSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
-import { INGRESS_UNIT } from "@flotilla/client";
+import { INGRESS_UNIT } from "@flotilla/client/internal";
 import { freePorts, waitFor } from "@flotilla/test-support";
 import { canWriteToRun } from "@flotilla/test-support/abilities";
 import { pino } from "pino";

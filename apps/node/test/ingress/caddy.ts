@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer, text } from "node:stream/consumers";
 import { freePorts, waitFor } from "@flotilla/test-support";
-import { readIngressRule } from "@flotilla/units";
+import { readIngressRule } from "@flotilla/units/internal";
 import { claimsOf } from "../../src/features/ingress/claims.js";
 import { readHtpasswd } from "../../src/features/ingress/htpasswd.js";
 import { loggerNames } from "../../src/features/ingress/logs/serving-projects.js";

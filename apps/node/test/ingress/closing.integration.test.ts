@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { INGRESS_UNIT } from "@flotilla/client";
+import { INGRESS_UNIT } from "@flotilla/client/internal";
 import { freePorts, waitFor } from "@flotilla/test-support";
 import { canWriteToRun } from "@flotilla/test-support/abilities";
 import { pino } from "pino";

@@ -1,4 +1,4 @@
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { autoUpdateFindings } from "../../src/features/auto-updates/findings.js";
 import { Updater } from "../../src/features/auto-updates/updater.js";
 import { describeDeployment } from "../../src/features/deployments/api/progress.js";

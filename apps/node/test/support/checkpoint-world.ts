@@ -1,5 +1,5 @@
 import { setImmediate as turn } from "node:timers/promises";
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { onTestFinished } from "vitest";
 import { Coordinator } from "../../src/features/data/controller/coordinator.js";
 import { Sessions } from "../../src/features/data/machine/sessions.js";

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
-import { isActiveDeployment } from "@flotilla/client";
-import { withPodContainers } from "@flotilla/units";
+import { isActiveDeployment } from "@flotilla/client/internal";
+import { withPodContainers } from "@flotilla/units/internal";
 import { pino } from "pino";
 import { RolloutController } from "../../src/engine/rollouts/rollout-controller.js";
 import { Deployer } from "../../src/features/deployments/accept/deployer.js";

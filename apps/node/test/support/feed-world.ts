@@ -1,4 +1,4 @@
-import { Connection } from "@flotilla/client";
+import { Connection } from "@flotilla/client/internal";
 import { startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { onTestFinished } from "vitest";

@@ -1,5 +1,6 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { ClientError, parseEndpoint } from "../index.js";
+import { parseEndpoint } from "../endpoint.js";
+import { ClientError } from "../index.js";
 
 const PREFIX = "flc1_";
 const BYTES_MAX = 64 * 1_024;

@@ -5,7 +5,8 @@ import http from "node:http";
 import https from "node:https";
 import { tmpdir } from "node:os";
 import { expect, it, onTestFinished } from "vitest";
-import { connectWithContext, connectWithCredential, encodeBundle } from "./index.js";
+import { encodeBundle } from "./bundle.js";
+import { connectWithContext, connectWithCredential } from "./index.js";
 
 function temporaryDirectory() {
   const directory = mkdtempSync(`${tmpdir()}/contexts-`);

@@ -1,10 +1,6 @@
 import { isUploadSource } from "@flotilla/internal/compose";
-import {
-  type DeclaredHostConfig,
-  type NetworkAttachment,
-  splitPins,
-  type VolumeInfo,
-} from "../index.js";
+import type { DeclaredHostConfig, NetworkAttachment, VolumeInfo } from "../index.js";
+import { splitPins } from "../pins.js";
 import type { DockerContainer } from "./names.js";
 import { type DockerHealth, type DockerState, healthOf, stateOf } from "./state.js";
 

@@ -5,15 +5,11 @@
  * @packageDocumentation
  */
 export {
-  type ContainerDefinition,
-  type ContainerFacts,
   type DockerDetails,
-  type DockerMount,
   describeContainer,
   familiarImage,
   type ImageConfig,
 } from "./details.js";
-export type { DockerFields } from "./fields.js";
 export { CONTAINER_FILTERS } from "./filters.js";
 export {
   inspectImage,
@@ -22,13 +18,7 @@ export {
   splitTag,
   summarizeImage,
 } from "./images.js";
-export {
-  type ContainerChange,
-  ContainerLifecycle,
-  type LaunchRequest,
-  type LifecycleOptions,
-  refusalOf,
-} from "./lifecycle.js";
+export { type ContainerChange, ContainerLifecycle, refusalOf } from "./lifecycle.js";
 export { logTime, logTimeText, ownLinesOf, UNREADABLE_LOG } from "./logs.js";
 export {
   type DockerContainer,
@@ -37,7 +27,6 @@ export {
   dockerName,
   isExpired,
   matchContainers,
-  type PlacedUnit,
 } from "./names.js";
 export {
   type DockerNetwork,
@@ -45,13 +34,12 @@ export {
   findNetwork,
   inspectNetwork,
   NETWORK_RECORD_SUFFIX,
-  type NetworkFacts,
   networkDriver,
   networkId,
   recordedNetworks,
 } from "./networks.js";
-export { type ContainerInspection, inspectContainer } from "./objects.js";
+export { inspectContainer } from "./objects.js";
 export { type DockerPort, portsOf } from "./ports.js";
-export { type DockerHealth, type DockerState, hasEnded, statusText } from "./state.js";
-export { type DockerVolume, dockerVolumes, inspectVolume, type VolumeFacts } from "./volumes.js";
-export type { ContainerObserver, UnitSnapshot } from "./waits.js";
+export { hasEnded, statusText } from "./state.js";
+export { type DockerVolume, dockerVolumes, inspectVolume } from "./volumes.js";
+export type { UnitSnapshot } from "./waits.js";

@@ -1,15 +1,13 @@
 import { createHash } from "node:crypto";
+import type { ContainerStatus, UnitInfo, UnitStateInfo } from "../index.js";
 import {
-  type ContainerStatus,
   containerName,
-  containerStatus,
+  givenName,
   isServiceContainer,
   type PlacedUnit,
-  statesOfUnit,
-  type UnitInfo,
-  type UnitStateInfo,
-} from "../index.js";
-import { givenName, stemOf } from "../status/container-name.js";
+  stemOf,
+} from "../status/container-name.js";
+import { containerStatus, statesOfUnit } from "../status/container-status.js";
 import { hasEnded } from "./state.js";
 
 export type { PlacedUnit };

@@ -1,10 +1,5 @@
-import {
-  ClientError,
-  containerStatus,
-  statesOfUnit,
-  type UnitInfo,
-  type UnitStateInfo,
-} from "../index.js";
+import { ClientError, type UnitInfo, type UnitStateInfo } from "../index.js";
+import { containerStatus, statesOfUnit } from "../status/container-status.js";
 import type { DockerContainer } from "./names.js";
 import { hasEnded } from "./state.js";
 

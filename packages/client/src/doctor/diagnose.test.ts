@@ -1,11 +1,7 @@
 import { expect, it } from "vitest";
-import {
-  type ClusterInfo,
-  diagnose as diagnoseAll,
-  type MachineReport,
-  machineDown,
-  unitDown,
-} from "../index.js";
+import type { ClusterInfo, MachineReport } from "../index.js";
+import { machineDown, unitDown } from "./causes.js";
+import { diagnose as diagnoseAll } from "./diagnose.js";
 
 const diagnose = (cluster, reports, units = {}) =>
   diagnoseAll({ cluster, ...reports, ...units, now: Date.now() });

@@ -4,11 +4,9 @@ export {
   composeServiceOf,
   containerName,
   isServiceContainer,
-  type PlacedUnit,
-  type UnitLookup,
   withComposeNames,
 } from "./container-name.js";
 export { containerStatus, runStatus, statesOfUnit } from "./container-status.js";
-export type { ContainerProblem, ContainerVerdict } from "./container-verdict.js";
+export type { ContainerVerdict } from "./container-verdict.js";
 export { PlainLog } from "./plain-log.js";
-export { judgeServices, type ServiceCondition, type ServiceVerdict } from "./service-verdict.js";
+export { judgeServices, type ServiceVerdict } from "./service-verdict.js";

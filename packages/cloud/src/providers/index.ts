@@ -1,12 +1,11 @@
-export {
-  type CallOptions,
-  hasSameTags,
-  type Provider,
-  type Server,
-  type ServerRequest,
-  type ServerSize,
-  type ServerState,
-  type ServerTags,
+export type {
+  CallOptions,
+  Provider,
+  Server,
+  ServerRequest,
+  ServerSize,
+  ServerState,
+  ServerTags,
 } from "./provider.js";
 export {
   ProviderError,

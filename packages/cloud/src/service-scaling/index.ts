@@ -1,3 +1,2 @@
 export { decideService } from "./decide.js";
-export { TOLERANCE } from "./recommend.js";
 export type * from "./types.js";

@@ -1,5 +1,6 @@
 import { isIPv4 } from "node:net";
-import { formatPool, isMacAddress, parsePool, UnitsError } from "@flotilla/units";
+import { UnitsError } from "@flotilla/units";
+import { formatPool, isMacAddress, parsePool } from "@flotilla/units/internal";
 import type { Network, Project } from "../model/project.js";
 import type { Service } from "../model/service.js";
 import { type ServiceContext, sortedEntries, useAddition } from "./context.js";

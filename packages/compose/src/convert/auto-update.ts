@@ -1,4 +1,4 @@
-import { type AutoUpdate, readAutoUpdate } from "@flotilla/units";
+import { type AutoUpdate, readAutoUpdate } from "@flotilla/units/internal";
 import type { Project } from "../model/project.js";
 import type { Service } from "../model/service.js";
 import type { ServiceContext } from "./context.js";

@@ -1,12 +1,5 @@
-import {
-  IPV6_PORTS_LABEL,
-  loadUnit,
-  parseUnitFile,
-  podContainerFiles,
-  readComposeSection,
-  type UnitFile,
-  type VolumePolicy,
-} from "@flotilla/units";
+import { loadUnit, parseUnitFile, type UnitFile, type VolumePolicy } from "@flotilla/units";
+import { IPV6_PORTS_LABEL, podContainerFiles, readComposeSection } from "@flotilla/units/internal";
 import { type DeployedMounts, readDeployedMounts } from "../mounts/deployed-mounts.js";
 
 /** The parts of a deployed service that decide over the rules for new services. */

@@ -1,4 +1,4 @@
-import { cdiCapability, isCdiName } from "@flotilla/units";
+import { cdiCapability, isCdiName } from "@flotilla/units/internal";
 import type { DeviceRequest } from "../model/deploy.js";
 import type { KeyPath } from "../model/project.js";
 import type { ServiceContext } from "./context.js";

@@ -1,4 +1,4 @@
-import { isDockerSocket } from "@flotilla/units";
+import { isDockerSocket } from "@flotilla/units/internal";
 import { resolve } from "../local-path.js";
 import type { ServiceContext } from "./context.js";
 

@@ -1,10 +1,4 @@
-export { writableUploadName } from "../mounts/lines.js";
-export { copyOptions, localFiles, OPEN_TO_ALL } from "../mounts/local-files.js";
+export { localFiles } from "../mounts/local-files.js";
 export type * from "../mounts/types.js";
 export { convertProject } from "./convert-project.js";
-export { type BindMount, bindMountsOf } from "./driver-options.js";
-export { hostPathsOf } from "./host-paths.js";
-export { bindVolumePrefix, isSharedUploadVolume, storedFilePrefix } from "./names.js";
-export { formatKeyPath } from "./report.js";
-export { serviceFacts } from "./service-facts.js";
 export type * from "./types.js";

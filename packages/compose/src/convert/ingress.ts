@@ -1,4 +1,4 @@
-import { readIngressRule } from "@flotilla/units";
+import { readIngressRule } from "@flotilla/units/internal";
 import type { KeyPath } from "../model/project.js";
 import type { Service } from "../model/service.js";
 import type { Mapping } from "../model/values.js";

@@ -1,4 +1,4 @@
-import { formatNetworkLabel } from "@flotilla/units";
+import { formatNetworkLabel } from "@flotilla/units/internal";
 import { hasUplink } from "./addresses.js";
 import { type ServiceContext, sortedEntries, useAddition } from "./context.js";
 import { restrictionsOf } from "./network-options.js";

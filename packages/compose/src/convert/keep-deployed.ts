@@ -1,4 +1,5 @@
-import { parseUnitFile, podContainerFiles, withoutManagedKeys } from "@flotilla/units";
+import { parseUnitFile } from "@flotilla/units";
+import { podContainerFiles, withoutManagedKeys } from "@flotilla/units/internal";
 import type { ProjectContext } from "./context.js";
 import { convertServices, type WrittenService } from "./convert-services.js";
 import {

@@ -15,8 +15,3 @@ export function unitStem({ name, services }: Project, service: string): string {
 export function bindVolumePrefix(project: string): string {
   return generated.bindVolumePrefix(project);
 }
-
-/** Tells whether a volume holds one version of an upload that a project's services share. */
-export function isSharedUploadVolume(project: string, volume: string): boolean {
-  return generated.isSharedUploadVolume(project, volume);
-}

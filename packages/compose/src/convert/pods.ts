@@ -1,4 +1,4 @@
-import { isPodOwnedKey } from "@flotilla/units";
+import { isPodOwnedKey } from "@flotilla/units/internal";
 import type { KeyPath, Project } from "../model/project.js";
 import { type ProjectContext, replicasOf, type ServiceContext } from "./context.js";
 import { checkJobsWithinPods } from "./jobs-within-pods.js";

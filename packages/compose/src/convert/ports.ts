@@ -1,4 +1,4 @@
-import { IPV6_PORTS_LABEL } from "@flotilla/units";
+import { IPV6_PORTS_LABEL } from "@flotilla/units/internal";
 import type { Port } from "../model/service.js";
 import { type ServiceContext, useAddition } from "./context.js";
 import { inGatewayOrder, type JoinedNetwork, joinedNetworks } from "./joined-networks.js";

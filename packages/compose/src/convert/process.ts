@@ -1,4 +1,4 @@
-import { hostUsersNeed } from "@flotilla/units";
+import { hostUsersNeed } from "@flotilla/units/internal";
 import type { KeyPath } from "../model/project.js";
 import { parseDuration } from "../syntax/duration.js";
 import { type ServiceContext, sortedEntries } from "./context.js";

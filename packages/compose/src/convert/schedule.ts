@@ -1,4 +1,5 @@
-import { fromCron, parseCalendar, UnitsError } from "@flotilla/units";
+import { parseCalendar, UnitsError } from "@flotilla/units";
+import { fromCron } from "@flotilla/units/internal";
 import type { ServiceContext } from "./context.js";
 import type { ConvertedTimer } from "./types.js";
 import { UnitWriter } from "./unit-writer.js";

@@ -1,4 +1,5 @@
-import { isDockerSocket, loadUnit, parseUnitFile, readComposeSection } from "@flotilla/units";
+import { loadUnit, parseUnitFile } from "@flotilla/units";
+import { isDockerSocket, readComposeSection } from "@flotilla/units/internal";
 import { absolute } from "../mounts/local-paths.js";
 import type { ServiceFacts } from "./types.js";
 

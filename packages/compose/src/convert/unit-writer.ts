@@ -1,4 +1,5 @@
-import { composeValue, loadUnit, parseUnitFile, quoteArgument, quoteWord } from "@flotilla/units";
+import { loadUnit, parseUnitFile, quoteArgument, quoteWord } from "@flotilla/units";
+import { composeValue } from "@flotilla/units/internal";
 import type { KeyPath } from "../model/project.js";
 import type { MountProblem } from "../mounts/diagnostics.js";
 import type { MountLine } from "../mounts/lines.js";

@@ -1,4 +1,4 @@
-import { isDockerSocket } from "@flotilla/units";
+import { isDockerSocket } from "@flotilla/units/internal";
 import { isWindowsPath } from "../local-path.js";
 import type { Binds } from "./binds.js";
 import type { MountProblem } from "./diagnostics.js";

@@ -2,7 +2,8 @@
 import { posix } from "node:path";
 import { UPLOAD_DIRECTORY } from "@flotilla/internal/compose";
 import { labelOf } from "@flotilla/internal/node";
-import { quoteArgument, quoteWord, UPLOAD_SCRIPTS } from "@flotilla/units";
+import { quoteArgument, quoteWord } from "@flotilla/units";
+import { UPLOAD_SCRIPTS } from "@flotilla/units/internal";
 import { isPassable, quotePath } from "../quoting.js";
 import type { MountProblem } from "./diagnostics.js";
 import { absolute } from "./local-paths.js";

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { UPLOAD_SCRIPTS } from "@flotilla/units";
+import { UPLOAD_SCRIPTS } from "@flotilla/units/internal";
 import { expect, it, onTestFinished } from "vitest";
 
 it("keeps the writes to every version of an upload, and restores them in a rollback", async () => {

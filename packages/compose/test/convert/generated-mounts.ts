@@ -1,6 +1,6 @@
 // Generates Compose projects with local paths, and converts each of them three times while it is edited.
 import { createHash } from "node:crypto";
-import { withPodContainers } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 
 const FILES = {
   "/app/app.conf": "a=1",

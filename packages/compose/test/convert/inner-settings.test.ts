@@ -1,4 +1,4 @@
-import { withoutManagedKeys } from "@flotilla/units";
+import { withoutManagedKeys } from "@flotilla/units/internal";
 import { expect, it } from "vitest";
 import { convert, web } from "./support.js";
 

@@ -1,4 +1,4 @@
-import { readNetworkLabel } from "@flotilla/units";
+import { readNetworkLabel } from "@flotilla/units/internal";
 import { describe, expect, it } from "vitest";
 import { convert, web } from "./support.js";
 

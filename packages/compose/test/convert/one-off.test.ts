@@ -1,4 +1,5 @@
-import { loadUnit, parseUnitFile, readComposeSection } from "@flotilla/units";
+import { loadUnit, parseUnitFile } from "@flotilla/units";
+import { readComposeSection } from "@flotilla/units/internal";
 import { expect, it } from "vitest";
 import { convert, memoryFiles, web } from "./support.js";
 

@@ -1,4 +1,5 @@
-import { loadUnit, parseUnitFile, withPodContainers } from "@flotilla/units";
+import { loadUnit, parseUnitFile } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 import { describe, expect, it } from "vitest";
 import { convert } from "./support.js";
 

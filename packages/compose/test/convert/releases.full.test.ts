@@ -1,5 +1,5 @@
 // The converter of each release has written the deployed units, and today's must keep them byte for byte.
-import { withoutManagedKeys } from "@flotilla/units";
+import { withoutManagedKeys } from "@flotilla/units/internal";
 import { afterAll, describe, expect, it } from "vitest";
 import { convertProject } from "../../src/convert/index.js";
 import { loadProject } from "../../src/index.js";

@@ -1,7 +1,7 @@
 import type { MachineInfo, ProjectPaths } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
-import type { BindMount, BindPlan, Conversion } from "@flotilla/compose/convert";
-import type { MountOptions } from "@flotilla/compose/internal";
+import type { BindPlan, Conversion } from "@flotilla/compose/convert";
+import type { BindMount, MountOptions } from "@flotilla/compose/internal";
 import type { CopyRecord } from "./copy-records.js";
 import type { PlacementUnit } from "./eligibility.js";
 import type { DataFacts, DataGroup, DataUser } from "./groups.js";

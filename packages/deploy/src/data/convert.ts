@@ -4,12 +4,12 @@ import type { Client, CopyRequest, MachineInfo, UnitInfo, UnitStateInfo } from "
 import type { Project } from "@flotilla/compose";
 import {
   type BindPlan,
-  bindMountsOf,
   type Conversion,
   type ConvertOptions,
   convertProject,
 } from "@flotilla/compose/convert";
 import type { MountOptions } from "@flotilla/compose/internal";
+import { bindMountsOf } from "@flotilla/compose/internal";
 import { hasCapability } from "@flotilla/internal";
 import type { DeployContext } from "../context.js";
 import { deployedFiles } from "../project/deployed-files.js";

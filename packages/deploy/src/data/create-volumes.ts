@@ -1,6 +1,6 @@
 import type { PostRelocation } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
-import { OPEN_TO_ALL } from "@flotilla/compose/convert";
+import { OPEN_TO_ALL } from "@flotilla/compose/internal";
 import { callOptions, type DeployContext } from "../context.js";
 import type { ClusterPaths } from "./cluster-conversion.js";
 import type { DataGroup, DataUser } from "./groups.js";

@@ -1,5 +1,5 @@
 import type { KnownOverride } from "@flotilla/compose/convert";
-import { withoutManagedKeys } from "@flotilla/units";
+import { withoutManagedKeys } from "@flotilla/units/internal";
 import { deploymentsOf } from "../project/pods.js";
 import type { ClusterConversion } from "./cluster-conversion.js";
 import { outdatedMounts } from "./outdated-mounts.js";

@@ -1,4 +1,4 @@
-import { serviceFacts } from "@flotilla/compose/convert";
+import { serviceFacts } from "@flotilla/compose/internal";
 import { expect, it } from "vitest";
 import { placementProblem } from "./anonymous.js";
 import { failoverWarnings } from "./failover-warnings.js";

@@ -1,5 +1,6 @@
 import type { MachineInfo, UnitInfo, UnitStateInfo, VolumeInfo } from "@flotilla/client";
-import { type ConvertedService, type ServiceFacts, serviceFacts } from "@flotilla/compose/convert";
+import type { ConvertedService, ServiceFacts } from "@flotilla/compose/convert";
+import { serviceFacts } from "@flotilla/compose/internal";
 
 /** The facts about the cluster that say where a project's data is. */
 export interface DataFacts {

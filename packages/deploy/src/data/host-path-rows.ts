@@ -1,4 +1,5 @@
-import { type HostPath, serviceFacts } from "@flotilla/compose/convert";
+import type { HostPath } from "@flotilla/compose/convert";
+import { serviceFacts } from "@flotilla/compose/internal";
 import { type DataFacts, machineNameOf, machinesOf } from "./groups.js";
 
 /** The unit file of a service, from a conversion or from a revision. */

@@ -1,6 +1,7 @@
 import type { Consequence, PathMount } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
-import { type Conversion, type ConvertedService, hostPathsOf } from "@flotilla/compose/convert";
+import type { Conversion, ConvertedService } from "@flotilla/compose/convert";
+import { hostPathsOf } from "@flotilla/compose/internal";
 import type { DeployContext, Environment } from "../context.js";
 import { DeployError } from "../errors.js";
 import { hasMoved } from "../project/remembered.js";

@@ -3,7 +3,8 @@ import { lstat, readdir, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { UnitInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
-import { type BindPlan, bindMountsOf, type ConvertedService } from "@flotilla/compose/convert";
+import type { BindPlan, ConvertedService } from "@flotilla/compose/convert";
+import { bindMountsOf } from "@flotilla/compose/internal";
 
 /** The sources of {@link readJobFiles}. */
 export interface JobSources {

@@ -1,5 +1,6 @@
 import { ClientError } from "@flotilla/client";
-import { type BindPlan, copyOptions } from "@flotilla/compose/convert";
+import type { BindPlan } from "@flotilla/compose/convert";
+import { copyOptions } from "@flotilla/compose/internal";
 import { packPath } from "@flotilla/image/build/context";
 import { messageOf } from "@flotilla/internal";
 import type { DeployContext } from "../context.js";

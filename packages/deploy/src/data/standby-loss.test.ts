@@ -1,4 +1,4 @@
-import { serviceFacts } from "@flotilla/compose/convert";
+import { serviceFacts } from "@flotilla/compose/internal";
 import { expect, it } from "vitest";
 import { standbyLosses } from "./standby-loss.js";
 

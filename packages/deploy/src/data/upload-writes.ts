@@ -3,7 +3,7 @@ import { lstat } from "node:fs/promises";
 import { join, posix } from "node:path";
 import { ClientError, type Consequence, type UnitInfo, type UploadWrites } from "@flotilla/client";
 import { consequence } from "@flotilla/client/internal";
-import { writableUploadName } from "@flotilla/compose/convert";
+import { writableUploadName } from "@flotilla/compose/internal";
 import { concurrently, shellWord } from "@flotilla/internal";
 import { unitPrefix } from "@flotilla/internal/compose";
 import type { DeployContext } from "../context.js";

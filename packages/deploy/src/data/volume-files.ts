@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
 import type { VolumeInfo } from "@flotilla/client";
-import { TarReader } from "@flotilla/image/build/context";
+import { TarReader } from "@flotilla/image/internal/build-context";
 import { callOptions, type DeployContext } from "../context.js";
 import { type ListedFile, signatureOf, signatureOfLink } from "./local-listing.js";
 

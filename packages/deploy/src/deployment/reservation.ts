@@ -1,4 +1,5 @@
-import { ClientError, isActiveDeployment, type PostPreparation } from "@flotilla/client";
+import { ClientError, type PostPreparation } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { callOptions, type DeployContext } from "../context.js";
 import { DeployError } from "../errors.js";
 

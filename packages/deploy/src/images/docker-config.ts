@@ -1,5 +1,6 @@
 /** The user's Docker configuration. The bundle includes these without the registry client. */
 
-import { dockerConfigPath, dockerCredentials } from "@flotilla/image/registry";
+import { dockerConfigPath } from "@flotilla/image/internal/registry";
+import { dockerCredentials } from "@flotilla/image/registry";
 
 export { dockerConfigPath, dockerCredentials };

@@ -1,7 +1,7 @@
 import { ClientError } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
 import type { BuildPlan, ConvertedService } from "@flotilla/compose/convert";
-import { contextImages } from "@flotilla/image/build/context";
+import { contextImages } from "@flotilla/image/internal/build-context";
 import { concurrently } from "@flotilla/internal";
 import { callOptions, type UpContext } from "../context.js";
 import { runTransfer, type TransferObserver } from "../transfer.js";

@@ -1,5 +1,5 @@
 import type { Client } from "@flotilla/client";
-import { recordedNetworks } from "@flotilla/client/docker";
+import { recordedNetworks } from "@flotilla/client/internal/docker";
 
 /** Returns the names of the networks that `network create` has made. */
 export async function createdNetworks(api: Client): Promise<string[]> {

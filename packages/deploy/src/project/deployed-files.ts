@@ -1,4 +1,5 @@
-import { type Client, splitPins, type UnitInfo } from "@flotilla/client";
+import type { Client, UnitInfo } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { withoutRecreateMark } from "@flotilla/internal/compose";
 
 /** Returns the files of a project's templates and global units, without pins or marks, by unit name. */

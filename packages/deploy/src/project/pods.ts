@@ -1,6 +1,6 @@
 import type { UnitInfo } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import { withPodContainers } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 
 /** A service, or a pod that stands for several. The cluster creates and updates it as a whole. */
 export interface Deployment extends ConvertedService {

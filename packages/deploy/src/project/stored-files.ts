@@ -1,6 +1,7 @@
 import { createHmac, randomBytes } from "node:crypto";
 import type { Client, SecretInfo } from "@flotilla/client";
-import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
+import type { StoredFile } from "@flotilla/compose/convert";
+import { storedFilePrefix } from "@flotilla/compose/internal";
 import { concurrently } from "@flotilla/internal";
 import { callOptions } from "../context.js";
 

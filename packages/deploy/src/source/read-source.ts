@@ -1,8 +1,8 @@
 // Collects the files that `up` sends as the source of its revision.
 
 import { readFile, stat } from "node:fs/promises";
-import { type ProjectSource, SOURCE_LIMITS, type SourceFile } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import type { ProjectSource, SourceFile } from "@flotilla/client";
+import { harmless, SOURCE_LIMITS } from "@flotilla/client/internal";
 import type { Project } from "@flotilla/compose";
 import type { DeployContext } from "../context.js";
 import { portablePath } from "./paths.js";

@@ -1,6 +1,7 @@
 import type { Client, ProjectRefusal } from "@flotilla/client";
 import { formatLocation, type KeyPath, type Project } from "@flotilla/compose";
-import { type Conversion, formatKeyPath } from "@flotilla/compose/convert";
+import type { Conversion } from "@flotilla/compose/convert";
+import { formatKeyPath } from "@flotilla/compose/internal";
 import { DeployError } from "../errors.js";
 import type { Deployment } from "../project/pods.js";
 

@@ -1,6 +1,8 @@
 import type { Client, CopyPlan, CopyRequest, ImageInfo } from "@flotilla/client";
-import { type ConvertedService, serviceFacts } from "@flotilla/compose/convert";
-import { parseUnitFile, podContainerFiles, withoutPodContainers } from "@flotilla/units";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import { serviceFacts } from "@flotilla/compose/internal";
+import { parseUnitFile } from "@flotilla/units";
+import { podContainerFiles, withoutPodContainers } from "@flotilla/units/internal";
 import { ifAbsent } from "../project/ownership.js";
 
 /** Returns the volumes that a copy is about to get, or undefined if the project is no copy. */

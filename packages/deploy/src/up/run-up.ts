@@ -1,10 +1,6 @@
 // The steps of an `up`, from loaded files to a finished deployment. The command and the library share them.
-import {
-  type DeploymentInfo,
-  isActiveDeployment,
-  type SubmittedDeployment,
-} from "@flotilla/client";
-import { isOvertaken, type QueueTicket } from "@flotilla/client/internal";
+import type { DeploymentInfo, SubmittedDeployment } from "@flotilla/client";
+import { isActiveDeployment, isOvertaken, type QueueTicket } from "@flotilla/client/internal";
 import { abortable } from "@flotilla/internal";
 import type { UpContext } from "../context.js";
 import { followToEnd } from "../deployment/follow.js";

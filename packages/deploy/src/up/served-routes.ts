@@ -1,15 +1,14 @@
 // Decides whether ingress serves the routes of a deployed project. The command and the library share this.
 import { setTimeout as sleep } from "node:timers/promises";
-import {
-  type Client,
-  type Consequence,
-  INGRESS_UNIT,
-  type IngressInfo,
-  type IngressRoute,
-  type MachineInfo,
-  type UnitStateInfo,
+import type {
+  Client,
+  Consequence,
+  IngressInfo,
+  IngressRoute,
+  MachineInfo,
+  UnitStateInfo,
 } from "@flotilla/client";
-import { consequence } from "@flotilla/client/internal";
+import { consequence, INGRESS_UNIT } from "@flotilla/client/internal";
 import { abortable, hasCapability, printable } from "@flotilla/internal";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { callOptions, type DeployContext } from "../context.js";

@@ -1,5 +1,13 @@
 export { buildImage } from "./build-image.js";
-export * from "./context/index.js";
+export {
+  type ChangesOptions,
+  type ContextChanges,
+  type LocalContextOptions,
+  type PackPathOptions,
+  packContext,
+  packPath,
+  type UploadedContext,
+} from "./context/index.js";
 export type {
   BuildNetwork,
   PrivateNetwork,

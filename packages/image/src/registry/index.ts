@@ -1,4 +1,4 @@
-export { dockerCertificates, parseCertificates, systemCertificates } from "./certificates.js";
+export { dockerCertificates, systemCertificates } from "./certificates.js";
 export {
   createRegistryClient,
   type RegistryClient,
@@ -9,13 +9,17 @@ export {
 export type { CredentialProvider, RegistryCredentials } from "./credentials.js";
 export {
   type DockerConfigOptions,
-  dockerConfigPath,
   dockerCredentials,
   removeDockerCredentials,
   saveDockerCredentials,
 } from "./docker-config.js";
-export { isListed } from "./hosts.js";
-export * from "./names.js";
+export {
+  familiarReference,
+  formatReference,
+  type ImageReference,
+  parseReference,
+  tryParseReference,
+} from "./names.js";
 export type { RetryOptions } from "./retry.js";
 export {
   createTransport,

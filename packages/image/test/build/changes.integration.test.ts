@@ -5,7 +5,8 @@ import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { canMount } from "@flotilla/test-support/abilities";
 import { describe, expect, test } from "vitest";
-import { packChanges, pruneBuildCache, type UploadedContext } from "../../src/build/index.js";
+import { packChanges } from "../../src/build/context/index.js";
+import { pruneBuildCache, type UploadedContext } from "../../src/build/index.js";
 import { useBuilder } from "./support.js";
 
 describe.skipIf(!canMount)("an upload of changes", () => {

@@ -3,7 +3,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
-import { contextImages, type LocalContextOptions, packContext } from "../../src/build/index.js";
+import { contextImages } from "../../src/build/context/index.js";
+import { type LocalContextOptions, packContext } from "../../src/build/index.js";
 import { useDirectories } from "./support.js";
 
 const directoryOf = useDirectories();

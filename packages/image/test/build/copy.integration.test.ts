@@ -7,7 +7,7 @@ import { canMount } from "@flotilla/test-support/abilities";
 import { HttpResponse, http } from "msw";
 import { describe, expect, test } from "vitest";
 import { packContext } from "../../src/build/index.js";
-import { digestOf } from "../../src/index.js";
+import { digestOf } from "../../src/oci/digest.js";
 import { readXattrs } from "../../src/system/syscalls.js";
 import type { TarHeader } from "../../src/tar/header.js";
 import { encodeEnd, encodeHeader } from "../../src/tar/writer.js";

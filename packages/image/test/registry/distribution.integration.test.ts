@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { freePorts, waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { digestOf } from "../../src/index.js";
+import { digestOf } from "../../src/oci/digest.js";
 import { createRegistryClient } from "../../src/registry/index.js";
 import { blobOf, config, layer, manifest } from "./fixtures.js";
 

@@ -1,4 +1,5 @@
-import { digestOf, MediaType } from "../../src/index.js";
+import { digestOf } from "../../src/oci/digest.js";
+import { MediaType } from "../../src/oci/media-types.js";
 
 export function blobOf(content: string | Buffer, mediaType: string = MediaType.ociLayer) {
   const bytes = Buffer.from(content);

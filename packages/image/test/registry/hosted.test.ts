@@ -1,7 +1,8 @@
 import { text } from "node:stream/consumers";
 import { HttpResponse, http } from "msw";
 import { describe, expect, test } from "vitest";
-import { digestOf, MediaType } from "../../src/index.js";
+import { digestOf } from "../../src/oci/digest.js";
+import { MediaType } from "../../src/oci/media-types.js";
 import { createRegistryClient, type RegistryClientOptions } from "../../src/registry/index.js";
 import { layer, manifest, noWait } from "./fixtures.js";
 import { mockTransport } from "./mock-transport.js";

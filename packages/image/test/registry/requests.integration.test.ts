@@ -1,6 +1,7 @@
 import { HttpResponse, http } from "msw";
 import { describe, expect, test } from "vitest";
-import { digestOf, ImageError } from "../../src/index.js";
+import { ImageError } from "../../src/index.js";
+import { digestOf } from "../../src/oci/digest.js";
 import { createRegistryClient, type RegistryClientOptions } from "../../src/registry/index.js";
 import { file, MemorySource, tar } from "../support/images.js";
 import { useScratch } from "../support/stores.js";

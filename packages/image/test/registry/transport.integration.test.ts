@@ -9,12 +9,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer, text } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { parseCertificates } from "../../src/registry/certificates.js";
 import { bypassesProxy } from "../../src/registry/hosts.js";
 import {
   createRegistryClient,
   createTransport,
   dockerCertificates,
-  parseCertificates,
   type RegistryClientOptions,
   systemCertificates,
 } from "../../src/registry/index.js";

@@ -2,7 +2,7 @@ import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { lstatSync, mkdirSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { promisify } from "node:util";
-import { digestOf } from "../../src/index.js";
+import { digestOf } from "../../src/oci/digest.js";
 
 export function installed(...programs: string[]) {
   return programs.every((name) => spawnSync("sh", ["-c", 'command -v "$0"', name]).status === 0);

@@ -1,13 +1,8 @@
 import { gzipSync } from "node:zlib";
-import {
-  type Descriptor,
-  digestOf,
-  hostPlatform,
-  ImageError,
-  type ImageSource,
-  MediaType,
-  type Platform,
-} from "../../src/index.js";
+import { type Descriptor, ImageError, type ImageSource, type Platform } from "../../src/index.js";
+import { digestOf } from "../../src/oci/digest.js";
+import { MediaType } from "../../src/oci/media-types.js";
+import { hostPlatform } from "../../src/oci/platform.js";
 import type { TarHeader } from "../../src/tar/header.js";
 import { encodeEnd, encodeHeader, encodePadding } from "../../src/tar/writer.js";
 

@@ -3,12 +3,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect } from "vitest";
 import {
-  digestOf,
   ImageError,
   type ImageStore,
   type ImageStoreOptions,
   openImageStore,
 } from "../../src/index.js";
+import { digestOf } from "../../src/oci/digest.js";
 import { run } from "./host.js";
 
 /** Hands out temporary paths and stores, and removes them after the file's tests. */

@@ -1,8 +1,8 @@
-export { campaign, Leadership, leaderOf, observe } from "./election.js";
-export { acquireLock, Lock } from "./lock.js";
-export { openSession, Session, type SessionOptions } from "./session.js";
+export { campaign, type Leadership, leaderOf, observe } from "./election.js";
+export { acquireLock, type Lock } from "./lock.js";
+export { openSession, type Session, type SessionOptions } from "./session.js";
 export {
-  Condition,
+  type Condition,
   condition,
   type Operation,
   type Outcome,
@@ -10,7 +10,7 @@ export {
   type ResultsOf,
   range,
   remove,
-  TransactionBuilder,
+  type TransactionBuilder,
   transaction,
 } from "./transaction.js";
 export { type WatchMapOptions, watchMap } from "./watch-map.js";

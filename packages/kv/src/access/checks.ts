@@ -8,7 +8,8 @@ import type {
   RequestOp,
   TxnRequest,
 } from "@flotilla/kv-client";
-import { KV_ERRORS, KvError } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import { KV_ERRORS } from "@flotilla/kv-client/internal";
 import { inRange, type Key, toKey, toRange } from "../store/key-range.js";
 import type { WatchBatch } from "../watch/types.js";
 import type { AccessFeature, AccessPolicy, Authorizer } from "./types.js";

@@ -1,7 +1,7 @@
 import type { Buffer } from "node:buffer";
-import type { AlarmAction, AlarmType, RaisedAlarm } from "@flotilla/kv-client";
+import type { AlarmType, RaisedAlarm } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
-import type { Writer } from "@flotilla/kv-client/internal";
+import type { AlarmAction, Writer } from "@flotilla/kv-client/internal";
 import { encode, Reader } from "@flotilla/kv-client/internal";
 
 /** etcd's numbers (`AlarmType`, `AlarmAction`). */

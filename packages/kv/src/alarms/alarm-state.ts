@@ -1,12 +1,6 @@
-import type {
-  AlarmAction,
-  AlarmType,
-  PlainCommand,
-  RaisedAlarm,
-  RequestOp,
-  TxnRequest,
-} from "@flotilla/kv-client";
+import type { AlarmType, RaisedAlarm, RequestOp, TxnRequest } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { AlarmAction, PlainCommand } from "@flotilla/kv-client/internal";
 
 /** Commands that change no keys. */
 const SETTINGS: ReadonlySet<PlainCommand["type"]> = new Set(["alarm", "auth", "limit"]);

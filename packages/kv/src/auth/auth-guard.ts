@@ -1,5 +1,6 @@
-import type { Author, Bytes, TxnRequest } from "@flotilla/kv-client";
+import type { Bytes, TxnRequest } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { Author } from "@flotilla/kv-client/internal";
 import { TOKEN } from "@flotilla/kv-client/internal";
 import { denied } from "../access/checks.js";
 import type { AccessPolicy } from "../access/types.js";

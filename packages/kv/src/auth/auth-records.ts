@@ -1,4 +1,4 @@
-import type { AuthAction } from "@flotilla/kv-client";
+import type { AuthAction } from "@flotilla/kv-client/internal";
 import { encode, Reader, readAuthAction, writeAuthAction } from "@flotilla/kv-client/internal";
 import { AuthState } from "./auth-state.js";
 

@@ -1,5 +1,6 @@
-import type { AuthAction, Bytes, Permission } from "@flotilla/kv-client";
+import type { Bytes, Permission } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { AuthAction } from "@flotilla/kv-client/internal";
 import { UserPermissions } from "./user-permissions.js";
 
 /** etcd's name for the user and the role with full access. */

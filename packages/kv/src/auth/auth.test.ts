@@ -1,6 +1,6 @@
 import { createHmac, generateKeyPairSync, sign } from "node:crypto";
-import type { AuthAction, Author, Command, PlainCommand } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { AuthAction, Author, Command, PlainCommand } from "@flotilla/kv-client/internal";
 import { describe, expect, test, vi } from "vitest";
 import { commandCodec } from "../codec/command.js";
 import { MvccStore } from "../store/mvcc-store.js";

@@ -1,14 +1,6 @@
-import type {
-  Author,
-  Bytes,
-  Command,
-  LeaseId,
-  PlainCommand,
-  PutRequest,
-  RequestOp,
-  TxnRequest,
-} from "@flotilla/kv-client";
+import type { Bytes, LeaseId, PutRequest, RequestOp, TxnRequest } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { Author, Command, PlainCommand } from "@flotilla/kv-client/internal";
 import type { AuthState } from "./auth-state.js";
 
 /** An unauthenticated client. */

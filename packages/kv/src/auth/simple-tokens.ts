@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
-import type { AuthAction } from "@flotilla/kv-client";
+import type { AuthAction } from "@flotilla/kv-client/internal";
 import { type TokenOwner, type TokenProvider, tokenAt } from "./token-provider.js";
 
 const PREFIX_LENGTH = 16;

@@ -1,4 +1,4 @@
-import type { AuthAction } from "@flotilla/kv-client";
+import type { AuthAction } from "@flotilla/kv-client/internal";
 
 /** The user that a token identifies. */
 export interface TokenOwner {

@@ -1,7 +1,7 @@
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import type { Command } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { Command } from "@flotilla/kv-client/internal";
 import * as codec from "@flotilla/kv-client/internal";
 import { encode, rpcPb as pb, Reader } from "@flotilla/kv-client/internal";
 import * as fc from "fast-check";

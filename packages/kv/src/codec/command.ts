@@ -1,6 +1,6 @@
-import type { Author, Command, LeaseId, PlainCommand } from "@flotilla/kv-client";
+import type { LeaseId } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
-import type { Writer } from "@flotilla/kv-client/internal";
+import type { Author, Command, PlainCommand, Writer } from "@flotilla/kv-client/internal";
 import {
   encode,
   Reader,

@@ -1,5 +1,5 @@
-import type { LeaseCheckpoint, LeaseId } from "@flotilla/kv-client";
-import type { Reader, Writer } from "@flotilla/kv-client/internal";
+import type { LeaseId } from "@flotilla/kv-client";
+import type { LeaseCheckpoint, Reader, Writer } from "@flotilla/kv-client/internal";
 
 /** Encodes a checkpoint for the log. TTLs round up to milliseconds, so no lease expires early. */
 export function writeLeaseCheckpoint(writer: Writer, { term, leases }: LeaseCheckpoint): void {

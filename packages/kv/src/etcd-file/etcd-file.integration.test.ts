@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { AuthAction, PlainCommand } from "@flotilla/kv-client";
+import type { AuthAction, PlainCommand } from "@flotilla/kv-client/internal";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { saveAuth } from "../auth/auth-records.js";
 import { AuthState } from "../auth/auth-state.js";

@@ -1,6 +1,6 @@
 import { warnOfUnknownOptions } from "@flotilla/internal/options";
-import type { Command, CommandResult } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { Command, CommandResult } from "@flotilla/kv-client/internal";
 import { RaftError } from "@flotilla/raft";
 import { type Member, RaftGroup, type TlsOptions } from "@flotilla/raft/node";
 import { ConnectionGate } from "../access/connection-gate.js";

@@ -1,6 +1,7 @@
 import { EventEmitter, once } from "node:events";
-import type { Command, CommandResult, KeyValue, PrefixLimiter } from "@flotilla/kv-client";
+import type { KeyValue, PrefixLimiter } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { Command, CommandResult } from "@flotilla/kv-client/internal";
 import type { RaftGroup } from "@flotilla/raft/node";
 import type { AuditTrail } from "../audit/audit-trail.js";
 import { type Backend, toKvError } from "../server/backend.js";

@@ -1,6 +1,5 @@
 import type { Buffer } from "node:buffer";
-import type { ResponseHeader } from "@flotilla/kv-client";
-import type { Namespace, Writer } from "@flotilla/kv-client/internal";
+import type { Namespace, ResponseHeader, Writer } from "@flotilla/kv-client/internal";
 import {
   encode,
   Reader,

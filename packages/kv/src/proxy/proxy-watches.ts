@@ -1,6 +1,5 @@
-import type { ResponseHeader } from "@flotilla/kv-client";
 import { KeyValueClient, withPrefix } from "@flotilla/kv-client";
-import type { Caller } from "@flotilla/kv-client/internal";
+import type { Caller, ResponseHeader } from "@flotilla/kv-client/internal";
 import { Reader, readWatchRequest, TOKEN, type WatchRequest } from "@flotilla/kv-client/internal";
 import { ANONYMOUS } from "../auth/authorize.js";
 import type { Limits } from "../server/backend.js";

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "@flotilla/internal";
+import { KvError } from "@flotilla/kv-client";
 import type {
   Author,
   Command,
   CommandResult,
   PlainCommand,
   ResponseHeader,
-} from "@flotilla/kv-client";
-import { KvError } from "@flotilla/kv-client";
+} from "@flotilla/kv-client/internal";
 import { RaftError } from "@flotilla/raft";
 import { AuthGuard, type Caller } from "../auth/auth-guard.js";
 import { ANONYMOUS, TRUSTED } from "../auth/authorize.js";

@@ -1,4 +1,4 @@
-import type { Command, CommandResult } from "@flotilla/kv-client";
+import type { Command, CommandResult } from "@flotilla/kv-client/internal";
 import type { GroupStatus, Member, MembershipOptions } from "@flotilla/raft/node";
 
 /**

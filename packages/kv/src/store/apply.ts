@@ -1,5 +1,6 @@
-import type { CommandResult, LeaseCheckpoint, LeaseId, PlainCommand } from "@flotilla/kv-client";
+import type { LeaseId } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { CommandResult, LeaseCheckpoint, PlainCommand } from "@flotilla/kv-client/internal";
 import type { LimitState } from "../limits/limit-state.js";
 import { checkCommand } from "./check.js";
 import type { Keyspace } from "./keyspace.js";

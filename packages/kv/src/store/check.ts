@@ -1,12 +1,12 @@
 import type {
   DeleteRangeRequest,
-  PlainCommand,
   PutRequest,
   RangeRequest,
   RequestOp,
   TxnRequest,
 } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { PlainCommand } from "@flotilla/kv-client/internal";
 import { DEPTH_MAX } from "@flotilla/kv-client/internal";
 import { isSingle, type Key, type KeyRange, toKey, toRange } from "./key-range.js";
 import { RangeSet } from "./range-set.js";

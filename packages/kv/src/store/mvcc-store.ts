@@ -1,8 +1,5 @@
 import type {
-  AuthAction,
   Bytes,
-  Command,
-  CommandResult,
   LeaseId,
   PrefixUsage,
   RangeRequest,
@@ -11,6 +8,7 @@ import type {
   TxnResult,
 } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { AuthAction, Command, CommandResult } from "@flotilla/kv-client/internal";
 import type { AppliedEntry, OpenStoredState, StateChunks } from "@flotilla/raft/node";
 import { decodeAlarm, encodeAlarm } from "../alarms/alarm-codec.js";
 import { AlarmState } from "../alarms/alarm-state.js";

@@ -1,12 +1,5 @@
-import type {
-  Bytes,
-  Command,
-  CommandResult,
-  LeaseId,
-  RangeRequest,
-  RangeResult,
-  WatchEvent,
-} from "@flotilla/kv-client";
+import type { Bytes, LeaseId, RangeRequest, RangeResult, WatchEvent } from "@flotilla/kv-client";
+import type { Command, CommandResult } from "@flotilla/kv-client/internal";
 import type { StateMachine } from "@flotilla/raft/node";
 
 /** The changes of one revision, in write order. */

@@ -1,4 +1,5 @@
-import type { Command, Compare, RequestOp } from "@flotilla/kv-client";
+import type { Compare, RequestOp } from "@flotilla/kv-client";
+import type { Command } from "@flotilla/kv-client/internal";
 import * as fc from "fast-check";
 import { bytes, interval } from "./driven-store.js";
 

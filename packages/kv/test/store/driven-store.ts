@@ -1,12 +1,6 @@
-import type {
-  Bytes,
-  Command,
-  CommandResult,
-  RangeRequest,
-  RequestOp,
-  TxnRequest,
-} from "@flotilla/kv-client";
+import type { Bytes, RangeRequest, RequestOp, TxnRequest } from "@flotilla/kv-client";
 import { KvError, type KvErrorCode } from "@flotilla/kv-client";
+import type { Command, CommandResult } from "@flotilla/kv-client/internal";
 import { MvccStore } from "../../src/store/mvcc-store.js";
 
 /** A store with shorthand operations for tests. */

@@ -1,4 +1,5 @@
-import type { Command, CommandResult, RequestOp, TxnRequest } from "@flotilla/kv-client";
+import type { RequestOp, TxnRequest } from "@flotilla/kv-client";
+import type { Command, CommandResult } from "@flotilla/kv-client/internal";
 import { text } from "./driven-store.js";
 
 interface ModelVersion {

@@ -1,5 +1,6 @@
 import { setImmediate } from "node:timers/promises";
-import type { Command, WatchEvent } from "@flotilla/kv-client";
+import type { WatchEvent } from "@flotilla/kv-client";
+import type { Command } from "@flotilla/kv-client/internal";
 import type { OpenStoredState, StateChunks } from "@flotilla/raft/node";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";

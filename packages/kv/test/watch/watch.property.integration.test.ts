@@ -1,4 +1,4 @@
-import type { Command } from "@flotilla/kv-client";
+import type { Command } from "@flotilla/kv-client/internal";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MvccStore } from "../../src/store/mvcc-store.js";

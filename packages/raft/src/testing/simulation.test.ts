@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { faultFree } from "../../test/sim/fault-free.js";
-import { InvariantViolation, type Scenario, scenarioOf, simulate } from "./index.js";
+import { InvariantViolation, type Scenario, simulate } from "./index.js";
+import { scenarioOf } from "./simulation.js";
 
 const quiet: Scenario = { ...faultFree, keys: 3 };
 

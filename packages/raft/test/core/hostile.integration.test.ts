@@ -1,10 +1,10 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { emptyMessage } from "../../src/core/message.js";
 import {
   ConfChangeTransition,
   createMessage,
   EntryType,
-  emptyMessage,
   encodeConfChange,
   type Message,
   MessageType,

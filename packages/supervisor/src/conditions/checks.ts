@@ -1,7 +1,8 @@
 import { accessSync, constants, existsSync, lstatSync, readdirSync, statSync } from "node:fs";
 import { availableParallelism, hostname, release, totalmem } from "node:os";
 import { join } from "node:path";
-import { CAPABILITIES, parseBoolean, parseSize, pathMatch, splitWords } from "@flotilla/units";
+import { parseBoolean, parseSize, pathMatch, splitWords } from "@flotilla/units";
+import { CAPABILITIES } from "@flotilla/units/internal";
 import { entriesOf, globPaths } from "../glob.js";
 import { architecture, osRelease } from "../machine-identity.js";
 import { fieldsOf } from "../table/kernel-table.js";

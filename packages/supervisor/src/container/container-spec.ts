@@ -1,11 +1,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import {
-  type ContainerBind,
-  type ContainerSection,
-  containerHostName,
-  type UnitName,
-} from "@flotilla/units";
+import type { ContainerBind, ContainerSection, UnitName } from "@flotilla/units";
+import { containerHostName } from "@flotilla/units/internal";
 import type { PreparedImage, PreparedNetwork, PreparedReplacement } from "../preparation/hook.js";
 import type { ContainerMount, ContainerSpec } from "../runtime.js";
 import { privilegesOf } from "./isolation.js";

@@ -1,14 +1,14 @@
 import { readdirSync } from "node:fs";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
-import {
-  type ContainerSection,
-  type DeviceRights,
-  hostUsersNeed,
-  type PodSection,
-  type ResourceControl,
-  type TmpfsMount,
+import type {
+  ContainerSection,
+  DeviceRights,
+  PodSection,
+  ResourceControl,
+  TmpfsMount,
 } from "@flotilla/units";
+import { hostUsersNeed } from "@flotilla/units/internal";
 import type {
   ContainerDevice,
   ContainerMount,

@@ -1,10 +1,5 @@
-import {
-  type ContainerSection,
-  type ExecCommand,
-  healthTestCommand,
-  parseSignal,
-  signalNumber,
-} from "@flotilla/units";
+import { type ContainerSection, type ExecCommand, parseSignal } from "@flotilla/units";
+import { healthTestCommand, signalNumber } from "@flotilla/units/internal";
 import type { ImageRunConfig } from "../preparation/hook.js";
 import type { ServiceSettings } from "../service/service-settings.js";
 import type { ContainerHealthCheck } from "../types.js";

@@ -1,4 +1,5 @@
-import { type ContainerSection, type ExecCommand, signalNumber } from "@flotilla/units";
+import type { ContainerSection, ExecCommand } from "@flotilla/units";
+import { signalNumber } from "@flotilla/units/internal";
 
 /** Marks a command of the service's state machine that runs in the container. */
 interface ReloadCommand extends ExecCommand {

@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { unescapeText } from "@flotilla/units";
+import { unescapeText } from "@flotilla/units/internal";
 import type { UnitSettings } from "../settings/unit-settings.js";
 
 /** Search directories for credentials without a path (systemd.exec(5), "LoadCredential="). */

@@ -1,5 +1,6 @@
 import { constants } from "node:os";
-import { type ExitStatusSet, exitStatusName } from "@flotilla/units";
+import type { ExitStatusSet } from "@flotilla/units";
+import { exitStatusName } from "@flotilla/units/internal";
 import type { ProcessExit } from "../runtime.js";
 import type { ServiceResult } from "../types.js";
 

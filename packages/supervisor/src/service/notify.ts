@@ -1,4 +1,4 @@
-import { ERROR_NUMBERS } from "@flotilla/units";
+import { ERROR_NUMBERS } from "@flotilla/units/internal";
 
 /** The state that a service reports with STOPPING=1, READY=1 or RELOADING=1. */
 export type NotifyState = "stopping" | "ready" | "reloading";

@@ -1,4 +1,5 @@
-import { findSection, parseBoolean } from "@flotilla/units";
+import { parseBoolean } from "@flotilla/units";
+import { findSection } from "@flotilla/units/internal";
 import type { UnitSettings } from "./unit-settings.js";
 
 /** How the supervisor treats a setting. */

@@ -1,4 +1,5 @@
-import { findSection, parseBoolean, type UnitType } from "@flotilla/units";
+import { parseBoolean, type UnitType } from "@flotilla/units";
+import { findSection } from "@flotilla/units/internal";
 import { type Effect, effectOf, keys } from "./effects.js";
 import type { UnitSettings } from "./unit-settings.js";
 

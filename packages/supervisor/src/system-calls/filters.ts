@@ -1,4 +1,4 @@
-import { ERROR_NUMBERS, SYSTEM_CALLS } from "@flotilla/units";
+import { ERROR_NUMBERS, SYSTEM_CALLS } from "@flotilla/units/internal";
 import type { CallOutcome, Protection, SystemCallFilter, SystemCallRule } from "../runtime.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
 import { accessList } from "./access-list.js";

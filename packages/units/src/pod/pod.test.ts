@@ -1,14 +1,13 @@
 import { describe, expect, it } from "vitest";
+import { podNameOf } from "../container/names.js";
 import {
   checkContainerIntent,
   loadUnit,
   parseUnitFile,
   parseUnitName,
-  podContainerFiles,
-  podNameOf,
   serviceNameOf,
-  withPodContainers,
 } from "../index.js";
+import { podContainerFiles, withPodContainers } from "./bundle.js";
 
 const app = (more = "", pod = "web.pod") => `[Container]\nImage=app\nPod=${pod}\n${more}`;
 

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { loadUnit, parseUnitFile, readSecretReference } from "../index.js";
+import { loadUnit, parseUnitFile } from "../index.js";
+import { readSecretReference } from "./secret-reference.js";
 
 function load(lines) {
   const text = `[Service]\nExecStart=/bin/true\n[X-Flotilla]\n${lines}\n`;

@@ -6,7 +6,8 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { formatDiagnostic, isQuadletName, loadQuadlet, parseUnitFile } from "../../src/index.js";
+import { formatDiagnostic, loadQuadlet, parseUnitFile } from "../../src/index.js";
+import { isQuadletName } from "../../src/quadlet/load.js";
 
 const folder = process.argv[2];
 if (folder === undefined) {

@@ -1,3 +1,3 @@
 export type { ChannelSource, Offer, Outcome } from "./channel.js";
-export { type OciRepository, ociChannel, RELEASE_MEDIA_TYPE } from "./oci.js";
+export { type OciRepository, ociChannel } from "./oci.js";
 export { type OmahaOptions, omahaChannel } from "./omaha.js";

@@ -4,7 +4,8 @@ import { Readable } from "node:stream";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { privateKey, publicKey, releaseFile, scratch } from "../../test/releases.js";
-import { checkRelease, createSigningKey, openRelease, parsePublicKey } from "../index.js";
+import { checkRelease, createSigningKey, openRelease } from "../index.js";
+import { parsePublicKey } from "./keys.js";
 
 const read = (bytes, keys = [publicKey]) => openRelease(Readable.from([bytes]), keys);
 

@@ -1,5 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { isSelected, parseWindow, planRollout, untilWindow, usableFormat } from "../index.js";
+import { planRollout, usableFormat } from "../index.js";
+import { isSelected } from "./policy.js";
+import { parseWindow, untilWindow } from "./window.js";
 
 const TICK_MS = 60_000;
 const TIMEOUT_MS = 10 * TICK_MS;

@@ -1,5 +1,6 @@
 import type { Autoscaler, PutAutoscale } from "@flotilla/client";
-import { AUTOSCALE_LIMITS, formatTimeSpan } from "@flotilla/units";
+import { formatTimeSpan } from "@flotilla/units";
+import { AUTOSCALE_LIMITS } from "@flotilla/units/internal";
 import { requireKeptSettings } from "../../cluster/kept-settings.js";
 import type { Context } from "../../command-context.js";
 import { decisionText, policyLines } from "../../descriptions/autoscaling.js";

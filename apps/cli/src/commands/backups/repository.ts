@@ -1,9 +1,6 @@
 import { readFile } from "node:fs/promises";
-import {
-  type BackupRepositoryChange,
-  type BackupRetention,
-  backendVariables,
-} from "@flotilla/client";
+import type { BackupRepositoryChange, BackupRetention } from "@flotilla/client";
+import { backendVariables } from "@flotilla/client/internal";
 import { CliError } from "../../errors.js";
 
 /** The variables of this process. */

@@ -5,7 +5,6 @@ import type { Client, JoinRole } from "@flotilla/client";
 import {
   type Addresses,
   applyPlan,
-  checkGenerateOptions,
   createProcessHost,
   type Diagnostic,
   type GenerateOptions,
@@ -15,6 +14,7 @@ import {
   type Source,
   validateCloudConfig,
 } from "@flotilla/cloud";
+import { checkGenerateOptions } from "@flotilla/cloud/internal";
 import { CliError, Exit } from "../../errors.js";
 import type { Environment } from "../../options/global-options.js";
 import { spanOption } from "../../options/span-option.js";

@@ -48,7 +48,8 @@ export function addConfig(compose: Command, environment: Environment): void {
       await withComposeErrors(() => checkProject(project));
     }
     if (options.quiet) return;
-    const { dependencyOrder, formatProject } = await import("@flotilla/compose");
+    const { dependencyOrder } = await import("@flotilla/compose/internal");
+    const { formatProject } = await import("@flotilla/compose");
     const output = createOutput(command);
     if (list === undefined) {
       const format = options.format ?? (options.output === "json" ? "json" : "yaml");

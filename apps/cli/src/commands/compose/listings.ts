@@ -1,5 +1,7 @@
 import { createRequire } from "node:module";
-import { isServiceContainer, type ProcessInfo, splitPins } from "@flotilla/client";
+import type { ProcessInfo } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
+import { isServiceContainer } from "@flotilla/client/internal/status";
 import { readSnapshot, replicaOf } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../options/number-option.js";

@@ -1,6 +1,7 @@
-import { batchesInOrder, type JournalLine, PlainLog } from "@flotilla/client";
-import { UNREADABLE_LOG } from "@flotilla/client/docker";
-import { requested } from "@flotilla/client/internal";
+import type { JournalLine } from "@flotilla/client";
+import { batchesInOrder, requested } from "@flotilla/client/internal";
+import { UNREADABLE_LOG } from "@flotilla/client/internal/docker";
+import { PlainLog } from "@flotilla/client/internal/status";
 import { serviceOfFolderUnit, serviceOfUnitName } from "@flotilla/internal/compose";
 import { Selection } from "../../cluster-units/selection.js";
 import { CliError } from "../../errors.js";

@@ -1,5 +1,6 @@
 import { posix } from "node:path";
-import { type Mount, type Project, parsePort, type Service, splitCommand } from "@flotilla/compose";
+import type { Mount, Project, Service } from "@flotilla/compose";
+import { parsePort, splitCommand } from "@flotilla/compose/internal";
 import type { Environment } from "../../options/global-options.js";
 import { assignments } from "../../options/repeatable-options.js";
 

@@ -1,10 +1,6 @@
 import type { Project } from "@flotilla/compose";
-import {
-  type BindPlan,
-  bindMountsOf,
-  type ConvertedService,
-  type OneOffOptions,
-} from "@flotilla/compose/convert";
+import type { BindPlan, ConvertedService, OneOffOptions } from "@flotilla/compose/convert";
+import { bindMountsOf } from "@flotilla/compose/internal";
 import type { PlannedBind } from "@flotilla/deploy/internal";
 import {
   checkCluster,

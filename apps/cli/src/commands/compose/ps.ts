@@ -1,12 +1,10 @@
+import type { NetworkPorts, UnitDetail, UnitInfo } from "@flotilla/client";
+import { dockerId, dockerName } from "@flotilla/client/internal/docker";
 import {
   type ContainerVerdict,
   judgeServices,
-  type NetworkPorts,
-  type UnitDetail,
-  type UnitInfo,
   withComposeNames,
-} from "@flotilla/client";
-import { dockerId, dockerName } from "@flotilla/client/docker";
+} from "@flotilla/client/internal/status";
 import type { Snapshot } from "@flotilla/deploy/internal";
 import { withoutUnitPrefix } from "@flotilla/internal/compose";
 import { machineNames } from "../../output/machine-names.js";

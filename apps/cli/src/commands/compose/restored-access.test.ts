@@ -1,9 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { splitPins, withPins } from "@flotilla/client";
+import { splitPins, withPins } from "@flotilla/client/internal";
 import { loadProject } from "@flotilla/compose";
-import { convertProject, hostPathsOf, localFiles } from "@flotilla/compose/convert";
+import { convertProject, localFiles } from "@flotilla/compose/convert";
+import { hostPathsOf } from "@flotilla/compose/internal";
 import { deploymentsOf, hostPathRows } from "@flotilla/deploy/internal";
 import { expect, it, onTestFinished } from "vitest";
 import { accessRows } from "./restored-access.js";

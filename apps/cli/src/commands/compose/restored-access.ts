@@ -1,16 +1,11 @@
 // The access to the machines that a rollback restores. `up` makes the same rows from its converted files.
 
-import {
-  ClientError,
-  type DeploymentPlan,
-  type RevisionFile,
-  splitPins,
-  withPins,
-} from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
-import { hostPathsOf, serviceFacts } from "@flotilla/compose/convert";
+import { ClientError, type DeploymentPlan, type RevisionFile } from "@flotilla/client";
+import { harmless, splitPins, withPins } from "@flotilla/client/internal";
+import { hostPathsOf, serviceFacts } from "@flotilla/compose/internal";
 import { hostPathRows, isTimer, type ServiceFile } from "@flotilla/deploy/internal";
-import { parseUnitFile, podContainerFiles, readComposeSection } from "@flotilla/units";
+import { parseUnitFile } from "@flotilla/units";
+import { podContainerFiles, readComposeSection } from "@flotilla/units/internal";
 import type { Context } from "../../command-context.js";
 import { printable } from "../../output/printable.js";
 import { socketRows } from "../../projects/up/socket-rows.js";

@@ -1,9 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
-import { dockerContainers } from "@flotilla/client/docker";
 import { harmless } from "@flotilla/client/internal";
+import { dockerContainers } from "@flotilla/client/internal/docker";
 import type { Mount, Project } from "@flotilla/compose";
-import { type BindPlan, bindMountsOf } from "@flotilla/compose/convert";
+import type { BindPlan } from "@flotilla/compose/convert";
+import { bindMountsOf } from "@flotilla/compose/internal";
 import type { ImageOptions } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
 import { credentialsFor } from "../../images/credentials.js";

@@ -1,6 +1,7 @@
 // The wait of a `docker compose up` without `-d`. A systemd service runs its `down` as soon as it ends.
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Client, ClientError, isActiveDeployment } from "@flotilla/client";
+import { type Client, ClientError } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { deployedServices, type Snapshot } from "@flotilla/deploy/internal";
 import { ClusterPoller } from "../../projects/cluster-poller.js";
 import { containersOf, exitCodeOf, hasProcess, isStopped } from "../../projects/containers.js";

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from "node:crypto";
 import { text as readAll } from "node:stream/consumers";
 import type { ClientCertificateInfo, Role } from "@flotilla/client";
-import { decodeBundle, encodeBundle, readContexts } from "@flotilla/client/context";
+import { decodeBundle, encodeBundle, readContexts } from "@flotilla/client/internal/context";
 import { type Command, Option } from "commander";
 import type { Context, ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";

@@ -1,5 +1,9 @@
 import { resolve } from "node:path";
-import { CONTEXT_OPTIONS, type NamedContext, readContexts } from "@flotilla/client/context";
+import {
+  CONTEXT_OPTIONS,
+  type NamedContext,
+  readContexts,
+} from "@flotilla/client/internal/context";
 import type { Command } from "commander";
 import type { ContextOf } from "../../command-context.js";
 import { CliError } from "../../errors.js";

@@ -4,7 +4,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { API_PREFIX, ClientError, type Connection } from "@flotilla/client";
+import { ClientError, type Connection } from "@flotilla/client";
+import { API_PREFIX } from "@flotilla/client/internal";
 import { type ExecCall, serveDashboard, serveShell } from "@flotilla/dashboard";
 
 /** A loopback server that serves the dashboard and forwards its API calls with the CLI's credentials. */

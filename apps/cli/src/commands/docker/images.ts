@@ -1,6 +1,11 @@
 import { type Client, ClientError, type ImageDetail, type ImageRemoval } from "@flotilla/client";
-import { inspectImage, isDanglingImage, referencePattern, splitTag } from "@flotilla/client/docker";
 import { requested } from "@flotilla/client/internal";
+import {
+  inspectImage,
+  isDanglingImage,
+  referencePattern,
+  splitTag,
+} from "@flotilla/client/internal/docker";
 import { isOneOf } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import { type BuildOptions, build as buildImage } from "../../images/build.js";

@@ -1,5 +1,5 @@
 import type { Client } from "@flotilla/client";
-import { inspectContainer } from "@flotilla/client/docker";
+import { inspectContainer } from "@flotilla/client/internal/docker";
 import { withDetails } from "../../containers/details.js";
 import { findContainer, listContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";

@@ -1,6 +1,6 @@
 import type { Consequence } from "@flotilla/client";
-import { type ContainerChange, refusalOf } from "@flotilla/client/docker";
 import { missedRequests, unconfirmedStops } from "@flotilla/client/internal";
+import { type ContainerChange, refusalOf } from "@flotilla/client/internal/docker";
 import type { Context } from "../../command-context.js";
 import {
   type DockerContainer,

@@ -1,4 +1,4 @@
-import { composeServiceOf } from "@flotilla/client";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import type { DockerContainer } from "../../containers/names.js";
 import type { Invocation } from "../../projects/invocation.js";
 

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { type Client, ClientError, type JournalLine, type JournalQuery } from "@flotilla/client";
-import { logTimeText, ownLinesOf, UNREADABLE_LOG } from "@flotilla/client/docker";
+import { logTimeText, ownLinesOf, UNREADABLE_LOG } from "@flotilla/client/internal/docker";
 import { getContainer, listContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";
 import { queryOf } from "../../journal/journal.js";

@@ -1,4 +1,5 @@
 import type { Client, Consequence, NetworkSubnet } from "@flotilla/client";
+import { consequence, harmless } from "@flotilla/client/internal";
 import {
   type DockerNetwork,
   dockerNetworks,
@@ -6,8 +7,7 @@ import {
   inspectNetwork,
   NETWORK_RECORD_SUFFIX,
   networkId,
-} from "@flotilla/client/docker";
-import { consequence, harmless } from "@flotilla/client/internal";
+} from "@flotilla/client/internal/docker";
 import { createdNetworks, ifAbsent } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
 import { withDetails } from "../../containers/details.js";

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { CONTAINER_FILTERS, statusText } from "@flotilla/client/docker";
+import { CONTAINER_FILTERS, statusText } from "@flotilla/client/internal/docker";
 import { usage } from "../../cluster-units/usage.js";
 import { type Detailed, withDetails } from "../../containers/details.js";
 import { getContainer, listContainers } from "../../containers/names.js";

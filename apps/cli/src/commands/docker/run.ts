@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { findNetwork } from "@flotilla/client/docker";
+import { findNetwork } from "@flotilla/client/internal/docker";
 import { readSnapshot } from "@flotilla/deploy/internal/light";
 import { unitPrefix } from "@flotilla/internal/compose";
 import type { Context } from "../../command-context.js";

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import type { Client } from "@flotilla/client";
-import { type DockerVolume, dockerVolumes, inspectVolume } from "@flotilla/client/docker";
+import { type DockerVolume, dockerVolumes, inspectVolume } from "@flotilla/client/internal/docker";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { labelsText } from "../../projects/docker-listing.js";

@@ -1,6 +1,6 @@
 import type { IngressSettings } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
-import { readAddressRange } from "@flotilla/units";
+import { readAddressRange } from "@flotilla/units/internal";
 import { type Command, Option } from "commander";
 import { requireKeptSettings } from "../../cluster/kept-settings.js";
 import type { Context, ContextOf } from "../../command-context.js";

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { readContexts } from "@flotilla/client/context";
+import { readContexts } from "@flotilla/client/internal/context";
 import { Command } from "commander";
 import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../../test/context.js";

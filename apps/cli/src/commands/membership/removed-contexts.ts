@@ -1,8 +1,8 @@
 // Keeps this computer's contexts working after `machine remove`.
 
 import type { MemberInfo } from "@flotilla/client";
-import { type NamedContext, readContexts } from "@flotilla/client/context";
 import { harmless } from "@flotilla/client/internal";
+import { type NamedContext, readContexts } from "@flotilla/client/internal/context";
 import type { Context } from "../../command-context.js";
 import type { Environment } from "../../options/global-options.js";
 import { writeContexts } from "../../saved-contexts/contexts-file.js";

@@ -1,7 +1,7 @@
 import { readdir } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import { BUILTIN_TARGETS } from "@flotilla/supervisor";
+import { BUILTIN_TARGETS } from "@flotilla/supervisor/internal";
 import {
   isValidUnitName,
   parseUnitFile,

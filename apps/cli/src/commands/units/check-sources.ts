@@ -2,12 +2,12 @@ import { dirname, isAbsolute, relative } from "node:path";
 import {
   checkUnit,
   type Diagnostic,
-  isQuadletName,
   parseUnitFile,
   type StoredUnit,
   type UnitFileSystem,
   type UnitStore,
 } from "@flotilla/units";
+import { isQuadletName } from "@flotilla/units/internal";
 import { limitedFileSystem } from "../../unit-files/unit-file-limit.js";
 import { judge, masked } from "./judge.js";
 import { judgeQuadlet } from "./judge-quadlet.js";

@@ -1,16 +1,15 @@
 import { dirname, join, resolve } from "node:path";
-import { whyUnsupported } from "@flotilla/supervisor";
+import { whyUnsupported } from "@flotilla/supervisor/internal";
 import {
   checkUnit,
   type Diagnostic,
   isValidUnitName,
   parseUnitFile,
   parseUnitName,
-  podContainerFiles,
   serviceNameOf,
   type UnitFile,
-  withPodContainers,
 } from "@flotilla/units";
+import { podContainerFiles, withPodContainers } from "@flotilla/units/internal";
 import { CliError } from "../../errors.js";
 import { contentOf } from "../../folder-compiler/folder.js";
 import { loadFolder } from "../../folder-compiler/load-folder.js";

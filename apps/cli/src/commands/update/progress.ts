@@ -1,10 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import {
-  ClientError,
-  failedUpdateHint,
-  type UpdateInfo,
-  type UpdateStatus,
-} from "@flotilla/client";
+import { ClientError, type UpdateInfo, type UpdateStatus } from "@flotilla/client";
+import { failedUpdateHint } from "@flotilla/client/internal";
 import type { Context } from "../../command-context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";

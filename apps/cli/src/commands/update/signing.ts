@@ -1,7 +1,8 @@
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { basename } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import { createSigningKey, ociArchitecture, UpdateError, writeRelease } from "@flotilla/update";
+import { createSigningKey, UpdateError, writeRelease } from "@flotilla/update";
+import { ociArchitecture } from "@flotilla/update/internal";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../options/number-option.js";
 import type { Output } from "../../output/output.js";

@@ -1,7 +1,8 @@
 import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createSigningKey, parsePublicKey } from "@flotilla/update";
+import { createSigningKey } from "@flotilla/update";
+import { parsePublicKey } from "@flotilla/update/internal";
 import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../../test/context.js";
 import { trustedKey } from "./trusted-key.js";

@@ -5,7 +5,8 @@
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
-import { type Diagnostic, isQuadletName } from "@flotilla/units";
+import type { Diagnostic } from "@flotilla/units";
+import { isQuadletName } from "@flotilla/units/internal";
 import { fileDiagnostic } from "../draft.js";
 import { canList, entriesOf, isDirectory, unitFilesIn } from "../listing.js";
 import { declaredWrites } from "./declared-writes.js";

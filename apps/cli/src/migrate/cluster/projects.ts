@@ -1,7 +1,9 @@
 // Applies the operations of `flotilla compose` to a project, without their output.
 
 import { createHash } from "node:crypto";
-import { type Client, composeServiceOf, isActiveDeployment, type UnitInfo } from "@flotilla/client";
+import type { Client, UnitInfo } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import type { Project, Service } from "@flotilla/compose";
 import type { UpSettings } from "@flotilla/deploy/internal";
 import {

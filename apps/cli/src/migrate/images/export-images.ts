@@ -1,6 +1,7 @@
 import { text } from "node:stream/consumers";
-import { type ImageDetail, splitPins } from "@flotilla/client";
-import { familiarImage, splitTag } from "@flotilla/client/docker";
+import type { ImageDetail } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
+import { familiarImage, splitTag } from "@flotilla/client/internal/docker";
 import { generatedImageName } from "@flotilla/internal/compose";
 import { CliError } from "../../errors.js";
 import type { DockerClient } from "../docker/client.js";

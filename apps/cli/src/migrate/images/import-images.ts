@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import { familiarImage } from "@flotilla/client/docker";
+import { familiarImage } from "@flotilla/client/internal/docker";
 import { CliError } from "../../errors.js";
 import type { Sides } from "../sides.js";
 import { containerArchive } from "./container-archive.js";

@@ -1,4 +1,4 @@
-import { splitTag } from "@flotilla/client/docker";
+import { splitTag } from "@flotilla/client/internal/docker";
 import type { DockerClient } from "../docker/client.js";
 import type { DockerImage } from "../docker/types.js";
 import type { MovedImage } from "./plan-images.js";

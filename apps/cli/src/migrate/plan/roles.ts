@@ -1,5 +1,5 @@
 // Recognizes the programs that need special treatment, by their images' names.
-import { isDockerSocket } from "@flotilla/units";
+import { isDockerSocket } from "@flotilla/units/internal";
 import type { DockerContainer } from "../docker/types.js";
 
 const MANAGERS =

@@ -1,4 +1,4 @@
-import { inspectContainer } from "@flotilla/client/docker";
+import { inspectContainer } from "@flotilla/client/internal/docker";
 import { type Detailed, withDetails } from "../../containers/details.js";
 import { listMovableContainers } from "../../containers/names.js";
 import type { DockerContainer } from "../docker/types.js";

@@ -1,7 +1,8 @@
 // Decides whether Docker's old containers can take a project back, or else how it gets new ones.
 import { existsSync } from "node:fs";
-import { composeCommand, type ServicePlan } from "@flotilla/client";
-import { bindVolumePrefix } from "@flotilla/compose/convert";
+import type { ServicePlan } from "@flotilla/client";
+import { composeCommand } from "@flotilla/client/internal";
+import { bindVolumePrefix } from "@flotilla/compose/internal";
 import type { ReadProject } from "@flotilla/deploy/internal";
 import {
   fetchSourceInfo,

@@ -1,5 +1,5 @@
 // Refuses the projects that Docker would run without their isolation or their data.
-import { hostPathsOf } from "@flotilla/compose/convert";
+import { hostPathsOf } from "@flotilla/compose/internal";
 import { ifAbsent, isInEffect } from "@flotilla/deploy/internal";
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import type { Detailed } from "../../containers/details.js";

@@ -1,5 +1,5 @@
 // Gives up moved projects that Flotilla no longer runs, without copying their data to Docker.
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { withDetails } from "../../containers/details.js";
 import { listMovableContainers } from "../../containers/names.js";
 import { CliError } from "../../errors.js";

@@ -1,5 +1,5 @@
-import { splitPins } from "@flotilla/client";
-import type { ImageConfig } from "@flotilla/client/docker";
+import { splitPins } from "@flotilla/client/internal";
+import type { ImageConfig } from "@flotilla/client/internal/docker";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { replicasOf, type Sides } from "../sides.js";
 import { hashVariables, type Variables, variablesOfProcess } from "./variables.js";

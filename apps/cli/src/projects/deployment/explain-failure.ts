@@ -1,4 +1,5 @@
-import { type DeploymentFailure, type DeploymentInfo, withComposeNames } from "@flotilla/client";
+import type { DeploymentFailure, DeploymentInfo } from "@flotilla/client";
+import { withComposeNames } from "@flotilla/client/internal/status";
 import { isOneOf } from "@flotilla/internal";
 import { ownUndoOf, undoOf } from "@flotilla/internal/compose";
 import type { Context } from "../../command-context.js";

@@ -1,4 +1,4 @@
-import { withJournalEvent } from "@flotilla/client";
+import { withJournalEvent } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { failedRun } from "./last-lines.js";
 

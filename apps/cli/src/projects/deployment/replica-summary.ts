@@ -1,4 +1,5 @@
-import { type ContainerProgress, type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
+import type { ContainerProgress, DeploymentInfo } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 
 /** Something that has happened to one container. */

@@ -1,7 +1,6 @@
 // Names the local edits that `start`, `restart` or an `up` of some services does not apply.
 
-import { composeCommand } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import { composeCommand, harmless } from "@flotilla/client/internal";
 import type { ReadProject, UpSettings } from "@flotilla/deploy/internal";
 import { deployedServices, pathInProject, portablePath } from "@flotilla/deploy/internal";
 import { messageOf } from "@flotilla/internal";

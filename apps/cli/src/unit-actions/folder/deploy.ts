@@ -1,6 +1,7 @@
 /** `start` and `deploy` of a folder. They submit it as a project, and the cluster deploys that. */
-import { isActiveDeployment, type SubmittedDeployment, type UpRequest } from "@flotilla/client";
-import { isOvertaken, type QueueTicket } from "@flotilla/client/internal";
+
+import type { SubmittedDeployment, UpRequest } from "@flotilla/client";
+import { isActiveDeployment, isOvertaken, type QueueTicket } from "@flotilla/client/internal";
 import { queueTicket, reportFailure, reserve } from "@flotilla/deploy/internal";
 import { requireSupported } from "@flotilla/deploy/internal/light";
 import type { UnitContext } from "../../cluster-units/outcome.js";

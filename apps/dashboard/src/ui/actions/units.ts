@@ -1,5 +1,5 @@
 import type { Acceptance, DesiredState } from "@flotilla/client";
-import { composeServiceOf } from "@flotilla/client/status";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import { call, ifNotFound } from "../api/http.js";
 import { units as allUnits, nameOf, standsForService } from "../state/cluster.js";
 import { awaitsTrigger, isTemplate, type Unit } from "../state/model.js";

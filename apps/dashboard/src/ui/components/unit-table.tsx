@@ -1,4 +1,4 @@
-import { composeServiceOf } from "@flotilla/client/status";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import { Container } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
 import { unitActions } from "../actions/units.js";

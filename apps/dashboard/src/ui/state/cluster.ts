@@ -7,7 +7,7 @@ import type {
   Role,
   UnitInfo,
 } from "@flotilla/client";
-import { composeServiceOf, isServiceContainer, PlainLog } from "@flotilla/client/status";
+import { composeServiceOf, isServiceContainer, PlainLog } from "@flotilla/client/internal/status";
 import { sleep } from "@flotilla/internal";
 import { batch, computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import { readEvents } from "../api/events.js";

@@ -1,17 +1,12 @@
-import type {
-  ContainerStatus,
-  ContainerVerdict,
-  ServiceVerdict,
-  UnitInfo,
-  UnitStateInfo,
-} from "@flotilla/client";
+import type { ContainerStatus, UnitInfo, UnitStateInfo } from "@flotilla/client";
+import type { ContainerVerdict, ServiceVerdict } from "@flotilla/client/internal/status";
 import {
   composeServiceOf,
   containerStatus,
   isServiceContainer,
   judgeServices,
   runStatus,
-} from "@flotilla/client/status";
+} from "@flotilla/client/internal/status";
 
 export type Tone = "good" | "busy" | "bad" | "idle";
 

@@ -1,5 +1,5 @@
 import type { UnitInfo } from "@flotilla/client";
-import { composeNameOf, composeServiceOf, containerName } from "@flotilla/client/status";
+import { composeNameOf, composeServiceOf, containerName } from "@flotilla/client/internal/status";
 import { serviceOfUnitName, unitPrefix } from "@flotilla/internal/compose";
 import { isHelper, isTemplate, OWN_UNITS, shortName, templateOf } from "./model.js";
 

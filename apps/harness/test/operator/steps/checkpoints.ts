@@ -1,6 +1,6 @@
 // Checkpoints, and rollbacks with data.
 import { setTimeout as sleep } from "node:timers/promises";
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { waitFor } from "@flotilla/test-support";
 import { expect } from "vitest";
 import type { Dice } from "../../../src/process/dice.js";

@@ -1,5 +1,5 @@
 // Commands that begin while a deployment runs.
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { waitFor } from "@flotilla/test-support";
 import type { Dice } from "../../../src/process/dice.js";
 import { type Site, WAIT } from "../site.js";

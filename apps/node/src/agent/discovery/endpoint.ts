@@ -1,4 +1,5 @@
-import { attachmentOf, fixedHostPorts, type UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
+import { attachmentOf, fixedHostPorts } from "@flotilla/units/internal";
 import type { ServiceEndpoint } from "./service-registrar.js";
 
 /**

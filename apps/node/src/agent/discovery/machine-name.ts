@@ -1,4 +1,5 @@
-import { encodeEndpoint, instanceKey, instanceLabel } from "@flotilla/discovery";
+import { instanceKey, instanceLabel } from "@flotilla/discovery";
+import { encodeEndpoint } from "@flotilla/discovery/internal";
 import type { Config } from "../../config/options.js";
 import type { MachineEndpoints } from "./machine-endpoints.js";
 

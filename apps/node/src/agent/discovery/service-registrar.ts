@@ -1,6 +1,7 @@
 import { isIPv6 } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { encodeEndpoint, instanceKey } from "@flotilla/discovery";
+import { instanceKey } from "@flotilla/discovery";
+import { encodeEndpoint } from "@flotilla/discovery/internal";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { FlotillaSection } from "@flotilla/units";
 import type { Logger } from "pino";

@@ -1,6 +1,7 @@
 import { messageOf } from "@flotilla/internal";
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
-import { type PodSection, podNameOf } from "@flotilla/units";
+import type { PodSection } from "@flotilla/units";
+import { podNameOf } from "@flotilla/units/internal";
 import type { Logger } from "pino";
 import { podOf } from "../../state/units/pods.js";
 import { parseUnit } from "../../state/units/unit-models.js";

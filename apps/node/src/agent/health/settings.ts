@@ -1,4 +1,5 @@
-import { type ContainerHealthCheck, healthCommand } from "@flotilla/supervisor";
+import type { ContainerHealthCheck } from "@flotilla/supervisor";
+import { healthCommand } from "@flotilla/supervisor/internal";
 import type { HealthSettings } from "@flotilla/units";
 
 /** The checks of a unit, as the monitor runs them. */

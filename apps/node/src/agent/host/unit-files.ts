@@ -1,5 +1,6 @@
 import type { LocalSupervisor } from "@flotilla/supervisor";
-import { attachmentOf, type UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import { fileOn } from "../../state/rollouts/file-on.js";
 import { type ParsedUnit, parseUnit, type UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";

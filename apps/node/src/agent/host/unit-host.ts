@@ -1,4 +1,4 @@
-import { INGRESS_UNIT } from "@flotilla/client";
+import { INGRESS_UNIT } from "@flotilla/client/internal";
 import { createRuntime, type LocalRuntime } from "@flotilla/container";
 import {
   createSupervisor,

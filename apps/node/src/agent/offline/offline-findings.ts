@@ -1,4 +1,5 @@
-import { type KnownFinding, noQuorum } from "@flotilla/client";
+import type { KnownFinding } from "@flotilla/client";
+import { noQuorum } from "@flotilla/client/internal";
 import type { UnitStatus } from "@flotilla/supervisor";
 
 /** Describes a machine that started without a quorum, and the units that it cannot start. */

@@ -1,5 +1,5 @@
 import { availableParallelism } from "node:os";
-import { machineSize } from "@flotilla/supervisor";
+import { machineSize } from "@flotilla/supervisor/internal";
 
 /** The total that units may request on one machine, in millicores, bytes and tasks. */
 export interface Capacity {

@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { promisify } from "node:util";
-import { BUILTIN_TARGETS } from "@flotilla/supervisor";
+import { BUILTIN_TARGETS } from "@flotilla/supervisor/internal";
 import { isValidUnitName, NEEDS, namedBy, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import { backgroundTask } from "../../background-task.js";

@@ -1,4 +1,5 @@
-import { shouldRestart, type UnitStatus } from "@flotilla/supervisor";
+import type { UnitStatus } from "@flotilla/supervisor";
+import { shouldRestart } from "@flotilla/supervisor/internal";
 import type { UnitModel } from "@flotilla/units";
 
 /**

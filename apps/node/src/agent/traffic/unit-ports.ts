@@ -1,5 +1,6 @@
 import type { UnitStatus } from "@flotilla/supervisor";
-import { attachmentOf, type UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import type { UnitFiles } from "../host/unit-files.js";
 import { ownSockets } from "./own-sockets.js";
 import { listenersOf, mayListen } from "./tcp-sockets.js";

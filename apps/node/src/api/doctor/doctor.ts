@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { type ClusterInfo, type Diagnosis, diagnose } from "@flotilla/client";
+import type { ClusterInfo, Diagnosis } from "@flotilla/client";
+import { diagnose } from "@flotilla/client/internal";
 import { downMachines } from "../../state/membership/roster.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";

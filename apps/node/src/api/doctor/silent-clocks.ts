@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type IncomingMessage, get as plainGet } from "node:http";
 import { get as secureGet } from "node:https";
-import type { DiagnosisInput } from "@flotilla/client";
+import type { DiagnosisInput } from "@flotilla/client/internal";
 import { withLimit } from "../../limited.js";
 import { clockSkew } from "../clock-skew.js";
 

@@ -1,4 +1,5 @@
-import { type KnownFinding, unitDown } from "@flotilla/client";
+import type { KnownFinding } from "@flotilla/client";
+import { unitDown } from "@flotilla/client/internal";
 import { namedBy, STOPS_WITH } from "@flotilla/units";
 import { nameOfMachine } from "../../state/membership/roster.js";
 import { modelOf } from "../../state/placement/ties.js";

@@ -1,4 +1,5 @@
-import { type KnownFinding, unitDown } from "@flotilla/client";
+import type { KnownFinding } from "@flotilla/client";
+import { unitDown } from "@flotilla/client/internal";
 import { launchOf } from "../../state/runs/launch.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";

@@ -1,7 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import { constants } from "node:os";
 import { StringDecoder } from "node:string_decoder";
-import { decodeExecFrames, type PostExec, type RawExecInput } from "@flotilla/client";
+import type { PostExec, RawExecInput } from "@flotilla/client";
+import { decodeExecFrames } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import { chunksOf } from "@flotilla/internal/node";
 import * as v from "valibot";

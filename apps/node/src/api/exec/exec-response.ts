@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { EXEC_FRAMES, encodeExecMessage, type RawExecOutput } from "@flotilla/client";
+import type { RawExecOutput } from "@flotilla/client";
+import { EXEC_FRAMES, encodeExecMessage } from "@flotilla/client/internal";
 import { writeChunk } from "@flotilla/internal/node";
 import { letClientClose } from "../lingering-close.js";
 import type { Call } from "../router.js";

@@ -1,4 +1,4 @@
-import { openExec } from "@flotilla/client";
+import { openExec } from "@flotilla/client/internal";
 import { freeChunk } from "@flotilla/internal/node";
 import { NodeError } from "../../errors.js";
 import { type MachinesOfUnit, machinesOf } from "../machines-of.js";

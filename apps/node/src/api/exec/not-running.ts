@@ -1,4 +1,5 @@
-import { podNameOf, type UnitName } from "@flotilla/units";
+import type { UnitName } from "@flotilla/units";
+import { podNameOf } from "@flotilla/units/internal";
 import { NodeError } from "../../errors.js";
 import { parseUnit } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";

@@ -1,4 +1,4 @@
-import { Connection } from "@flotilla/client";
+import { Connection } from "@flotilla/client/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { ApiTls } from "../../config/api-access.js";

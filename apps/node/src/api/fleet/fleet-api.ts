@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import * as v from "valibot";
 import {
   checkEdits,

@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
-import { checkContainerSupport, listOciRuntimes } from "@flotilla/container";
+import { checkContainerSupport } from "@flotilla/container";
+import { listOciRuntimes } from "@flotilla/container/internal";
 import { messageOf } from "@flotilla/internal";
 import type { Config } from "../../config/options.js";
 import { readIfPresent } from "../../pki/files.js";

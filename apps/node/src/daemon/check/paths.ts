@@ -1,4 +1,5 @@
-import { ClientError, Connection, readOutcome } from "@flotilla/client";
+import { ClientError } from "@flotilla/client";
+import { Connection, readOutcome } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import { NETWORK_CHECK_ROUTE, type PathCheck } from "../../features/names/index.js";
 import type { Problem } from "./problem.js";

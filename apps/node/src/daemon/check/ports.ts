@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@flotilla/client";
-import { probePeer, TUNNEL_PORTS } from "@flotilla/network";
+import { probePeer } from "@flotilla/network";
+import { TUNNEL_PORTS } from "@flotilla/network/internal";
 import type { PortCheck } from "../../features/operations/index.js";
 import type { Problem } from "./problem.js";
 

@@ -1,11 +1,6 @@
 import { spawnSync } from "node:child_process";
-import {
-  HOST_PACKAGES,
-  type HostPackage,
-  hostPackageNames,
-  installCommand,
-  PERL_MODULES,
-} from "@flotilla/cloud/host-packages";
+import { HOST_PACKAGES, type HostPackage, hostPackageNames } from "@flotilla/cloud/host-packages";
+import { installCommand, PERL_MODULES } from "@flotilla/cloud/internal/host-packages";
 import { messageOf } from "@flotilla/internal";
 import { resticVersion } from "../../features/backups/index.js";
 import { findProgram } from "../../find-program.js";

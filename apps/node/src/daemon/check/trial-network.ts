@@ -1,7 +1,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
-import { commandRunner, HostNetwork, type HostState } from "@flotilla/network";
+import { HostNetwork, type HostState } from "@flotilla/network";
+import { commandRunner } from "@flotilla/network/internal";
 
 const CONTAINER = { address: "172.27.0.2", networks: ["check"] };
 const STATE: HostState = {

@@ -1,5 +1,5 @@
 import { sleep } from "@flotilla/internal";
-import { readLineage } from "@flotilla/kv";
+import { readLineage } from "@flotilla/kv/internal";
 import type { Enrollment } from "../../pki/enrollment.js";
 import { findSuccessor } from "../../pki/manager-client.js";
 

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { type Acceptance, backendVariables } from "@flotilla/client";
+import type { Acceptance } from "@flotilla/client";
+import { backendVariables } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import type { DataDirectory } from "../../config/data-directory.js";
 import { NodeError } from "../../errors.js";

@@ -1,4 +1,4 @@
-import { withPodContainers } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";

@@ -1,4 +1,5 @@
-import { type Alert, type AlertMessage, type Finding, machineDown } from "@flotilla/client";
+import type { Alert, AlertMessage, Finding } from "@flotilla/client";
+import { machineDown } from "@flotilla/client/internal";
 import type { Receiver, Tracked } from "./records.js";
 
 /** A finding has cleared once it has been absent for this long, or for the receiver's delay if that is shorter. */

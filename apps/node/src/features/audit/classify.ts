@@ -1,5 +1,6 @@
 import { createRequire } from "node:module";
-import { API_PREFIX, type Route } from "@flotilla/client";
+import type { Route } from "@flotilla/client";
+import { API_PREFIX } from "@flotilla/client/internal";
 import type { Access } from "../../api/auth/authenticator.js";
 import { JOIN_ROUTE } from "../../pki/protocol.js";
 import { member } from "./describe.js";

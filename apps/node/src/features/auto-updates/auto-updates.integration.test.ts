@@ -1,4 +1,4 @@
-import { withPodContainers } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 import { describe, expect, it } from "vitest";
 import { app, SECOND, startWatching, TAG, THIRD } from "../../../test/support/auto-update-world.js";
 import { IMAGE, service } from "../../../test/support/deployment-world.js";

@@ -1,4 +1,5 @@
-import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
+import type { DeploymentInfo } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { nextDate, parseCalendar } from "@flotilla/units";
 import type { Attempt, ImageRecord } from "./records.js";
 import type { Recourse } from "./recourse.js";

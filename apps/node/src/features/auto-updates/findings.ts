@@ -1,9 +1,5 @@
-import {
-  type DeploymentInfo,
-  isActiveDeployment,
-  type KnownFinding,
-  type LastWorked,
-} from "@flotilla/client";
+import type { DeploymentInfo, KnownFinding, LastWorked } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { shellWord } from "@flotilla/internal";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { updateStopOf } from "../deployments/index.js";

@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { describeConditions, unmetConditions } from "../../state/ordering/start-conditions.js";
 import { withContainers } from "../../state/units/pods.js";
 import { parseUnit, type UnitModels } from "../../state/units/unit-models.js";

@@ -1,5 +1,6 @@
 /** Releases up to 0.5.0 wrote nothing for `auto-update: false`, so their units may hide an opt-out. */
-import { parseUnitFile, readComposeSection } from "@flotilla/units";
+import { parseUnitFile } from "@flotilla/units";
+import { readComposeSection } from "@flotilla/units/internal";
 import { isOfFolder, type Member } from "../deployments/index.js";
 import { type ProjectSpec, settingsOf } from "../projects/index.js";
 import type { Watch } from "./watches.js";

@@ -1,5 +1,6 @@
 import type { ContainerStatus, DeploymentInfo } from "@flotilla/client";
-import { attachmentOf, type UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import { staysFinished } from "../../state/runs/run.js";
 import { withContainers } from "../../state/units/pods.js";
 import type { DataRef } from "../data/index.js";

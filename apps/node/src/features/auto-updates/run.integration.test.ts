@@ -1,4 +1,4 @@
-import { splitPins, withPins } from "@flotilla/client";
+import { splitPins, withPins } from "@flotilla/client/internal";
 import { undoOf } from "@flotilla/internal/compose";
 import { describe, expect, it, vi } from "vitest";
 import { app, startWatching, TAG } from "../../../test/support/auto-update-world.js";

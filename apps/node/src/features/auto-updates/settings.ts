@@ -1,6 +1,6 @@
 /** The cluster's setting, which applies to all Compose services that have none of their own. */
 
-import { type AutoUpdate, readAutoUpdate } from "@flotilla/units";
+import { type AutoUpdate, readAutoUpdate } from "@flotilla/units/internal";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";

@@ -1,10 +1,6 @@
-import { splitPins } from "@flotilla/client";
-import {
-  type AutoUpdate,
-  parseUnitFile,
-  readAutoUpdate,
-  readComposeSection,
-} from "@flotilla/units";
+import { splitPins } from "@flotilla/client/internal";
+import { parseUnitFile } from "@flotilla/units";
+import { type AutoUpdate, readAutoUpdate, readComposeSection } from "@flotilla/units/internal";
 import { NodeError } from "../../errors.js";
 import { isConfined } from "../../state/capabilities/confined.js";
 import type { UnitResolver } from "../../state/units/unit-resolver.js";

@@ -1,4 +1,5 @@
-import { type FindingCode, type KnownFinding, machineDown } from "@flotilla/client";
+import type { FindingCode, KnownFinding } from "@flotilla/client";
+import { machineDown } from "@flotilla/client/internal";
 import { isTrial } from "../../state/membership/trial.js";
 import { PRUNE } from "./controller/back-up.js";
 import { UNKNOWN, unknownHint } from "./controller/unknown-snapshots.js";

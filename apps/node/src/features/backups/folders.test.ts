@@ -1,4 +1,4 @@
-import { withPodContainers } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 import { describe, expect, it } from "vitest";
 import { startBackupState } from "../../../test/support/backup-state.js";
 import { parseUnit } from "../../state/units/unit-models.js";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import { replaceFile } from "@flotilla/internal/node";
 import { tenantPassword } from "@flotilla/kv";
-import { STORE_PORT } from "@flotilla/network";
+import { STORE_PORT } from "@flotilla/network/internal";
 import type { PreparationHook, Supervisor } from "@flotilla/supervisor";
 import type { Logger } from "pino";
 import { unitStatus } from "../../agent/host/unit-status.js";

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
-import { createClient, withPins } from "@flotilla/client";
+import { createClient } from "@flotilla/client";
+import { withPins } from "@flotilla/client/internal";
 import { freePorts, waitFor } from "@flotilla/test-support";
 import { pino } from "pino";
 import { describe, expect, it, onTestFinished, vi } from "vitest";

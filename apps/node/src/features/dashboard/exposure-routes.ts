@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { PutDashboard, PutDashboardResult, Warning } from "@flotilla/client";
 import { requested } from "@flotilla/client/internal";
-import { DASHBOARD_PORT } from "@flotilla/network";
+import { DASHBOARD_PORT } from "@flotilla/network/internal";
 import { parseUnitName } from "@flotilla/units";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";

@@ -1,4 +1,4 @@
-import { DASHBOARD_PORT } from "@flotilla/network";
+import { DASHBOARD_PORT } from "@flotilla/network/internal";
 import type { FeatureContext } from "../feature.js";
 import { dashboardHost } from "./address.js";
 import type { ProxyListener } from "./own-proxy/listener.js";

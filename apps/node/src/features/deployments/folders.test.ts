@@ -1,4 +1,4 @@
-import { withPodContainers } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 import { describe, expect, it } from "vitest";
 import { service, startWorld, TENANT } from "../../../test/support/deployment-world.js";
 import { folderUnit } from "../../../test/support/folder-units.js";

@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { IMAGE, pod, service, startWorld, TENANT } from "../../../test/support/deployment-world.js";
 import { newRollback } from "../../state/rollouts/rollback.js";

@@ -1,5 +1,5 @@
 // Crosses each kind of container in each state with each operation. One project has them all.
-import { oneOffSection } from "@flotilla/client";
+import { oneOffSection } from "@flotilla/client/internal";
 import { describe, expect, it } from "vitest";
 import { ADMIN, pod, service, startWorld } from "../../../test/support/deployment-world.js";
 import { ExitController } from "../../engine/exits/exit-controller.js";

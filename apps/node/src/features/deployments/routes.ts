@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
-import { type DeploymentInfo, isActiveDeployment, type Turn } from "@flotilla/client";
+import type { DeploymentInfo, Turn } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Call, type Router, readJson } from "../../api/router.js";

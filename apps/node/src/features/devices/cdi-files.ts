@@ -2,7 +2,7 @@ import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import type { PreparedDevices } from "@flotilla/supervisor";
-import { isCdiName } from "@flotilla/units";
+import { isCdiName } from "@flotilla/units/internal";
 import * as v from "valibot";
 
 /** As in Docker. A device of a later directory replaces one of the same name. */

@@ -1,5 +1,5 @@
 import { hasCapability } from "@flotilla/internal";
-import { cdiCapability } from "@flotilla/units";
+import { cdiCapability } from "@flotilla/units/internal";
 import { PassLoop } from "../../pass-loop.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";

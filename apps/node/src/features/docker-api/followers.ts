@@ -1,4 +1,4 @@
-import { NETWORK_RECORD_SUFFIX } from "@flotilla/client/docker";
+import { NETWORK_RECORD_SUFFIX } from "@flotilla/client/internal/docker";
 import type { FollowerRules } from "../../api/feed/feed-records.js";
 import type { Audience } from "../../state/kinds/kind.js";
 import { mayHaveContainers } from "../../state/units/unit-models.js";

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { link, readdir, rm } from "node:fs/promises";
 import type { Server } from "node:http";
 import { basename, join, resolve } from "node:path";
-import { dockerId } from "@flotilla/client/docker";
+import { dockerId } from "@flotilla/client/internal/docker";
 import { messageOf } from "@flotilla/internal";
 import { makeDirectories } from "@flotilla/internal/node";
 import type {

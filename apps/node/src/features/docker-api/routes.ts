@@ -1,10 +1,5 @@
-import {
-  type DockerSocketInfo,
-  type DockerSocketUser,
-  splitPins,
-  withPins,
-} from "@flotilla/client";
-import { socketReaders } from "@flotilla/client/internal";
+import type { DockerSocketInfo, DockerSocketUser } from "@flotilla/client";
+import { socketReaders, splitPins, withPins } from "@flotilla/client/internal";
 import type { Supervisor } from "@flotilla/supervisor";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";

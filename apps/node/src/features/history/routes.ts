@@ -1,4 +1,5 @@
-import { type History, readText } from "@flotilla/client";
+import type { History } from "@flotilla/client";
+import { readText } from "@flotilla/client/internal";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";

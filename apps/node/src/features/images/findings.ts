@@ -1,4 +1,5 @@
-import { type KnownFinding, machineDown, unitDown } from "@flotilla/client";
+import type { KnownFinding } from "@flotilla/client";
+import { machineDown, unitDown } from "@flotilla/client/internal";
 import { nameOfMachine } from "../../state/membership/roster.js";
 import { launchOf } from "../../state/runs/launch.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";

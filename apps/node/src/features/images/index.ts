@@ -1,10 +1,6 @@
 import { join, resolve } from "node:path";
-import {
-  checkContainerSupport,
-  findInit,
-  hasUserNamespaces,
-  openDockerEngine,
-} from "@flotilla/container";
+import { checkContainerSupport, openDockerEngine } from "@flotilla/container";
+import { findInit, hasUserNamespaces } from "@flotilla/container/internal";
 import type { RegistryClientOptions } from "@flotilla/image/registry";
 import type { Capability } from "@flotilla/internal";
 import type { PullAhead } from "../../engine/pull-ahead.js";

@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import {
   type Claim,
   claimsByName,

@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { digestOf, startImageState } from "../../../test/support/image-state.js";
 import { JobError } from "../../job-error.js";

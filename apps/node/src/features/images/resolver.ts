@@ -1,4 +1,5 @@
-import type { CredentialsByRegistry, Pins } from "@flotilla/client";
+import type { CredentialsByRegistry } from "@flotilla/client";
+import type { Pins } from "@flotilla/client/internal";
 import { harmless } from "@flotilla/client/internal";
 import { formatReference, referenceProblem, tryParseReference } from "@flotilla/image/reference";
 import type { ContainerSection } from "@flotilla/units";

@@ -1,7 +1,7 @@
 /** Finds the ways to reach a service that its route's protection does not cover. */
 import type { Consequence, Warning } from "@flotilla/client";
 import { consequence, requested } from "@flotilla/client/internal";
-import { attachmentOf } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import { podOf } from "../../state/units/pods.js";
 import { parseUnit } from "../../state/units/unit-models.js";
 import type { NamedFile } from "../../state/units/unit-resolver.js";

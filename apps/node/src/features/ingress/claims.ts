@@ -1,6 +1,8 @@
-import { composeServiceOf, splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import { serviceOfUnitName, unitPrefix } from "@flotilla/internal/compose";
-import { type IngressRule, parseUnitFile, parseUnitName, readIngressRule } from "@flotilla/units";
+import { type IngressRule, parseUnitFile, parseUnitName } from "@flotilla/units";
+import { readIngressRule } from "@flotilla/units/internal";
 import { COPY_PIN } from "../../state/units/copy-pin.js";
 import { withContainers } from "../../state/units/pods.js";
 import { type ParsedUnit, parseUnit } from "../../state/units/unit-models.js";

@@ -1,10 +1,6 @@
 import type { IngressBackend } from "@flotilla/client";
-import {
-  attachmentOf,
-  type IngressForwardAuth,
-  isValidUnitName,
-  type UnitModel,
-} from "@flotilla/units";
+import { type IngressForwardAuth, isValidUnitName, type UnitModel } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import { formatAddress } from "../../address.js";
 import { modelOf } from "../../state/placement/ties.js";
 import type { Records, StateRecord } from "../../state/records.js";

@@ -1,5 +1,7 @@
 /** Describes how other computers reach the services of a project. */
-import { attachmentOf, type IngressRule, type PortMapping, type UnitModel } from "@flotilla/units";
+
+import type { IngressRule, PortMapping, UnitModel } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import { instancesOf } from "../../state/units/instances.js";
 import { parseUnit } from "../../state/units/unit-models.js";
 import type { NamedFile } from "../../state/units/unit-resolver.js";

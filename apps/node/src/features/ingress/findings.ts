@@ -1,10 +1,6 @@
-import {
-  composeServiceOf,
-  INGRESS_UNIT,
-  type KnownFinding,
-  machineDown,
-  unitDown,
-} from "@flotilla/client";
+import type { KnownFinding } from "@flotilla/client";
+import { INGRESS_UNIT, machineDown, unitDown } from "@flotilla/client/internal";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import type { IngressRule } from "@flotilla/units";
 import { upMachinesWith } from "../../state/capabilities/queries.js";
 import { downMachines } from "../../state/membership/roster.js";

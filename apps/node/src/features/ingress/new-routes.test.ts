@@ -1,4 +1,4 @@
-import { readIngressRule } from "@flotilla/units";
+import { readIngressRule } from "@flotilla/units/internal";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { claimsOf } from "./claims.js";

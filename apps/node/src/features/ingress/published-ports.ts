@@ -1,7 +1,8 @@
 /** Carries the closing of ports from a cluster's last state to an older backup of it. */
 import { isDeepStrictEqual } from "node:util";
 import type { Consequence } from "@flotilla/client";
-import { attachmentOf, parseUnitName } from "@flotilla/units";
+import { parseUnitName } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import { type ParsedUnit, parseUnit } from "../../state/units/unit-models.js";
 import type { NamedFile } from "../../state/units/unit-resolver.js";
 import type { FeatureContext } from "../feature.js";

@@ -1,4 +1,6 @@
-import { type Consequence, composeServiceOf, INGRESS_UNIT, type Pins } from "@flotilla/client";
+import type { Consequence } from "@flotilla/client";
+import { INGRESS_UNIT, type Pins } from "@flotilla/client/internal";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import { messageOf } from "@flotilla/internal";
 import type { IngressRule, UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";

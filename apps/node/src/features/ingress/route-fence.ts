@@ -1,6 +1,6 @@
 // Of two units that declare one route, the older wins, whichever declared it first. So a route must be
 // free when it is written, and no unfinished deployment or rollout may be about to write it either.
-import { composeServiceOf } from "@flotilla/client";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
 import { claimFence } from "../../state/data/claims.js";

@@ -1,4 +1,4 @@
-import { readIngressRule } from "@flotilla/units";
+import { readIngressRule } from "@flotilla/units/internal";
 import { describe, expect, it } from "vitest";
 import { claimsOf } from "./claims.js";
 import { protectionOf } from "./protection.js";

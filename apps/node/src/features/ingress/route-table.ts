@@ -1,4 +1,4 @@
-import { composeServiceOf } from "@flotilla/client";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import type { IngressRule } from "@flotilla/units";
 import { DASHBOARD_UNIT } from "../../state/units/reserved-units.js";
 import { byMatchingOrder, type Place, routeFor } from "../../state/units/route-matching.js";

@@ -1,5 +1,5 @@
 import type { KeyValue } from "@flotilla/kv";
-import { readAddressRange } from "@flotilla/units";
+import { readAddressRange } from "@flotilla/units/internal";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";

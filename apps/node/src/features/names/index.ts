@@ -1,9 +1,9 @@
 import { existsSync, writeFile } from "node:fs";
 import { join } from "node:path";
 import { domainPrefix, RecordCache } from "@flotilla/discovery/dns";
-import { DNS_OVERFLOW_PORT, DNS_PORT } from "@flotilla/network";
+import { DNS_OVERFLOW_PORT, DNS_PORT } from "@flotilla/network/internal";
 import type { PreparationHook, UnitStatus } from "@flotilla/supervisor";
-import { attachmentOf } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import type { ServingUnits } from "../../agent/traffic/serving-units.js";
 import { NodeError } from "../../errors.js";
 import { fileOn } from "../../state/rollouts/file-on.js";

@@ -3,9 +3,9 @@
 import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
 import { resolve as resolvePath } from "node:path";
-import { readOutcome } from "@flotilla/client";
+import { readOutcome } from "@flotilla/client/internal";
 import { hasCapability, messageOf, sleep } from "@flotilla/internal";
-import { contains, DNS_PORT } from "@flotilla/network";
+import { contains, DNS_PORT } from "@flotilla/network/internal";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { streamJob } from "../../api/job-stream.js";

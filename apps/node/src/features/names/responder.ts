@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { DEFAULT_DOMAIN, DEFAULT_DOMAIN_ALIAS } from "@flotilla/discovery";
 import {
   addressOf,
   answer,
@@ -18,6 +17,7 @@ import {
   rcodeOf,
   Zone,
 } from "@flotilla/discovery/dns";
+import { DEFAULT_DOMAIN, DEFAULT_DOMAIN_ALIAS } from "@flotilla/discovery/internal";
 import { FairShare } from "./fair-share.js";
 import { Names } from "./names.js";
 import { Resolvers } from "./resolvers.js";

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { contains } from "@flotilla/network";
+import { contains } from "@flotilla/network/internal";
 import type { ContainerNetwork, ContainerSection } from "@flotilla/units";
 import type { AttachmentRecord } from "./records.js";
 

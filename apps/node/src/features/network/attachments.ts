@@ -1,4 +1,5 @@
-import { parseUnitFile, readComposeSection } from "@flotilla/units";
+import { parseUnitFile } from "@flotilla/units";
+import { readComposeSection } from "@flotilla/units/internal";
 import type { Records } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 

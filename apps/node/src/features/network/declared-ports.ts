@@ -1,5 +1,6 @@
 import type { PortClaim } from "@flotilla/scheduler";
-import { attachmentOf, type ContainerNetwork, parsePool, type UnitModel } from "@flotilla/units";
+import type { ContainerNetwork, UnitModel } from "@flotilla/units";
+import { attachmentOf, parsePool } from "@flotilla/units/internal";
 import { portClaimsOf } from "../../state/units/port-claims.js";
 import type { NetworkView } from "./attachments.js";
 

@@ -1,15 +1,13 @@
-import { type FindingCode, type KnownFinding, machineDown } from "@flotilla/client";
+import type { FindingCode, KnownFinding } from "@flotilla/client";
+import { machineDown } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
+import { allocateSubnet, findClash, type HostState, observeHost } from "@flotilla/network";
 import {
-  allocateSubnet,
   commandRunner,
-  findClash,
-  type HostState,
   ineffectiveDockerRules,
-  observeHost,
   TUNNEL_PORTS,
   tablesBlockingInput,
-} from "@flotilla/network";
+} from "@flotilla/network/internal";
 import { isReachable } from "../../api/is-reachable.js";
 import type { NetworkView } from "./attachments.js";
 import { hasProgram } from "./availability.js";

@@ -1,4 +1,5 @@
-import { attachmentOf, type UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import type { FollowerRules } from "../../api/feed/feed-records.js";
 import type { Audience, FollowedRecord } from "../../state/kinds/kind.js";
 import { mayHaveContainers } from "../../state/units/unit-models.js";

@@ -1,14 +1,6 @@
 import { isIPv4 } from "node:net";
-import {
-  type Container,
-  contains,
-  type HostState,
-  overlaps,
-  type Pause,
-  type Peer,
-  type Subnet,
-  serviceRange,
-} from "@flotilla/network";
+import type { Container, HostState, Pause, Peer, Subnet } from "@flotilla/network";
+import { contains, overlaps, serviceRange } from "@flotilla/network/internal";
 import { isTrial } from "../../state/membership/trial.js";
 import type { Records } from "../../state/records.js";
 import { type Attachment, liveAttachments, type NetworkView } from "./attachments.js";

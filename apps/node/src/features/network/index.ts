@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import { commandRunner } from "@flotilla/network";
+import { commandRunner } from "@flotilla/network/internal";
 import type { PreparationHook } from "@flotilla/supervisor";
-import { attachmentOf, IPV6_PORTS_LABEL } from "@flotilla/units";
+import { attachmentOf, IPV6_PORTS_LABEL } from "@flotilla/units/internal";
 import { unitStatus } from "../../agent/host/unit-status.js";
 import { isConfined } from "../../state/capabilities/confined.js";
 import { isInCopy } from "../../state/units/copy-pin.js";

@@ -1,4 +1,5 @@
-import { gatewayAddress, type HostNetwork, type HostState, HostWatch } from "@flotilla/network";
+import { type HostNetwork, type HostState, HostWatch } from "@flotilla/network";
+import { gatewayAddress } from "@flotilla/network/internal";
 import type { PreparedNetwork } from "@flotilla/supervisor";
 import { backgroundTask } from "../../background-task.js";
 import type { Records } from "../../state/records.js";

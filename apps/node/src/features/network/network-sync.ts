@@ -1,14 +1,8 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { messageOf, sleep } from "@flotilla/internal";
-import {
-  gatewayAddress,
-  HostNetwork,
-  type HostState,
-  Launcher,
-  observeHost,
-  vethName,
-} from "@flotilla/network";
+import { HostNetwork, type HostState, Launcher, observeHost } from "@flotilla/network";
+import { gatewayAddress, vethName } from "@flotilla/network/internal";
 import type { Logger } from "pino";
 import { backgroundTask } from "../../background-task.js";
 import type { Config } from "../../config/options.js";

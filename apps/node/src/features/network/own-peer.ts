@@ -1,14 +1,12 @@
 import { lookup } from "node:dns/promises";
 import { isIPv4 } from "node:net";
 import { join } from "node:path";
+import { detectWireguard, type HostState, type Observed } from "@flotilla/network";
 import {
-  detectWireguard,
   foreignRoutes,
   generateWireguardKey,
-  type HostState,
-  type Observed,
   wireguardPublicKey,
-} from "@flotilla/network";
+} from "@flotilla/network/internal";
 import * as v from "valibot";
 import { parseAddress } from "../../address.js";
 import type { Config } from "../../config/options.js";

@@ -1,4 +1,4 @@
-import { MTU_MIN } from "@flotilla/network";
+import { MTU_MIN } from "@flotilla/network/internal";
 
 /** Tells whether a packet of this many bytes arrives. */
 type Probe = (bytes: number) => Promise<boolean>;

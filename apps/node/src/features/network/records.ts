@@ -1,4 +1,4 @@
-import { attachmentOf } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import * as v from "valibot";
 import { fields, type WorkerWrite } from "../../state/kinds/kind.js";
 import { mayAttach } from "./attachment-policy.js";

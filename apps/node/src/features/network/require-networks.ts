@@ -1,4 +1,4 @@
-import { recordedNetworks } from "@flotilla/client/docker";
+import { recordedNetworks } from "@flotilla/client/internal/docker";
 import { shellWord } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
 import type { ExternalNetworks, Ownership } from "../projects/index.js";

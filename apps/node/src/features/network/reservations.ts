@@ -1,4 +1,5 @@
-import { allocateAddress, TUNNEL_PORTS } from "@flotilla/network";
+import { allocateAddress } from "@flotilla/network";
+import { TUNNEL_PORTS } from "@flotilla/network/internal";
 import { NodeError } from "../../errors.js";
 import type { Records } from "../../state/records.js";
 import type { AttachRequest } from "./attach-request.js";

@@ -1,4 +1,4 @@
-import { DNS_PORT } from "@flotilla/network";
+import { DNS_PORT } from "@flotilla/network/internal";
 import { isFromCompose } from "../../state/units/unit-models.js";
 
 /** It leads to the machine's name server, which must not forward to itself. */

@@ -1,4 +1,4 @@
-import { withPins } from "@flotilla/client";
+import { withPins } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { CONFINED_PIN } from "../../state/capabilities/confined.js";
 import { parseUnit } from "../../state/units/unit-models.js";

@@ -1,4 +1,5 @@
-import { composeServiceOf, type NetworkRestrictions } from "@flotilla/client";
+import type { NetworkRestrictions } from "@flotilla/client";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import { isConfined } from "../../state/capabilities/confined.js";
 import { isInCopy } from "../../state/units/copy-pin.js";
 import {

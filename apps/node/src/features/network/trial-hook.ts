@@ -1,7 +1,8 @@
-import { INGRESS_UNIT } from "@flotilla/client";
+import { INGRESS_UNIT } from "@flotilla/client/internal";
 import { sleep } from "@flotilla/internal";
 import type { PreparationHook } from "@flotilla/supervisor";
-import { attachmentOf, type UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import { isTrial } from "../../state/membership/trial.js";
 import type { NetworkView } from "./attachments.js";
 

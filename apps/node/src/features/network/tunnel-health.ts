@@ -1,4 +1,5 @@
-import { probePacketSize, probePeer } from "@flotilla/network";
+import { probePeer } from "@flotilla/network";
+import { probePacketSize } from "@flotilla/network/internal";
 import type { Logger } from "pino";
 import { liveAttachments } from "./attachments.js";
 import { PathMtuMonitor } from "./path-mtu.js";

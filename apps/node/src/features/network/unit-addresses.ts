@@ -1,7 +1,9 @@
 // A container's own address changes at each start, and clients such as nginx look a name up only once. So a
 // folder's container or pod has a service address for its unit, and its names resolve to that. Only the
 // leader's record says so. A container that runs already therefore gets one without a restart.
-import { attachmentOf, containerHostName, isValidUnitName, parseUnitName } from "@flotilla/units";
+
+import { isValidUnitName, parseUnitName } from "@flotilla/units";
+import { attachmentOf, containerHostName } from "@flotilla/units/internal";
 import { podmanName } from "../../state/units/podman-name.js";
 import type { ParsedUnit } from "../../state/units/unit-models.js";
 import type { NetworkView } from "./attachments.js";

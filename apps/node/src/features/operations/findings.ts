@@ -1,4 +1,5 @@
-import { type FindingCode, type KnownFinding, unitDown } from "@flotilla/client";
+import type { FindingCode, KnownFinding } from "@flotilla/client";
+import { unitDown } from "@flotilla/client/internal";
 import { servicePrefix } from "@flotilla/discovery";
 import { type KeyValue, KvError, type KvErrorCode } from "@flotilla/kv";
 import type { KeyValueClient } from "@flotilla/kv/client";

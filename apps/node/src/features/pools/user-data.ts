@@ -1,4 +1,5 @@
-import { checkGenerateOptions, type GenerateOptions, generateUserData } from "@flotilla/cloud";
+import { type GenerateOptions, generateUserData } from "@flotilla/cloud";
+import { checkGenerateOptions } from "@flotilla/cloud/internal";
 import { labelsOf, type Pool } from "./record-helpers.js";
 
 type Settings = Pick<Pool, "metadata" | "sshKeys" | "archive">;

@@ -1,4 +1,4 @@
-import { withPins } from "@flotilla/client";
+import { withPins } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { digestOf, startImageState } from "../../../test/support/image-state.js";
 import { CONFINED_PIN } from "../../state/capabilities/confined.js";

@@ -1,7 +1,8 @@
 import type { ProjectResourceKind, ProjectResources } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { storedFilePrefix, unitPrefix } from "@flotilla/internal/compose";
-import { attachmentOf, readSecretReference, type SecretUse, type UnitModel } from "@flotilla/units";
+import type { SecretUse, UnitModel } from "@flotilla/units";
+import { attachmentOf, readSecretReference } from "@flotilla/units/internal";
 import { RESERVED_UNITS } from "../../state/units/reserved-units.js";
 
 /** Something that a project can own. */

@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";

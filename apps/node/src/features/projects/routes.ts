@@ -1,10 +1,10 @@
-import {
-  type PostDeployment,
-  PROJECT_RESOURCE_KINDS,
-  type ProjectDetail,
-  type ProjectInfo,
-  type ProjectResourceKind,
+import type {
+  PostDeployment,
+  ProjectDetail,
+  ProjectInfo,
+  ProjectResourceKind,
 } from "@flotilla/client";
+import { PROJECT_RESOURCE_KINDS } from "@flotilla/client/internal";
 import * as v from "valibot";
 import { isReader } from "../../api/auth/readers/index.js";
 import { checked } from "../../api/checked.js";

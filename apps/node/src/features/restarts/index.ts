@@ -1,4 +1,5 @@
-import { type RestartResult, readText } from "@flotilla/client";
+import type { RestartResult } from "@flotilla/client";
+import { readText } from "@flotilla/client/internal";
 import type { FeatureDefinition } from "../feature.js";
 import { RestartController } from "./controller/restart-controller.js";
 import { RESTART_KINDS } from "./records.js";

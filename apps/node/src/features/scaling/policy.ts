@@ -1,5 +1,6 @@
 import type { AutoscalePolicy, Autoscaler } from "@flotilla/client";
-import { AUTOSCALE_LIMITS, isValidUnitName, parseUnitName } from "@flotilla/units";
+import { isValidUnitName, parseUnitName } from "@flotilla/units";
+import { AUTOSCALE_LIMITS } from "@flotilla/units/internal";
 import { NodeError } from "../../errors.js";
 import { fixedNameHint } from "../../state/units/fixed-names.js";
 import type { ParsedUnit, UnitModels } from "../../state/units/unit-models.js";

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { withPins } from "@flotilla/client";
+import { withPins } from "@flotilla/client/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { NodeError } from "../../errors.js";
 import { parseUnit } from "../../state/units/unit-models.js";

@@ -1,4 +1,5 @@
-import { readSecretReference, type SecretReference, type UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
+import { readSecretReference, type SecretReference } from "@flotilla/units/internal";
 import { NodeError } from "../../errors.js";
 import type { UnitResolver } from "../../state/units/unit-resolver.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";

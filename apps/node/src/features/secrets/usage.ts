@@ -1,4 +1,5 @@
-import { type Pins, type SecretKind, splitPins } from "@flotilla/client";
+import type { SecretKind } from "@flotilla/client";
+import { type Pins, splitPins } from "@flotilla/client/internal";
 import type { ReferenceClaim, Resource, ResourceKind } from "../../state/data/claims.js";
 import type { Records } from "../../state/records.js";
 import { isActive } from "../../state/rollouts/rollout-history.js";

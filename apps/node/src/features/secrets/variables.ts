@@ -1,5 +1,6 @@
 import { isUtf8 } from "node:buffer";
-import type { SecretReference, UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
+import type { SecretReference } from "@flotilla/units/internal";
 import { NodeError } from "../../errors.js";
 import { referencesOf } from "./references.js";
 import { referenceOf, secretPins, valueId } from "./usage.js";

@@ -1,4 +1,5 @@
-import { type KnownFinding, machineDown, unitDown } from "@flotilla/client";
+import type { KnownFinding } from "@flotilla/client";
+import { machineDown, unitDown } from "@flotilla/client/internal";
 import { isUpWith } from "../../state/capabilities/queries.js";
 import { blockersOf, resourcesOf } from "../../state/data/claims.js";
 import { nameOfMachine } from "../../state/membership/roster.js";

@@ -1,6 +1,7 @@
-import { composeServiceOf, MACHINE_FACT_PREFIX } from "@flotilla/client";
+import { MACHINE_FACT_PREFIX } from "@flotilla/client/internal";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import { CAPABILITIES, type Capability, isOneOf } from "@flotilla/internal";
-import { cdiCapability } from "@flotilla/units";
+import { cdiCapability } from "@flotilla/units/internal";
 import { parseUnit } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { CapabilityUsers } from "../feature.js";

@@ -1,6 +1,6 @@
 // An operator's changes to the latest update. Each returns the next record, or throws.
 import { isDeepStrictEqual } from "node:util";
-import { isSelected } from "@flotilla/update";
+import { isSelected } from "@flotilla/update/internal";
 import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";

@@ -1,4 +1,5 @@
-import { type FindingCode, failedUpdateHint, type KnownFinding } from "@flotilla/client";
+import type { FindingCode, KnownFinding } from "@flotilla/client";
+import { failedUpdateHint } from "@flotilla/client/internal";
 import { isOutdated, OLDEST_RELEASE } from "@flotilla/internal";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { updateStatus } from "./progress.js";

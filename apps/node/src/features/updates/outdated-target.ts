@@ -1,5 +1,5 @@
 import { isOutdated, OLDEST_RELEASE } from "@flotilla/internal";
-import { compareVersions } from "@flotilla/update";
+import { compareVersions } from "@flotilla/update/internal";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { conflict, type Update } from "./context.js";
 import { knownMachines, progressOf } from "./progress.js";

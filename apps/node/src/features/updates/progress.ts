@@ -1,14 +1,7 @@
 import type { MachineUpdate, UpdateStatus } from "@flotilla/client";
 import { hasCapability } from "@flotilla/internal";
-import {
-  checkRelease,
-  compareVersions,
-  INSTALLED,
-  isSelected,
-  type RolloutMachine,
-  type SlotRelease,
-  UpdateError,
-} from "@flotilla/update";
+import { checkRelease, type RolloutMachine, type SlotRelease, UpdateError } from "@flotilla/update";
+import { compareVersions, INSTALLED, isSelected } from "@flotilla/update/internal";
 import type { Records } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { latestUpdate, type Report, storedFormat, type Update } from "./context.js";

@@ -1,13 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { messageOf, sleep } from "@flotilla/internal";
-import {
-  checkRelease,
-  INSTALLED,
-  ociArchitecture,
-  type SlotRelease,
-  type SlotStatus,
-  type Slots,
-} from "@flotilla/update";
+import { checkRelease, type SlotRelease, type SlotStatus, type Slots } from "@flotilla/update";
+import { INSTALLED, ociArchitecture } from "@flotilla/update/internal";
 import { limited } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
 import { encodeRecord, RECORD_FORMAT } from "../../state/records.js";

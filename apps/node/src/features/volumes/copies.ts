@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { isVolumeName } from "@flotilla/units";
+import { isVolumeName } from "@flotilla/units/internal";
 import type { Records } from "../../state/records.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 

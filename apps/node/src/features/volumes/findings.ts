@@ -1,4 +1,5 @@
-import { type KnownFinding, machineDown, unitDown, type VolumeInfo } from "@flotilla/client";
+import type { KnownFinding, VolumeInfo } from "@flotilla/client";
+import { machineDown, unitDown } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
 import { nameOfMachine } from "../../state/membership/roster.js";
 import { tieOf } from "../../state/placement/ties.js";

@@ -1,4 +1,4 @@
-import type { Pins } from "@flotilla/client";
+import type { Pins } from "@flotilla/client/internal";
 import { isSticky, volumesOf } from "../../state/placement/ties.js";
 import { parseUnit } from "../../state/units/unit-models.js";
 import type { NamedFile, UnitResolver } from "../../state/units/unit-resolver.js";

@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 
 /**
  * The pin of a unit that a limited caller submitted. It keeps the unit off machines without

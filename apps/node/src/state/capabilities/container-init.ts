@@ -1,4 +1,4 @@
-import { MACHINE_FACT_PREFIX } from "@flotilla/client";
+import { MACHINE_FACT_PREFIX } from "@flotilla/client/internal";
 import { type Advertiser, hasCapability } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 

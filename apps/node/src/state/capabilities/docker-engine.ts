@@ -1,6 +1,7 @@
-import { MACHINE_FACT_PREFIX } from "@flotilla/client";
+import { MACHINE_FACT_PREFIX } from "@flotilla/client/internal";
 import { type Advertiser, hasCapability } from "@flotilla/internal";
-import { type ContainerSection, fixedHostPorts, type UnitModel } from "@flotilla/units";
+import type { ContainerSection, UnitModel } from "@flotilla/units";
+import { fixedHostPorts } from "@flotilla/units/internal";
 
 const NETWORK_FACT = `${MACHINE_FACT_PREFIX}network`;
 /** The value of `flotilla.network` on such a machine. */

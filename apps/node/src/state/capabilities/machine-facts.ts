@@ -1,4 +1,4 @@
-import { MACHINE_FACT_PREFIX } from "@flotilla/client";
+import { MACHINE_FACT_PREFIX } from "@flotilla/client/internal";
 
 type Metadata = Readonly<Record<string, string>>;
 

@@ -1,4 +1,4 @@
-import { withPodContainers } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 import { expect, it } from "vitest";
 import { resolveUnit } from "../units/unit-resolver.js";
 

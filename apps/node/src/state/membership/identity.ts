@@ -1,5 +1,6 @@
 import { createHash, X509Certificate } from "node:crypto";
-import { caGeneration, type Role } from "@flotilla/client";
+import type { Role } from "@flotilla/client";
+import { caGeneration } from "@flotilla/client/internal";
 import { CURRENT_AUTHORITY } from "../kinds/membership.js";
 import type { Records } from "../records.js";
 import type { ClusterView } from "../view/cluster-view.js";

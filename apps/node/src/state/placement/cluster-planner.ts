@@ -6,7 +6,8 @@ import {
   type Tie,
   type UnitJob,
 } from "@flotilla/scheduler";
-import { podNameOf, type UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
+import { podNameOf } from "@flotilla/units/internal";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import type { UnseenChanges, ViewChanges } from "../view/view-changes.js";

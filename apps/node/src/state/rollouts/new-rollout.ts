@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import type { UnitName } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { RolloutRecord } from "../records.js";

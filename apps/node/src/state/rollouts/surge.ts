@@ -1,5 +1,5 @@
 import { UPLOAD_DIRECTORY } from "@flotilla/internal/compose";
-import { attachmentOf } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import { instancesOf } from "../units/instances.js";
 import { withContainers } from "../units/pods.js";
 import { type ParsedUnit, parseUnit } from "../units/unit-models.js";

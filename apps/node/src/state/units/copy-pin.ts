@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 
 /** The pin of a unit in a copy of a project. Its value is the source project. */
 export const COPY_PIN = "copy:of";

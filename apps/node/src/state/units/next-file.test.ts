@@ -1,4 +1,4 @@
-import { dockerId } from "@flotilla/client/docker";
+import { dockerId } from "@flotilla/client/internal/docker";
 import { expect, it } from "vitest";
 import { nextFile } from "./next-file.js";
 

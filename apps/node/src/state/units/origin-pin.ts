@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import type { ClusterView } from "../view/cluster-view.js";
 import { ORIGIN_PIN } from "./unit-hash.js";
 import type { ResolveRequest, UnitResolver } from "./unit-resolver.js";

@@ -1,6 +1,6 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { plan } from "@flotilla/scheduler";
-import { withPodContainers } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 import { expect, it } from "vitest";
 import { jobFrom, machineOf } from "../placement/cluster-state.js";
 import { parseUnit } from "./unit-models.js";

@@ -1,5 +1,6 @@
-import { splitPins } from "@flotilla/client";
-import { podNameOf, type UnitModel } from "@flotilla/units";
+import { splitPins } from "@flotilla/client/internal";
+import type { UnitModel } from "@flotilla/units";
+import { podNameOf } from "@flotilla/units/internal";
 import { NodeError } from "../../errors.js";
 import { modelOf } from "../placement/ties.js";
 import type { Records } from "../records.js";

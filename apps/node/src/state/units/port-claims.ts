@@ -1,5 +1,6 @@
 import type { PortClaim } from "@flotilla/scheduler";
-import { attachmentOf, fixedHostPorts, type Listener, type UnitModel } from "@flotilla/units";
+import type { Listener, UnitModel } from "@flotilla/units";
+import { attachmentOf, fixedHostPorts } from "@flotilla/units/internal";
 import { withContainers } from "./pods.js";
 
 /** `PORT`, `IPV4:PORT` or `[IPV6]:PORT`, each with an optional interface. */

@@ -1,4 +1,4 @@
-import { INGRESS_UNIT } from "@flotilla/client";
+import { INGRESS_UNIT } from "@flotilla/client/internal";
 import { NodeError } from "../../errors.js";
 
 /** The unit that declares the dashboard's host name. */

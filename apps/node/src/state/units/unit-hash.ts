@@ -6,7 +6,7 @@
  * container is managed inherits that hash through a pin. Equal hashes therefore do not imply equal text.
  */
 import { createHash } from "node:crypto";
-import { type Pins, splitPins, withPins } from "@flotilla/client";
+import { type Pins, splitPins, withPins } from "@flotilla/client/internal";
 
 /**
  * Its value is `SHA1.SHA256.CHECKSUM`: two digests of the original file, and one of the rest of the file that

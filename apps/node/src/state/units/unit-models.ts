@@ -8,22 +8,16 @@ import {
   urlOf,
 } from "@flotilla/internal/compose";
 import { type Placement, readPlacement, requestsOf } from "@flotilla/scheduler";
-import type {
-  ComposeSection,
-  Diagnostic,
-  HealthSettings,
-  PodSection,
-  UnitFile,
-  UnitModel,
-} from "@flotilla/units";
+import type { Diagnostic, HealthSettings, PodSection, UnitFile, UnitModel } from "@flotilla/units";
 import {
   isValidUnitName,
   loadUnit,
   parseUnitFile,
   parseUnitName,
-  readComposeSection,
   readHealth,
 } from "@flotilla/units";
+import type { ComposeSection } from "@flotilla/units/internal";
+import { readComposeSection } from "@flotilla/units/internal";
 
 const NOTHING_READ: ReturnType<typeof readPlacement> = {
   placement: { requests: {} },

@@ -1,5 +1,6 @@
 import type { NetworkRestrictions } from "@flotilla/client";
-import { attachmentOf, readNetworkLabel, type UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
+import { attachmentOf, readNetworkLabel } from "@flotilla/units/internal";
 
 /** One of a unit's networks, and the restrictions that the unit has on it. */
 export interface JoinedNetwork {

@@ -1,13 +1,7 @@
-import {
-  type Acceptance,
-  type Consequence,
-  type Pins,
-  type RevokedUse,
-  splitPins,
-  type Warning,
-  withPins,
-} from "@flotilla/client";
-import { attachmentOf, type UnitModel } from "@flotilla/units";
+import type { Acceptance, Consequence, RevokedUse, Warning } from "@flotilla/client";
+import { type Pins, splitPins, withPins } from "@flotilla/client/internal";
+import type { UnitModel } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import { NodeError } from "../../errors.js";
 import { needsQuadletKeys } from "../capabilities/quadlet-keys.js";
 import type { Desired } from "../records.js";

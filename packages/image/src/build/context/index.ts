@@ -1,8 +1,6 @@
 /** The client side of a build. This entry point loads no library. */
 
 export { type PackPathOptions, packPath } from "../../tar/pack-path.js";
-export { TarReader } from "../../tar/reader.js";
-export { type UnpackPathOptions, unpackPath } from "../../tar/unpack-path.js";
 export {
   type ChangesOptions,
   type ContextChanges,
@@ -10,4 +8,4 @@ export {
   type UploadedContext,
 } from "./changes.js";
 export type { LocalContextOptions } from "./context.js";
-export { contextImages, packContext } from "./pack.js";
+export { packContext } from "./pack.js";

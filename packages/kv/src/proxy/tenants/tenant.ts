@@ -1,6 +1,6 @@
-import type { RequestOp, ResponseHeader } from "@flotilla/kv-client";
+import type { RequestOp } from "@flotilla/kv-client";
 import { KeyValueClient, KvError } from "@flotilla/kv-client";
-import type { Caller } from "@flotilla/kv-client/internal";
+import type { Caller, ResponseHeader } from "@flotilla/kv-client/internal";
 import {
   encode,
   Namespace,

@@ -1,6 +1,7 @@
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import type { AuthAction, Permission, PermissionType } from "@flotilla/kv-client";
+import type { Permission, PermissionType } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { AuthAction } from "@flotilla/kv-client/internal";
 import {
   authPb as authpb,
   encode,

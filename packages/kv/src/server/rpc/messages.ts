@@ -1,7 +1,6 @@
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { messageOf } from "@flotilla/internal";
-import type { ResponseHeader } from "@flotilla/kv-client";
-import type { rpcPb as pb } from "@flotilla/kv-client/internal";
+import type { rpcPb as pb, ResponseHeader } from "@flotilla/kv-client/internal";
 import { create, fromBinary, malformed, toBinary } from "@flotilla/kv-client/internal";
 import type { RpcCall, RpcMethod } from "./rpc.js";
 

@@ -1,5 +1,6 @@
-import type { LeaseId, ResponseHeader } from "@flotilla/kv-client";
+import type { LeaseId } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { ResponseHeader } from "@flotilla/kv-client/internal";
 import {
   encode,
   Reader,

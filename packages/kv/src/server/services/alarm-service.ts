@@ -1,5 +1,6 @@
-import type { AlarmAction, AlarmType, RaisedAlarm } from "@flotilla/kv-client";
+import type { AlarmType, RaisedAlarm } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { AlarmAction } from "@flotilla/kv-client/internal";
 import type { Backend } from "../backend.js";
 
 /** etcd's Maintenance.Alarm, free of any RPC library. Methods reject with KvError. */

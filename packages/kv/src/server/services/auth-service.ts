@@ -1,5 +1,6 @@
-import type { AuthAction, Author, CommandResult, Permission } from "@flotilla/kv-client";
+import type { Permission } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
+import type { AuthAction, Author, CommandResult } from "@flotilla/kv-client/internal";
 import { ROOT } from "../../auth/auth-state.js";
 import { checkAdmin } from "../../auth/authorize.js";
 import { hashPassword, importedHash, matchesPassword } from "../../auth/passwords.js";

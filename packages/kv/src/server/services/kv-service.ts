@@ -1,5 +1,4 @@
 import type {
-  CommandResult,
   DeleteRangeRequest,
   KeyValuePair,
   PutRequest,
@@ -9,7 +8,7 @@ import type {
   TxnRequest,
 } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
-import type { CompactionRequest } from "@flotilla/kv-client/internal";
+import type { CommandResult, CompactionRequest } from "@flotilla/kv-client/internal";
 import {
   allowDelete,
   allowDeletions,

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
-import type { Bytes, CommandResult, LeaseId } from "@flotilla/kv-client";
+import type { Bytes, LeaseId } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
-import type { LeaseGrantRequest } from "@flotilla/kv-client/internal";
+import type { CommandResult, LeaseGrantRequest } from "@flotilla/kv-client/internal";
 import { requireFeature } from "../../access/checks.js";
 import { LeaseAccess } from "../../access/lease-access.js";
 import type { LeaseTime } from "../../lease/types.js";

@@ -1,7 +1,10 @@
 import { Buffer } from "node:buffer";
-import type { ResponseHeader } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
-import type { WatchCreateRequest, WatchRequest } from "@flotilla/kv-client/internal";
+import type {
+  ResponseHeader,
+  WatchCreateRequest,
+  WatchRequest,
+} from "@flotilla/kv-client/internal";
 import { encode, writeWatchResponse } from "@flotilla/kv-client/internal";
 import { allowRange, maskBatch } from "../../access/checks.js";
 import type { AuthGuard, Caller } from "../../auth/auth-guard.js";

@@ -1,10 +1,7 @@
 import { RaftError } from "../../../src/index.js";
-import {
-  type Operation,
-  type Random,
-  type RegisterInput,
-  registerHistoryFault,
-} from "../../../src/testing/index.js";
+import type { Operation, RegisterInput } from "../../../src/testing/index.js";
+import { registerHistoryFault } from "../../../src/testing/linearizability/register-history.js";
+import type { Random } from "../../../src/testing/random.js";
 import type { SimulatedProcess } from "./process.js";
 import type { Scenario } from "./scenario.js";
 import type { VirtualClock } from "./virtual-clock.js";

@@ -6,7 +6,7 @@ import {
   RaftGroup,
   type Transport,
 } from "../../../src/node/index.js";
-import type { Random } from "../../../src/testing/index.js";
+import type { Random } from "../../../src/testing/random.js";
 import { Registers, type Write, writeCodec } from "./registers.js";
 import type { Scenario } from "./scenario.js";
 import type { ProcessClock, VirtualClock } from "./virtual-clock.js";

@@ -1,4 +1,4 @@
-import type { Random } from "../../../src/testing/index.js";
+import type { Random } from "../../../src/testing/random.js";
 
 /** Parameters of a run, drawn from its seed. Times are virtual milliseconds; 0 means never. */
 export interface Scenario {

@@ -1,6 +1,6 @@
 import { MessageType, RaftError } from "../../../src/index.js";
 import { type Member, MemoryNetwork } from "../../../src/node/index.js";
-import { Random } from "../../../src/testing/index.js";
+import { Random } from "../../../src/testing/random.js";
 import { Clients } from "./clients.js";
 import { SimulatedProcess, type World } from "./process.js";
 import { drawScenario, type Scenario } from "./scenario.js";

@@ -1,6 +1,8 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are systemd's variables
 import { describe, expect, it } from "vitest";
-import { expandKeyVariables, loadUnit, parseUnitFile, withPodContainers } from "../../index.js";
+import { loadUnit, parseUnitFile } from "../../index.js";
+import { withPodContainers } from "../../pod/bundle.js";
+import { expandKeyVariables } from "./variables.js";
 
 const BASE = "[Container]\nImage=localhost/web\n";
 const load = (lines: string) => loadUnit("web.service", parseUnitFile(`${BASE}${lines}\n`));

@@ -1,4 +1,5 @@
-import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
+import type { DeploymentInfo } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import { shortTime } from "../../../output/times.js";

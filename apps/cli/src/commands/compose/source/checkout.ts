@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
-import { composeCommand, SOURCE_LIMITS, type SourceInfo } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import type { SourceInfo } from "@flotilla/client";
+import { composeCommand, harmless, SOURCE_LIMITS } from "@flotilla/client/internal";
 import { portablePath } from "@flotilla/deploy/internal";
 import { messageOf } from "@flotilla/internal";
 import { CliError } from "../../../errors.js";

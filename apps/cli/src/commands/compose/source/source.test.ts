@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { composeCommand } from "@flotilla/client";
+import { composeCommand } from "@flotilla/client/internal";
 import { formatProject, loadProject } from "@flotilla/compose";
 import { readSource } from "@flotilla/deploy/internal";
 import { expect, it, onTestFinished } from "vitest";

@@ -1,4 +1,5 @@
-import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
+import type { DeploymentInfo } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { goalOf, type UpSettings } from "@flotilla/deploy/internal";
 import type { Context } from "../../../command-context.js";

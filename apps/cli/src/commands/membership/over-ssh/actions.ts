@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import type { Client } from "@flotilla/client";
-import { decodeBundle } from "@flotilla/client/context";
 import { harmless } from "@flotilla/client/internal";
+import { decodeBundle } from "@flotilla/client/internal/context";
 import type { SshOptions } from "@flotilla/client/ssh";
 import type { Command } from "commander";
 import type { Context } from "../../../command-context.js";

@@ -1,4 +1,4 @@
-import { FIND_PACKAGES_SCRIPT } from "@flotilla/cloud/host-packages";
+import { FIND_PACKAGES_SCRIPT } from "@flotilla/cloud/internal/host-packages";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import { parseNetwork, type ServerNetwork } from "./addresses.js";

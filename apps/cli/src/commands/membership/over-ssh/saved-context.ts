@@ -5,7 +5,7 @@ import {
   type NamedContext,
   readContexts,
   readCredentials,
-} from "@flotilla/client/context";
+} from "@flotilla/client/internal/context";
 import type { SshOptions } from "@flotilla/client/ssh";
 import { throughTunnel } from "@flotilla/client/ssh";
 import { messageOf } from "@flotilla/internal";

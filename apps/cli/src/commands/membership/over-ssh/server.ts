@@ -6,12 +6,12 @@ import { ClientError } from "@flotilla/client";
 import {
   directHost,
   type SharedConnection,
-  type SshOptions,
   shareConnection,
   sshArguments,
   sshHost,
   throughGate,
-} from "@flotilla/client/ssh";
+} from "@flotilla/client/internal/context";
+import type { SshOptions } from "@flotilla/client/ssh";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import type { Login } from "../../../saved-contexts/ssh-logins.js";

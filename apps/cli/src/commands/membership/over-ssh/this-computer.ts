@@ -1,6 +1,6 @@
 // `machine init` without a server sets up the computer that it runs on, with the same scripts.
 import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from "node:child_process";
-import type { NamedContext } from "@flotilla/client/context";
+import type { NamedContext } from "@flotilla/client/internal/context";
 import { CliError } from "../../../errors.js";
 import type { Environment } from "../../../options/global-options.js";
 import { rootCommand, Server } from "./server.js";

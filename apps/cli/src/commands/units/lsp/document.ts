@@ -1,13 +1,13 @@
 import { basename, dirname, join, resolve } from "node:path";
 import {
   type Diagnostic,
-  isQuadletName,
   isValidUnitName,
   parseUnitFile,
   type UnitFile,
   type UnitFileSystem,
   UnitStore,
 } from "@flotilla/units";
+import { isQuadletName } from "@flotilla/units/internal";
 import { ownerOfDropIn } from "@flotilla/units/node";
 import { checkDropInOf } from "../drop-ins.js";
 import { judge } from "../judge.js";

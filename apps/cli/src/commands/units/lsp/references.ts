@@ -1,6 +1,5 @@
 import { join } from "node:path";
 import {
-  isQuadletName,
   isValidUnitName,
   parseUnitFile,
   parseUnitName,
@@ -9,6 +8,7 @@ import {
   type UnitFileSystem,
 } from "@flotilla/units";
 import { referencesIn } from "@flotilla/units/editor";
+import { isQuadletName } from "@flotilla/units/internal";
 import { ownerOfDropIn } from "@flotilla/units/node";
 
 /** A reference to a unit in a file. */

@@ -1,6 +1,7 @@
 import { basename, dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { isQuadletName, isValidUnitName, parseUnitName } from "@flotilla/units";
+import { isValidUnitName, parseUnitName } from "@flotilla/units";
+import { isQuadletName } from "@flotilla/units/internal";
 import {
   ErrorCodes,
   RenameFile,

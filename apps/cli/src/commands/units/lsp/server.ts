@@ -1,8 +1,9 @@
 import { basename } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { pathToFileURL } from "node:url";
-import { type Diagnostic, formatUnitFile, QUADLET_TYPES, UNIT_TYPES } from "@flotilla/units";
+import { type Diagnostic, formatUnitFile, UNIT_TYPES } from "@flotilla/units";
 import { completionsAt, hoverAt, referenceAt } from "@flotilla/units/editor";
+import { QUADLET_TYPES } from "@flotilla/units/internal";
 import {
   type ClientCapabilities,
   type CodeAction,

@@ -1,4 +1,4 @@
-import { composeServiceOf } from "@flotilla/client/status";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import type { VNode } from "preact";
 import { rolloutActions } from "../../actions/rollouts.js";
 import { contentOf, scaleAction, unitActions } from "../../actions/units.js";

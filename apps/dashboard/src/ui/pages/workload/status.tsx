@@ -1,5 +1,5 @@
 import type { UnitStatusReport } from "@flotilla/client";
-import { composeServiceOf } from "@flotilla/client/status";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import type { ComponentChildren, VNode } from "preact";
 import { call, ifNotFound } from "../../api/http.js";
 import {

@@ -1,7 +1,7 @@
 import { PassThrough, Readable } from "node:stream";
-import { splitPins, withPins } from "@flotilla/client";
-import { hasHiddenValues } from "@flotilla/client/internal";
-import { loadUnit, parseUnitFile, withPodContainers } from "@flotilla/units";
+import { hasHiddenValues, splitPins, withPins } from "@flotilla/client/internal";
+import { loadUnit, parseUnitFile } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 import { expect, it } from "vitest";
 import { passLines } from "../../journal-streams.js";
 import { hideFromReader, hideValues } from "./index.js";

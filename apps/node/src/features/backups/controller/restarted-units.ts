@@ -1,7 +1,8 @@
 // Waits for the units that a restore has stopped to run on the restored data.
 
-import { type ContainerStatus, containerStatus } from "@flotilla/client";
+import type { ContainerStatus } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
+import { containerStatus } from "@flotilla/client/internal/status";
 import { isOneOf } from "@flotilla/internal";
 import { UnitReader } from "../../../api/unit-info.js";
 import { UnplacedReasons } from "../../../engine/placement/unplaced-reasons.js";

@@ -2,7 +2,7 @@ import { posix } from "node:path";
 import type { PostBackupRestore } from "@flotilla/client";
 import { isWithin, shellWord } from "@flotilla/internal";
 import { volumeSuffix } from "@flotilla/internal/compose";
-import { isVolumeName } from "@flotilla/units";
+import { isVolumeName } from "@flotilla/units/internal";
 import { NodeError } from "../../../errors.js";
 import { below, DataMap, splitName, subpathIn } from "../../data/index.js";
 import { conflict, findVolume } from "../../volumes/index.js";

@@ -1,4 +1,5 @@
-import { type ImageProgress, type MissingFiles, readOutcome } from "@flotilla/client";
+import type { ImageProgress, MissingFiles } from "@flotilla/client";
+import { readOutcome } from "@flotilla/client/internal";
 import { hasCapability, messageOf } from "@flotilla/internal";
 import * as v from "valibot";
 import { streamJob } from "../../../api/job-stream.js";

@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
-import { composeCommand, type SourceInfo } from "@flotilla/client";
+import type { SourceInfo } from "@flotilla/client";
+import { composeCommand } from "@flotilla/client/internal";
 import { isWithin, shellWord } from "@flotilla/internal";
 import type { Records } from "../../../state/records.js";
 import type { Item } from "../items.js";

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
-import { DASHBOARD_PORT } from "@flotilla/network";
+import { DASHBOARD_PORT } from "@flotilla/network/internal";
 import type { ApiServer } from "../../../api/api-server.js";
 import { PassLoop } from "../../../pass-loop.js";
 import { Serial } from "../../../serial.js";

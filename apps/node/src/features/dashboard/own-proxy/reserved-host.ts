@@ -1,6 +1,6 @@
 // Ingress gets port 443 once the user's proxy gives it up. A route with the dashboard's host name would
 // then get the logins that browsers keep for that name. So it is reserved although ingress does not serve it.
-import { composeServiceOf } from "@flotilla/client";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import { NodeError } from "../../../errors.js";
 import { DASHBOARD_UNIT } from "../../../state/units/reserved-units.js";
 import { parseUnit } from "../../../state/units/unit-models.js";

@@ -1,4 +1,4 @@
-import { readOutcome } from "@flotilla/client";
+import { readOutcome } from "@flotilla/client/internal";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { streamJob } from "../../../api/job-stream.js";

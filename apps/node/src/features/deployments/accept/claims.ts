@@ -1,4 +1,4 @@
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import {
   blockersOf,
   type ClaimSource,

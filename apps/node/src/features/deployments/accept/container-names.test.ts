@@ -1,4 +1,4 @@
-import { oneOffSection } from "@flotilla/client";
+import { oneOffSection } from "@flotilla/client/internal";
 import { describe, expect, it } from "vitest";
 import { pod, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { fenceFor } from "../../../state/units/unit-resolver.js";

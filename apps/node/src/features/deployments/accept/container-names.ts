@@ -1,4 +1,4 @@
-import { dockerContainers, isExpired } from "@flotilla/client/docker";
+import { dockerContainers, isExpired } from "@flotilla/client/internal/docker";
 import { UnitReader } from "../../../api/unit-info.js";
 import { NodeError } from "../../../errors.js";
 import { claimFence } from "../../../state/data/claims.js";

@@ -1,4 +1,5 @@
-import { type DeploymentPlan, isActiveDeployment, type PostPreparation } from "@flotilla/client";
+import type { DeploymentPlan, PostPreparation } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { refuseUnaccepted } from "../../../api/acceptance.js";
 import type { Caller } from "../../../api/auth/caller.js";

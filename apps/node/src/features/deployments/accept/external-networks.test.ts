@@ -1,4 +1,4 @@
-import { NETWORK_RECORD_SUFFIX } from "@flotilla/client/docker";
+import { NETWORK_RECORD_SUFFIX } from "@flotilla/client/internal/docker";
 import { describe, expect, it } from "vitest";
 import { ADMIN, service, startWorld, TENANT } from "../../../../test/support/deployment-world.js";
 

@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { resourcesOf } from "../../../state/data/claims.js";
 import type { Operation } from "../../../state/data/overlap.js";

@@ -1,4 +1,4 @@
-import { SOURCE_LIMITS } from "@flotilla/client";
+import { SOURCE_LIMITS } from "@flotilla/client/internal";
 import { describe, expect, it } from "vitest";
 import { AS_AUTO_UPDATE, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { checked } from "../../../api/checked.js";

@@ -3,7 +3,7 @@
  * digests all at once: with the first step that deploys one of them, or else at its end. An `up` that is
  * cancelled or refused before that therefore has no effect on the next one.
  */
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { Reservations, TagDigests } from "../../images/index.js";
 import { tagsIn } from "../plan/pinned-tags.js";

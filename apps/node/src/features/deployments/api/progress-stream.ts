@@ -1,4 +1,4 @@
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { filteredValue } from "../../../api/response-filter.js";
 import type { Call } from "../../../api/router.js";
 import { limited } from "../../../limited.js";

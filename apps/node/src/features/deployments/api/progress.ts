@@ -1,9 +1,5 @@
-import {
-  type ContainerProgress,
-  type DeploymentInfo,
-  isActiveDeployment,
-  type ServiceProgress,
-} from "@flotilla/client";
+import type { ContainerProgress, DeploymentInfo, ServiceProgress } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { downMachines } from "../../../state/membership/roster.js";
 import type { FeatureContext } from "../../feature.js";

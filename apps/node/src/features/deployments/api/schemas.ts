@@ -10,7 +10,7 @@ import type {
   PutDeployment,
   PutTurn,
 } from "@flotilla/client";
-import { PROJECT_RESOURCE_KINDS } from "@flotilla/client";
+import { PROJECT_RESOURCE_KINDS } from "@flotilla/client/internal";
 import { isValidUnitName, parseCalendar, parseSignal } from "@flotilla/units";
 import * as v from "valibot";
 import { AcceptSchema } from "../../../api/acceptance.js";

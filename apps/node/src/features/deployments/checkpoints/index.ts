@@ -1,4 +1,5 @@
-import { type CheckpointInfo, type KnownFinding, machineDown } from "@flotilla/client";
+import type { CheckpointInfo, KnownFinding } from "@flotilla/client";
+import { machineDown } from "@flotilla/client/internal";
 import { nameOfMachine } from "../../../state/membership/roster.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { checkpointsOf, machinesOf } from "../../data/index.js";

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import type { RequestOp } from "@flotilla/kv";
 import type { Caller } from "../../../api/auth/caller.js";
 import { Attempts } from "../../../engine/attempts.js";

@@ -1,4 +1,5 @@
-import { type DeploymentFailure, isActiveDeployment } from "@flotilla/client";
+import type { DeploymentFailure } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { Attempts } from "../../../engine/attempts.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";

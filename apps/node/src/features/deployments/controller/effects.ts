@@ -1,4 +1,5 @@
-import { readText, type UnitStatusReport } from "@flotilla/client";
+import type { UnitStatusReport } from "@flotilla/client";
+import { readText } from "@flotilla/client/internal";
 import { backgroundTask } from "../../../background-task.js";
 import type { PullAhead } from "../../../engine/pull-ahead.js";
 import { NodeError } from "../../../errors.js";

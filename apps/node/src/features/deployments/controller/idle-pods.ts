@@ -1,5 +1,5 @@
-import { isActiveDeployment } from "@flotilla/client";
-import { podNameOf } from "@flotilla/units";
+import { isActiveDeployment } from "@flotilla/client/internal";
+import { podNameOf } from "@flotilla/units/internal";
 import { Attempts } from "../../../engine/attempts.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";

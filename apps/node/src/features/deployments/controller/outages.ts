@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { isOneOf } from "@flotilla/internal";
-import { attachmentOf } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import { startsFirst, surgeObstacle, wouldLackWrites } from "../../../state/rollouts/surge.js";
 import { templateOf } from "../plan/names.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";

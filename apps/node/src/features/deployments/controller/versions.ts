@@ -1,4 +1,5 @@
-import { type ServiceVersion, splitPins } from "@flotilla/client";
+import type { ServiceVersion } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { unitHash } from "../../../state/writes/registry.js";

@@ -1,6 +1,7 @@
 import { isOneOf } from "@flotilla/internal";
 import type { RequestOp } from "@flotilla/kv";
-import { parseUnitName, withoutManagedKeys } from "@flotilla/units";
+import { parseUnitName } from "@flotilla/units";
+import { withoutManagedKeys } from "@flotilla/units/internal";
 import { NodeError } from "../../../errors.js";
 import { claimFence, claimsByName } from "../../../state/data/claims.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";

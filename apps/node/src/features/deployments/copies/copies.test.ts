@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { describe, expect, it } from "vitest";
 import { ADMIN, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { parseUnit } from "../../../state/units/unit-models.js";

@@ -1,4 +1,4 @@
-import { attachmentOf } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import { NodeError } from "../../../errors.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { deployedGroups, type UnitGroup } from "../../projects/index.js";

@@ -1,5 +1,6 @@
-import { withPins } from "@flotilla/client";
-import { elapses, parseCalendar, parseUnitFile, withPodContainers } from "@flotilla/units";
+import { withPins } from "@flotilla/client/internal";
+import { elapses, parseCalendar, parseUnitFile } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 import { describe, expect, it } from "vitest";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { isolate } from "./isolate.js";

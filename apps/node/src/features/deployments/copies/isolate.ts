@@ -1,13 +1,12 @@
-import { splitPins, withPins } from "@flotilla/client";
+import { splitPins, withPins } from "@flotilla/client/internal";
 import {
   type AssignmentNode,
-  attachmentOf,
-  containerHostName,
   loadUnit,
   parseUnitFile,
   type UnitFile,
   type UnitModel,
 } from "@flotilla/units";
+import { attachmentOf, containerHostName } from "@flotilla/units/internal";
 import { NodeError } from "../../../errors.js";
 import { type CopyRules, EDITS, type Line, type Note } from "./line-edits.js";
 

@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { withoutRecreateMark } from "@flotilla/internal/compose";
 
 const FORMAT_LINES = /^Format=\d+$/gm;

@@ -1,11 +1,6 @@
 import { withoutContainerName } from "@flotilla/internal/compose";
-import {
-  attachmentOf,
-  composeValue,
-  isDockerSocket,
-  isUploadPath,
-  type UnitModel,
-} from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
+import { attachmentOf, composeValue, isDockerSocket, isUploadPath } from "@flotilla/units/internal";
 import { hostsOverlap } from "../../ingress/index.js";
 
 /** Everything that decides how a copy's unit files differ from those that were submitted. */

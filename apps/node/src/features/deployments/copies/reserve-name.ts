@@ -1,4 +1,4 @@
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import type { Caller } from "../../../api/auth/caller.js";
 import { type CopyRecord, isFolderProject } from "../../projects/index.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";

@@ -1,4 +1,5 @@
-import { attachmentOf, type UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import { COPY_PIN } from "../../../state/units/copy-pin.js";
 import { withContainers } from "../../../state/units/pods.js";
 import { projectOfFile } from "../../../state/units/project-of-file.js";

@@ -1,13 +1,12 @@
 /** Rewrites an earlier unit file, so that it brings back no upload of a path that is in place now. */
 import { posix } from "node:path";
-import { splitPins, withPins } from "@flotilla/client";
+import { splitPins, withPins } from "@flotilla/client/internal";
+import { parseUnitFile, serviceNameOf } from "@flotilla/units";
 import {
-  parseUnitFile,
   podContainerFiles,
-  serviceNameOf,
   withoutPodContainers,
   withPodContainers,
-} from "@flotilla/units";
+} from "@flotilla/units/internal";
 import { withoutOrigin } from "../../../state/units/unit-hash.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import type { Declaration } from "../../projects/index.js";

@@ -1,5 +1,6 @@
 import { archivePartLabel, uploadedFileLabel } from "@flotilla/internal/node";
-import { quoteArgument, UPLOAD_SCRIPTS } from "@flotilla/units";
+import { quoteArgument } from "@flotilla/units";
+import { UPLOAD_SCRIPTS } from "@flotilla/units/internal";
 import { describe, expect, it } from "vitest";
 import {
   AS_AUTO_UPDATE,

@@ -11,9 +11,9 @@ import {
   loadUnit,
   parseUnitFile,
   quoteWord,
-  readUploadCommand,
   type UnitModel,
 } from "@flotilla/units";
+import { readUploadCommand } from "@flotilla/units/internal";
 import { isGeneratedFile } from "../../projects/index.js";
 
 /** The mount of an uploaded path: a config file, an unpacked archive or a shared volume. */

@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { withoutRecreateMark } from "@flotilla/internal/compose";
 import { parseUnitFile } from "@flotilla/units";

@@ -3,8 +3,9 @@
  * lines may differ, and state/units/unit-hash.ts explains why machines then leave the containers alone.
  */
 
-import { splitPins, withPins } from "@flotilla/client";
-import { attachmentOf, type UnitModel, withoutManagedKeys } from "@flotilla/units";
+import { splitPins, withPins } from "@flotilla/client/internal";
+import type { UnitModel } from "@flotilla/units";
+import { attachmentOf, withoutManagedKeys } from "@flotilla/units/internal";
 import { isConfined } from "../../../state/capabilities/confined.js";
 import { withContainers } from "../../../state/units/pods.js";
 import { isProtected } from "../../../state/units/route-matching.js";

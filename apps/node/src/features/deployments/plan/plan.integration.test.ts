@@ -1,4 +1,4 @@
-import { withPodContainers } from "@flotilla/units";
+import { withPodContainers } from "@flotilla/units/internal";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { IMAGE, service, startWorld } from "../../../../test/support/deployment-world.js";

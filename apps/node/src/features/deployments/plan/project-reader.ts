@@ -1,9 +1,5 @@
-import {
-  type ContainerStatus,
-  containerStatus,
-  type UnitInfo,
-  type UnitRun,
-} from "@flotilla/client";
+import type { ContainerStatus, UnitInfo, UnitRun } from "@flotilla/client";
+import { containerStatus } from "@flotilla/client/internal/status";
 import { serviceOfFolderUnit, withoutUnitPrefix } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { UnitReader } from "../../../api/unit-info.js";

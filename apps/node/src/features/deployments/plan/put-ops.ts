@@ -1,5 +1,5 @@
 import type { RequestOp } from "@flotilla/kv";
-import { podNameOf } from "@flotilla/units";
+import { podNameOf } from "@flotilla/units/internal";
 import { encodeRecord } from "../../../state/records.js";
 import { isBatch } from "../../../state/runs/launch.js";
 import { runOf, startsAgain } from "../../../state/runs/run.js";

@@ -1,5 +1,5 @@
 /** Rewrites the files of a rollback, so that it brings back neither an open path nor a removed user. */
-import { splitPins, withPins } from "@flotilla/client";
+import { splitPins, withPins } from "@flotilla/client/internal";
 import type { IngressOptions, IngressRule } from "@flotilla/units";
 import { isOpenRedirect } from "../../../state/units/route-matching.js";
 import {

@@ -1,16 +1,18 @@
 /** Rewrites the files of a rollback, so that it changes no standby, snapshots or backups of data. */
-import { splitPins, withPins } from "@flotilla/client";
+import { splitPins, withPins } from "@flotilla/client/internal";
 import {
   addAssignment,
   parseBoolean,
   parseUnitFile,
-  podContainerFiles,
   removeAssignment,
   serviceNameOf,
   type UnitModel,
+} from "@flotilla/units";
+import {
+  podContainerFiles,
   withoutPodContainers,
   withPodContainers,
-} from "@flotilla/units";
+} from "@flotilla/units/internal";
 import { expandDirectory } from "../../../state/data/system-directories.js";
 import { withContainers } from "../../../state/units/pods.js";
 import { parseUnit } from "../../../state/units/unit-models.js";

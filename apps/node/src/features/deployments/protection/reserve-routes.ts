@@ -1,4 +1,4 @@
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { Fencing } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";

@@ -1,4 +1,4 @@
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import type { RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";

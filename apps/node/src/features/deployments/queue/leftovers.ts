@@ -1,4 +1,4 @@
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { storesPrefix } from "../../../state/units/container-stores.js";
 import type { FeatureContext } from "../../feature.js";
 import { cannotRemove, type ProjectLeftovers } from "../../projects/index.js";

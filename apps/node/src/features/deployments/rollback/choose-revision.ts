@@ -1,5 +1,5 @@
-import { isActiveDeployment, type Warning } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import type { Warning } from "@flotilla/client";
+import { harmless, isActiveDeployment } from "@flotilla/client/internal";
 import { NodeError } from "../../../errors.js";
 import type { Projects } from "../../projects/index.js";
 import {

@@ -1,5 +1,5 @@
-import { type Pins, splitPins, type Warning, withPins } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import type { Warning } from "@flotilla/client";
+import { harmless, type Pins, splitPins, withPins } from "@flotilla/client/internal";
 import { isSchedule } from "@flotilla/internal/compose";
 import type { FeatureContext } from "../../feature.js";
 import type { TagDigests } from "../../images/index.js";

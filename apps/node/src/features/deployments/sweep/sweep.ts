@@ -1,4 +1,4 @@
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment } from "@flotilla/client/internal";
 import type { Compare } from "@flotilla/kv";
 import { backgroundTask } from "../../../background-task.js";
 import type { Controller } from "../../../engine/engine.js";

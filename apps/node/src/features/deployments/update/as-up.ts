@@ -1,7 +1,7 @@
 /** An update is an `up` whose services come from the project's declaration, and not from files. */
 
-import { type ImageUpdate, type WantedService, type Warning, withPins } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
+import type { ImageUpdate, WantedService, Warning } from "@flotilla/client";
+import { harmless, withPins } from "@flotilla/client/internal";
 import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
 import { CONFINED_PIN, isConfined } from "../../../state/capabilities/confined.js";

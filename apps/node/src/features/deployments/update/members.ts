@@ -1,4 +1,4 @@
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { isSchedule } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";

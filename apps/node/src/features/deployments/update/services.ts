@@ -1,4 +1,5 @@
-import { splitPins, type WantedService } from "@flotilla/client";
+import type { WantedService } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import type { TagDigests } from "../../images/index.js";
 import type { ProjectSettings, UnitGroup } from "../../projects/index.js";

@@ -1,4 +1,4 @@
-import { splitPins, withPins } from "@flotilla/client";
+import { splitPins, withPins } from "@flotilla/client/internal";
 import { describe, expect, it, vi } from "vitest";
 import {
   app,

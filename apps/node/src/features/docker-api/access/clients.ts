@@ -1,5 +1,5 @@
-import type { DockerDetails } from "@flotilla/client/docker";
-import { containerHostName } from "@flotilla/units";
+import type { DockerDetails } from "@flotilla/client/internal/docker";
+import { containerHostName } from "@flotilla/units/internal";
 import { isConfined } from "../../../state/capabilities/confined.js";
 import { fileOn } from "../../../state/rollouts/file-on.js";
 import { isInCopy } from "../../../state/units/copy-pin.js";

@@ -1,5 +1,5 @@
 import { Readable } from "node:stream";
-import { withPins } from "@flotilla/client";
+import { withPins } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { ON_BEHALF_HEADER } from "../../../api/router.js";
 import { UnitModels } from "../../../state/units/unit-models.js";

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { Client } from "@flotilla/client";
+import { Client } from "@flotilla/client/internal";
 import * as v from "valibot";
 import { liveManagers } from "../../../api/auth/managers.js";
 import { type Deputy, ON_BEHALF_HEADER, readJson } from "../../../api/router.js";

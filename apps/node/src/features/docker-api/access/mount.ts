@@ -1,13 +1,9 @@
 // The one answer to "which socket does this container get?". A pin records that a service has
 // Flotilla's. A file without it has the machine's, as it had before Flotilla served one.
-import { type DockerAccess, type DockerSocketUser, splitPins } from "@flotilla/client";
-import {
-  type ContainerBind,
-  isDockerSocket,
-  parseUnitFile,
-  readComposeSection,
-  type UnitModel,
-} from "@flotilla/units";
+import type { DockerAccess, DockerSocketUser } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
+import { type ContainerBind, parseUnitFile, type UnitModel } from "@flotilla/units";
+import { isDockerSocket, readComposeSection } from "@flotilla/units/internal";
 import { isConfined } from "../../../state/capabilities/confined.js";
 import { isInCopy } from "../../../state/units/copy-pin.js";
 

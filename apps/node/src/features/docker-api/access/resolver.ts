@@ -1,4 +1,4 @@
-import { readText } from "@flotilla/client";
+import { readText } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";

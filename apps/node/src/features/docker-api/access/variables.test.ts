@@ -1,4 +1,4 @@
-import { withPins } from "@flotilla/client";
+import { withPins } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { UnitModels } from "../../../state/units/unit-models.js";
 import { grantedValues } from "./variables.js";

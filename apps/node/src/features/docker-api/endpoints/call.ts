@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import type { Client } from "@flotilla/client";
-import { matchContainers } from "@flotilla/client/docker";
+import { matchContainers } from "@flotilla/client/internal/docker";
 import type { FeatureContext, RunningParts } from "../../feature.js";
 import type { Ownership } from "../../projects/index.js";
 import { type DockerClient, shownTo } from "../access/clients.js";

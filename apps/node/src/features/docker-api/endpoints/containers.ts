@@ -5,7 +5,7 @@ import {
   inspectContainer,
   portsOf,
   statusText,
-} from "@flotilla/client/docker";
+} from "@flotilla/client/internal/docker";
 import type { Entry } from "../view/entries.js";
 import {
   type DockerCall,

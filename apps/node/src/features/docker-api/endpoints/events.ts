@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { networkDriver, networkId } from "@flotilla/client/docker";
+import { networkDriver, networkId } from "@flotilla/client/internal/docker";
 import { limited } from "../../../limited.js";
 import { type DockerClient, shownTo } from "../access/clients.js";
 import type { LoggedChange } from "../view/event-log.js";

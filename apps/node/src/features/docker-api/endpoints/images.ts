@@ -5,7 +5,7 @@ import {
   isDanglingImage,
   referencePattern,
   summarizeImage,
-} from "@flotilla/client/docker";
+} from "@flotilla/client/internal/docker";
 import { type DockerCall, DockerError, type Endpoint, readingApi, reply, visible } from "./call.js";
 import { byFlag, byPattern, readFilters, testOf } from "./filters.js";
 

@@ -1,4 +1,4 @@
-import { type DockerDetails, inspectContainer } from "@flotilla/client/docker";
+import { type DockerDetails, inspectContainer } from "@flotilla/client/internal/docker";
 import type { ProbeLog } from "../../../agent/health/probe-log.js";
 import { readsSettings } from "../access/clients.js";
 import { readSecretVariables } from "../access/variables.js";

@@ -7,7 +7,7 @@ import {
   ContainerLifecycle,
   hasEnded,
   refusalOf,
-} from "@flotilla/client/docker";
+} from "@flotilla/client/internal/docker";
 import { apiFor } from "../access/deputy.js";
 import type { Entry } from "../view/entries.js";
 import {

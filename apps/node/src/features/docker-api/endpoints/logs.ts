@@ -1,5 +1,5 @@
 import { ClientError, type JournalLine, type JournalQuery } from "@flotilla/client";
-import { logTime, logTimeText, ownLinesOf, UNREADABLE_LOG } from "@flotilla/client/docker";
+import { logTime, logTimeText, ownLinesOf, UNREADABLE_LOG } from "@flotilla/client/internal/docker";
 import { limited } from "../../../limited.js";
 import { departuresOf } from "../../../state/placement/departures.js";
 import type { Entry } from "../view/entries.js";

@@ -1,5 +1,5 @@
 import { readdir } from "node:fs/promises";
-import { findInit } from "@flotilla/container";
+import { findInit } from "@flotilla/container/internal";
 import { cgroupControllers, unifiedLimits } from "../../../cgroup-controllers.js";
 import { CDI_DIRECTORIES } from "../../devices/index.js";
 import { hasAppArmor, readProc } from "../view/read-proc.js";

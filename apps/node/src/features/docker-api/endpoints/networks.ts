@@ -4,7 +4,7 @@ import {
   findNetwork,
   inspectNetwork,
   recordedNetworks,
-} from "@flotilla/client/docker";
+} from "@flotilla/client/internal/docker";
 import { namedNetworks, networkSettings } from "../../network/index.js";
 import { type DockerCall, DockerError, type Endpoint, reply, visible } from "./call.js";
 import { byFlag, byLabel, byPattern, readFilters, testOf } from "./filters.js";

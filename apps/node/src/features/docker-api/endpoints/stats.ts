@@ -1,4 +1,4 @@
-import { inspectContainer } from "@flotilla/client/docker";
+import { inspectContainer } from "@flotilla/client/internal/docker";
 import type { Entry } from "../view/entries.js";
 import type { Usage } from "../view/usage.js";
 import {

@@ -1,4 +1,4 @@
-import { type DockerVolume, dockerVolumes, inspectVolume } from "@flotilla/client/docker";
+import { type DockerVolume, dockerVolumes, inspectVolume } from "@flotilla/client/internal/docker";
 import { volumeCopies } from "../view/volume-copies.js";
 import { type DockerCall, DockerError, type Endpoint, reply, visible } from "./call.js";
 import { byFlag, byLabel, byPattern, readFilters, testOf } from "./filters.js";

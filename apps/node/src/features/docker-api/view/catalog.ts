@@ -1,5 +1,5 @@
 import type { VolumeInfo } from "@flotilla/client";
-import type { UnitSnapshot } from "@flotilla/client/docker";
+import type { UnitSnapshot } from "@flotilla/client/internal/docker";
 import { sleep } from "@flotilla/internal";
 import { unitStatus } from "../../../agent/host/unit-status.js";
 import { UnitReader } from "../../../api/unit-info.js";

@@ -7,8 +7,8 @@ import {
   dockerId,
   hasEnded,
   isExpired,
-} from "@flotilla/client/docker";
-import { containerHostName } from "@flotilla/units";
+} from "@flotilla/client/internal/docker";
+import { containerHostName } from "@flotilla/units/internal";
 import type { UnitReader } from "../../../api/unit-info.js";
 import { isConfined } from "../../../state/capabilities/confined.js";
 import type { StateRecord, UnitRecord } from "../../../state/records.js";

@@ -1,4 +1,4 @@
-import type { ImageConfig } from "@flotilla/client/docker";
+import type { ImageConfig } from "@flotilla/client/internal/docker";
 import { withLimit } from "../../../limited.js";
 import type { Images } from "../../images/index.js";
 

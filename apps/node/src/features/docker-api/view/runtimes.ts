@@ -1,4 +1,4 @@
-import { listOciRuntimes, type OciProgram, type OciRuntime } from "@flotilla/container";
+import { listOciRuntimes, type OciProgram, type OciRuntime } from "@flotilla/container/internal";
 import type { FeatureContext } from "../../feature.js";
 
 /** The OCI runtimes of this machine. */

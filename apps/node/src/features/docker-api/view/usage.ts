@@ -1,6 +1,6 @@
 import { totalmem } from "node:os";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { readText } from "@flotilla/client";
+import { readText } from "@flotilla/client/internal";
 import type { CpuCounters } from "@flotilla/container";
 import type { Supervisor } from "@flotilla/supervisor";
 import { lacksMemoryController } from "../../../cgroup-controllers.js";

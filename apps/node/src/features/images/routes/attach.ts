@@ -2,7 +2,7 @@ import { constants } from "node:os";
 import type { RawExecInput, RunResult } from "@flotilla/client";
 import { sleep } from "@flotilla/internal";
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
-import { shellExitCode } from "@flotilla/supervisor";
+import { shellExitCode } from "@flotilla/supervisor/internal";
 import {
   type CommandStreams,
   forwardInput,

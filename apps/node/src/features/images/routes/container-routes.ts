@@ -1,4 +1,4 @@
-import { readText } from "@flotilla/client";
+import { readText } from "@flotilla/client/internal";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import type { Peers } from "../../../api/peers.js";

@@ -1,5 +1,6 @@
 import { pipeline } from "node:stream/promises";
-import { type ContainerRoutes, watchPeer } from "@flotilla/client";
+import type { ContainerRoutes } from "@flotilla/client";
+import { watchPeer } from "@flotilla/client/internal";
 import { ContainerError, packContainerPath, unpackToContainer } from "@flotilla/container";
 import { messageOf, sleep } from "@flotilla/internal";
 import { chunksOf, freeingChunks, writeChunk } from "@flotilla/internal/node";

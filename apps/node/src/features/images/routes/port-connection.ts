@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { pipeline } from "node:stream/promises";
-import { watchPeer } from "@flotilla/client";
+import { watchPeer } from "@flotilla/client/internal";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { bodyOf } from "../../../api/job-stream.js";
 import { letClientClose } from "../../../api/lingering-close.js";

@@ -1,4 +1,5 @@
-import { formatPlatform, type ImageStore, type ResolvedImage } from "@flotilla/image";
+import type { ImageStore, ResolvedImage } from "@flotilla/image";
+import { formatPlatform } from "@flotilla/image/internal";
 import type { ImageSummary } from "../jobs.js";
 
 /** The cluster's tags are in its store. A machine only tags each image that it keeps, by digest. The prefix is stored on disk. */

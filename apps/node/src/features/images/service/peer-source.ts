@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { ClientError, type Connection } from "@flotilla/client";
-import { digestOf, ImageError, type ImageSource, MAX_MANIFEST_BYTES } from "@flotilla/image";
+import { ImageError, type ImageSource } from "@flotilla/image";
+import { digestOf, MAX_MANIFEST_BYTES } from "@flotilla/image/internal";
 import { limited } from "../../../limited.js";
 
 /** A peer that sends nothing for this long is given up. */

@@ -1,4 +1,4 @@
-import { currentDigest } from "@flotilla/image";
+import { currentDigest } from "@flotilla/image/internal";
 import type { SignatureSource } from "@flotilla/image/signature";
 import { parseReference } from "../references.js";
 import type { Handlers } from "./handler.js";

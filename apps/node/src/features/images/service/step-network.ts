@@ -1,4 +1,5 @@
-import { ClientError, type Connection, readOutcome } from "@flotilla/client";
+import { ClientError, type Connection } from "@flotilla/client";
+import { readOutcome } from "@flotilla/client/internal";
 import { ImageError } from "@flotilla/image";
 import type {
   BuildNetwork,

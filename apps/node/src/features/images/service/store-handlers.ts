@@ -1,8 +1,8 @@
 import type { ImageDetail, ImageHistoryEntry } from "@flotilla/client";
-import type { ImageConfig } from "@flotilla/image";
-import { formatPlatform, type ImageStore, type ResolvedImage } from "@flotilla/image";
+import type { ImageConfig, ImageStore, ResolvedImage } from "@flotilla/image";
+import { formatPlatform } from "@flotilla/image/internal";
+import { parseCertificates } from "@flotilla/image/internal/registry";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
-import { parseCertificates } from "@flotilla/image/registry";
 import type { NamedImage } from "../jobs.js";
 import { type Handlers, type JobContext, transferOptions } from "./handler.js";
 import { createdAtOf, keepImage, keptDigests, releaseImage, summarize } from "./kept.js";

@@ -1,15 +1,13 @@
-import { Connection } from "@flotilla/client";
+import { Connection } from "@flotilla/client/internal";
 import {
-  currentDigest,
-  formatPlatform,
   ImageError,
   type ImageSource,
   type ImageStore,
-  type Index,
   parsePlatform,
   type RawManifest,
   type ResolvedImage,
 } from "@flotilla/image";
+import { currentDigest, formatPlatform, type Index } from "@flotilla/image/internal";
 import {
   createRegistryClient,
   createTransport,

@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from "node:crypto";
-import { withPins } from "@flotilla/client";
+import { withPins } from "@flotilla/client/internal";
 import { signImage } from "@flotilla/image/signature";
 import { expect, it } from "vitest";
 import { digestOf, startImageState } from "../../../../test/support/image-state.js";

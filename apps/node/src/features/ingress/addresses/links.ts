@@ -1,4 +1,4 @@
-import { commandRunner } from "@flotilla/network";
+import { commandRunner } from "@flotilla/network/internal";
 
 /** Marks floating addresses, so that one that DHCP or the user has configured is never changed. */
 const METRIC = 7979;

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { INGRESS_UNIT } from "@flotilla/client";
+import { INGRESS_UNIT } from "@flotilla/client/internal";
 import type { KeyValue } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";

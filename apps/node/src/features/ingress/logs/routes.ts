@@ -1,4 +1,5 @@
-import { type IngressLog, type IngressRequest, readText } from "@flotilla/client";
+import type { IngressLog, IngressRequest } from "@flotilla/client";
+import { readText } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";

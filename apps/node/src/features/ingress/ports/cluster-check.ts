@@ -1,5 +1,5 @@
 // Only a machine knows its addresses for ingress, and whether another program listens on them.
-import { readText } from "@flotilla/client";
+import { readText } from "@flotilla/client/internal";
 import { sendJson } from "../../../api/http-errors.js";
 import type { Router } from "../../../api/router.js";
 import { upMachinesWith } from "../../../state/capabilities/queries.js";

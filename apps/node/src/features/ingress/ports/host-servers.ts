@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { INGRESS_UNIT } from "@flotilla/client";
+import { INGRESS_UNIT } from "@flotilla/client/internal";
 import { replaceFile } from "@flotilla/internal/node";
 import * as v from "valibot";
 import type { HostServices } from "./host-services.js";

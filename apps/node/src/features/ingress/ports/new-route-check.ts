@@ -1,4 +1,4 @@
-import { composeServiceOf } from "@flotilla/client";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import { parseUnitName } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { parseUnit } from "../../../state/units/unit-models.js";

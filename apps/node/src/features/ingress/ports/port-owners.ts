@@ -1,4 +1,4 @@
-import { composeServiceOf } from "@flotilla/client";
+import { composeServiceOf } from "@flotilla/client/internal/status";
 import type { PortClaim } from "@flotilla/scheduler";
 import { downMachines } from "../../../state/membership/roster.js";
 import { runnableModel } from "../../../state/placement/cluster-state.js";

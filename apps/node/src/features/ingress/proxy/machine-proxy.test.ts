@@ -1,4 +1,4 @@
-import { INGRESS_UNIT } from "@flotilla/client";
+import { INGRESS_UNIT } from "@flotilla/client/internal";
 import { pino } from "pino";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startBackupState } from "../../../../test/support/backup-state.js";

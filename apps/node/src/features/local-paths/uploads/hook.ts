@@ -1,7 +1,8 @@
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import type { PreparationHook, PreparationRequest } from "@flotilla/supervisor";
-import { parseUnitFile, readUploadCommand } from "@flotilla/units";
+import { parseUnitFile } from "@flotilla/units";
+import { readUploadCommand } from "@flotilla/units/internal";
 import { ONE_OFF_LABEL } from "../../../state/runs/launch.js";
 import type { FeatureContext } from "../../feature.js";
 import { UPLOADS_DIRECTORY } from "../../projects/index.js";

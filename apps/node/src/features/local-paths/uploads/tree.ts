@@ -4,7 +4,7 @@ import { constants, type Stats } from "node:fs";
 import { lstat, open, readdir, readlink } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
-import { TarReader } from "@flotilla/image/build/context";
+import { TarReader } from "@flotilla/image/internal/build-context";
 
 /** The entry that a container mounts. Every name in a tree begins with it. */
 export const CONTENT = "content";

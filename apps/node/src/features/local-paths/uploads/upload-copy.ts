@@ -11,7 +11,7 @@ import { lstat, mkdir, readFile, rename, rm, rmdir, stat, utimes } from "node:fs
 import { join } from "node:path";
 import type { UploadWrites } from "@flotilla/client";
 import { replaceFile } from "@flotilla/internal/node";
-import { UPLOAD_VERSION_COMMAND } from "@flotilla/units";
+import { UPLOAD_VERSION_COMMAND } from "@flotilla/units/internal";
 import { entriesOf, runProgram } from "../../volumes/index.js";
 import { bringBack, merge } from "./merge.js";
 import {

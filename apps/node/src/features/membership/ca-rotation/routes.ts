@@ -1,5 +1,6 @@
 import { verify } from "node:crypto";
-import { RENEWAL_STATEMENT, type RenewedContext } from "@flotilla/client";
+import type { RenewedContext } from "@flotilla/client";
+import { RENEWAL_STATEMENT } from "@flotilla/client/internal";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";

@@ -1,7 +1,7 @@
 import type { KeyObject, X509Certificate } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { TLSSocket } from "node:tls";
-import { readLineage } from "@flotilla/kv";
+import { readLineage } from "@flotilla/kv/internal";
 import { isLoopback } from "../../../address.js";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";

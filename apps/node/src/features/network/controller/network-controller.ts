@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { KeyValue, RequestOp } from "@flotilla/kv";
-import { attachmentOf } from "@flotilla/units";
+import { attachmentOf } from "@flotilla/units/internal";
 import type { Logger } from "pino";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";

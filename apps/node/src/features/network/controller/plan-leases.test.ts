@@ -1,4 +1,4 @@
-import { contains, overlaps } from "@flotilla/network";
+import { contains, overlaps } from "@flotilla/network/internal";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { NETWORK_KINDS } from "../records.js";

@@ -1,12 +1,5 @@
-import {
-  allocateServiceAddress,
-  allocateSubnet,
-  chooseRange,
-  contains,
-  overlaps,
-  serviceRange,
-  widenRange,
-} from "@flotilla/network";
+import { allocateServiceAddress, allocateSubnet, chooseRange } from "@flotilla/network";
+import { contains, overlaps, serviceRange, widenRange } from "@flotilla/network/internal";
 import { isRange } from "../../../config/network-options.js";
 import type { Records } from "../../../state/records.js";
 import type { NetworkSettings } from "../settings.js";

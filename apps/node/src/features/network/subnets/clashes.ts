@@ -1,5 +1,5 @@
 import type { ErrorReason } from "@flotilla/client";
-import { overlaps } from "@flotilla/network";
+import { overlaps } from "@flotilla/network/internal";
 import type { NetworkPool } from "@flotilla/units";
 import type { Records } from "../../../state/records.js";
 import type { NetworkView } from "../attachments.js";

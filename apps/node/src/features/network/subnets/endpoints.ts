@@ -1,11 +1,8 @@
 import { sleep } from "@flotilla/internal";
-import { contains, type Endpoint, mainAddress, outwardEndpoint } from "@flotilla/network";
-import {
-  type ContainerNetwork,
-  type NetworkLabel,
-  readNetworkLabel,
-  type UnitModel,
-} from "@flotilla/units";
+import type { Endpoint } from "@flotilla/network";
+import { contains, mainAddress, outwardEndpoint } from "@flotilla/network/internal";
+import type { ContainerNetwork, UnitModel } from "@flotilla/units";
+import { type NetworkLabel, readNetworkLabel } from "@flotilla/units/internal";
 import { NodeError } from "../../../errors.js";
 import { isTrial } from "../../../state/membership/trial.js";
 import { labelsOf } from "../../../state/units/unit-networks.js";

@@ -1,6 +1,6 @@
 // A machine looks at its routes only now and then. Before a subnet is refused because of one, the machine
 // looks again: the user may just have removed a network of Docker to free that subnet.
-import { readText } from "@flotilla/client";
+import { readText } from "@flotilla/client/internal";
 import type { NetworkPool } from "@flotilla/units";
 import type { Router } from "../../../api/router.js";
 import type { FeatureContext } from "../../feature.js";

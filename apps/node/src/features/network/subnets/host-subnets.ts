@@ -1,4 +1,5 @@
-import { contains, overlaps, type Service, type Subnet } from "@flotilla/network";
+import type { Service, Subnet } from "@flotilla/network";
+import { contains, overlaps } from "@flotilla/network/internal";
 import type { Records } from "../../../state/records.js";
 import type { Attachment } from "../attachments.js";
 import { hiddenRoute } from "./clashes.js";

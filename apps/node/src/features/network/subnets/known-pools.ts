@@ -1,4 +1,5 @@
-import { attachmentOf, type NetworkPool, parsePool, type UnitModel } from "@flotilla/units";
+import type { NetworkPool, UnitModel } from "@flotilla/units";
+import { attachmentOf, parsePool } from "@flotilla/units/internal";
 import type { UnitModels } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { mayHavePools, type PooledNetwork, pooledNetworks } from "./pins.js";

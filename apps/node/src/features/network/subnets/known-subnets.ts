@@ -1,5 +1,5 @@
-import { splitPins } from "@flotilla/client";
-import { parsePool } from "@flotilla/units";
+import { splitPins } from "@flotilla/client/internal";
+import { parsePool } from "@flotilla/units/internal";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { mayHavePools, poolPin } from "./pins.js";
 

@@ -1,11 +1,6 @@
-import { type Pins, splitPins } from "@flotilla/client";
-import {
-  attachmentOf,
-  type ContainerNetwork,
-  type NetworkPool,
-  parsePool,
-  type UnitModel,
-} from "@flotilla/units";
+import { type Pins, splitPins } from "@flotilla/client/internal";
+import type { ContainerNetwork, NetworkPool, UnitModel } from "@flotilla/units";
+import { attachmentOf, parsePool } from "@flotilla/units/internal";
 
 /** Keeps a unit off the machines without `network-addresses`. */
 export const ADDRESSES_PIN = "addresses:container";

@@ -1,5 +1,7 @@
-import { allocateInSubnet, contains } from "@flotilla/network";
-import { checkPoolAddress, type NetworkPool } from "@flotilla/units";
+import { allocateInSubnet } from "@flotilla/network";
+import { contains } from "@flotilla/network/internal";
+import type { NetworkPool } from "@flotilla/units";
+import { checkPoolAddress } from "@flotilla/units/internal";
 
 /** A container that needs an address in a subnet. */
 export interface Want {

@@ -1,4 +1,4 @@
-import { splitPins, withPins } from "@flotilla/client";
+import { splitPins, withPins } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { parseUnit, UnitModels } from "../../../state/units/unit-models.js";
 import { resolveUnit } from "../../../state/units/unit-resolver.js";

@@ -1,12 +1,7 @@
-import { composeServiceOf, type Pins } from "@flotilla/client";
-import {
-  attachmentOf,
-  type ContainerNetwork,
-  checkPoolAddress,
-  formatPool,
-  type NetworkPool,
-  parsePool,
-} from "@flotilla/units";
+import type { Pins } from "@flotilla/client/internal";
+import { composeServiceOf } from "@flotilla/client/internal/status";
+import type { ContainerNetwork, NetworkPool } from "@flotilla/units";
+import { attachmentOf, checkPoolAddress, formatPool, parsePool } from "@flotilla/units/internal";
 import { NodeError } from "../../../errors.js";
 import { runOf, staysFinished } from "../../../state/runs/run.js";
 import { parseUnit } from "../../../state/units/unit-models.js";

@@ -1,5 +1,6 @@
 import type { NamedNetwork } from "@flotilla/client";
-import { attachmentOf, formatPool, type NetworkPool, parsePool, UnitsError } from "@flotilla/units";
+import { type NetworkPool, UnitsError } from "@flotilla/units";
+import { attachmentOf, formatPool, parsePool } from "@flotilla/units/internal";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { type Router, readJson } from "../../../api/router.js";

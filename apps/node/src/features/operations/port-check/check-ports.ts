@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { createServer, isIPv4, type Server } from "node:net";
-import { detectWireguard, TUNNEL_PORTS } from "@flotilla/network";
+import { detectWireguard } from "@flotilla/network";
+import { TUNNEL_PORTS } from "@flotilla/network/internal";
 import { parseAddress } from "../../../address.js";
 import type { Config } from "../../../config/options.js";
 import type { Enrollment } from "../../../pki/enrollment.js";

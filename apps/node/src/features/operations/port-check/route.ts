@@ -1,7 +1,7 @@
 // A machine asks a manager to connect back to it. Meanwhile, both send datagrams to the other's tunnel
 // port: the manager its API's URL, and the machine `heard` once that has arrived.
 import { isIPv4 } from "node:net";
-import { TUNNEL_PORTS } from "@flotilla/network";
+import { TUNNEL_PORTS } from "@flotilla/network/internal";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";

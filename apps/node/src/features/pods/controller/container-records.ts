@@ -1,4 +1,4 @@
-import { type Pins, splitPins, withPins } from "@flotilla/client";
+import { type Pins, splitPins, withPins } from "@flotilla/client/internal";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { isOneOf } from "@flotilla/internal";
 import type { PodContainer, UnitModel } from "@flotilla/units";

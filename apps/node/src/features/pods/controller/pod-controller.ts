@@ -1,5 +1,5 @@
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
-import { podNameOf } from "@flotilla/units";
+import { podNameOf } from "@flotilla/units/internal";
 import type { Logger } from "pino";
 import { Attempts } from "../../../engine/attempts.js";
 import { commit } from "../../../engine/commit.js";

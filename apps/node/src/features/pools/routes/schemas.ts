@@ -1,4 +1,5 @@
-import { POOL_MACHINES_MAX, type PutPool, type PutPoolSize } from "@flotilla/client";
+import type { PutPool, PutPoolSize } from "@flotilla/client";
+import { POOL_MACHINES_MAX } from "@flotilla/client/internal";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { NodeError } from "../../../errors.js";

@@ -2,14 +2,12 @@ import { BlockList, isIPv4 } from "node:net";
 import type { ProjectResourceKind } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import {
-  isDockerSocket,
-  isUploadPath,
   type NetworkAttachment,
   parseBoolean,
-  readUploadCommand,
   serviceNameOf,
   type UnitModel,
 } from "@flotilla/units";
+import { isDockerSocket, isUploadPath, readUploadCommand } from "@flotilla/units/internal";
 
 /** The reason why a line is refused, and the fix. */
 export type Problem = readonly [reason: string, hint: string];

@@ -1,17 +1,20 @@
-import { type ProjectRefusal, splitPins } from "@flotilla/client";
+import type { ProjectRefusal } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import {
   type AssignmentNode,
-  attachmentOf,
   containerNameOf,
-  expandKeyVariables,
   loadUnit,
   parseUnitFile,
-  podContainerFiles,
-  podNameOf,
   serviceNameOf,
   type UnitFile,
   type UnitModel,
 } from "@flotilla/units";
+import {
+  attachmentOf,
+  expandKeyVariables,
+  podContainerFiles,
+  podNameOf,
+} from "@flotilla/units/internal";
 import { ALLOWED_KEYS, type Problem, type Reference, ruleOf } from "./allowed-keys.js";
 
 /** A line of a unit file. */

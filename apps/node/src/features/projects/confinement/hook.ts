@@ -1,5 +1,6 @@
 import type { PreparationHook, PreparationRequest, Prepared } from "@flotilla/supervisor";
-import { parseUnitFile, readUploadCommand } from "@flotilla/units";
+import { parseUnitFile } from "@flotilla/units";
+import { readUploadCommand } from "@flotilla/units/internal";
 import { isConfined } from "../../../state/capabilities/confined.js";
 import { checkUploadArchive } from "./upload-archive.js";
 

@@ -1,9 +1,5 @@
-import {
-  type PostProjectCheck,
-  type ProjectRefusal,
-  type RevokedUse,
-  splitPins,
-} from "@flotilla/client";
+import type { PostProjectCheck, ProjectRefusal, RevokedUse } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { parseUnitName, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { CONFINED_PIN, isConfined } from "../../../state/capabilities/confined.js";

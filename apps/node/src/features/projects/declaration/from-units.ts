@@ -1,7 +1,7 @@
 // Imports the services of a project, and their data, from its parsed unit files.
 
 import { createHash } from "node:crypto";
-import { splitPins } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import {
   isSchedule,
   isSharedUploadVolume,

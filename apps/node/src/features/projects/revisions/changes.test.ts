@@ -1,4 +1,4 @@
-import { withPins } from "@flotilla/client";
+import { withPins } from "@flotilla/client/internal";
 import { expect, it } from "vitest";
 import { compareRevisions } from "./changes.js";
 

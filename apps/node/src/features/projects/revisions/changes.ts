@@ -1,10 +1,5 @@
-import {
-  type RevisionChanges,
-  type ServiceChange,
-  type SettingChange,
-  splitPins,
-} from "@flotilla/client";
-import { HIDDEN } from "@flotilla/client/internal";
+import type { RevisionChanges, ServiceChange, SettingChange } from "@flotilla/client";
+import { HIDDEN, splitPins } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { parseUnitFile, splitWords } from "@flotilla/units";
 import { shownLines } from "../../../api/auth/readers/index.js";

@@ -1,4 +1,5 @@
-import { type RevisionService, splitPins } from "@flotilla/client";
+import type { RevisionService } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { withoutRecreateMark } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";

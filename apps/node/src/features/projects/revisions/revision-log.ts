@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { type CheckpointInfo, type ProjectRevision, splitPins } from "@flotilla/client";
+import type { CheckpointInfo, ProjectRevision } from "@flotilla/client";
+import { splitPins } from "@flotilla/client/internal";
 import type { RequestOp } from "@flotilla/kv";
 import * as v from "valibot";
 import { NodeError } from "../../../errors.js";

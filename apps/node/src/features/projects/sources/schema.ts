@@ -1,4 +1,5 @@
-import { type ProjectSource, SOURCE_LIMITS, type SourceFile } from "@flotilla/client";
+import type { ProjectSource, SourceFile } from "@flotilla/client";
+import { SOURCE_LIMITS } from "@flotilla/client/internal";
 import * as v from "valibot";
 import { sourceInfoOf } from "./records.js";
 

@@ -1,13 +1,13 @@
-import {
-  type Acceptance,
-  type AutoscalePolicy,
-  type Autoscaler,
-  type AutoscaleStatus,
-  type PutAutoscale,
-  readText,
+import type {
+  Acceptance,
+  AutoscalePolicy,
+  Autoscaler,
+  AutoscaleStatus,
+  PutAutoscale,
 } from "@flotilla/client";
+import { readText } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
-import { AUTOSCALE_LIMITS } from "@flotilla/units";
+import { AUTOSCALE_LIMITS } from "@flotilla/units/internal";
 import * as v from "valibot";
 import { AcceptSchema, refuseUnaccepted } from "../../../api/acceptance.js";
 import { checked } from "../../../api/checked.js";

@@ -1,4 +1,4 @@
-import { readText } from "@flotilla/client";
+import { readText } from "@flotilla/client/internal";
 import type { Supervisor } from "@flotilla/supervisor";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";

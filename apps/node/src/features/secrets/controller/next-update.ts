@@ -1,4 +1,4 @@
-import { splitPins, withPins } from "@flotilla/client";
+import { splitPins, withPins } from "@flotilla/client/internal";
 import type { RolloutRecord } from "../../../state/records.js";
 import { isActive } from "../../../state/rollouts/rollout-history.js";
 import { secretPins } from "../usage.js";

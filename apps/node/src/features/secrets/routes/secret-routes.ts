@@ -1,5 +1,5 @@
 import type { PutSecretResult, SecretKind } from "@flotilla/client";
-import { isSecretName, SECRET_NAME_RULE } from "@flotilla/units";
+import { isSecretName, SECRET_NAME_RULE } from "@flotilla/units/internal";
 import * as v from "valibot";
 import { sendJson } from "../../../api/http-errors.js";
 import { type Call, type Router, readJson } from "../../../api/router.js";

@@ -1,4 +1,4 @@
-import { readOutcome } from "@flotilla/client";
+import { readOutcome } from "@flotilla/client/internal";
 import { type Snapshot, startProgram } from "../../volumes/index.js";
 import type { StandbyContext } from "../context.js";
 import { SNAPSHOTS_PATH } from "../replica/receiver.js";

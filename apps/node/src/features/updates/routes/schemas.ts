@@ -1,6 +1,6 @@
 import type { PostUpdate, PutUpdateChannel } from "@flotilla/client";
 import { tryParseReference } from "@flotilla/image/reference";
-import { DEFAULT_CHANNEL, parseWindow } from "@flotilla/update";
+import { DEFAULT_CHANNEL, parseWindow } from "@flotilla/update/internal";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { NodeError } from "../../../errors.js";

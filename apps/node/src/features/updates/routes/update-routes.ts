@@ -1,6 +1,6 @@
 import { pipeline } from "node:stream/promises";
-import { readOutcome } from "@flotilla/client";
-import { parsePublicKey } from "@flotilla/update";
+import { readOutcome } from "@flotilla/client/internal";
+import { parsePublicKey } from "@flotilla/update/internal";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";

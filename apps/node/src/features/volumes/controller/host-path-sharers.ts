@@ -1,5 +1,6 @@
 import { isDataPath, isWithin } from "@flotilla/internal";
-import { parseUnitFile, readComposeSection, type UnitModel } from "@flotilla/units";
+import { parseUnitFile, type UnitModel } from "@flotilla/units";
+import { readComposeSection } from "@flotilla/units/internal";
 import { isSticky, volumesOf } from "../../../state/placement/ties.js";
 import { isFromCompose } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";

@@ -1,7 +1,7 @@
 import { realpath } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
-import { readOutcome } from "@flotilla/client";
+import { readOutcome } from "@flotilla/client/internal";
 import { canCopyInPasses, tracksWrites } from "@flotilla/internal/tree-copy";
 import { bodyOf, streamJob } from "../../../api/job-stream.js";
 import type { Call, CallOf, PeerRoute, Router } from "../../../api/router.js";

@@ -2,13 +2,9 @@
 // rename. Unlike a restore, this takes the same short time for any amount of data.
 
 import { json } from "node:stream/consumers";
-import {
-  type ImportDirectory,
-  type MoveResult,
-  type PostImport,
-  readOutcome,
-} from "@flotilla/client";
-import { isVolumeName } from "@flotilla/units";
+import type { ImportDirectory, MoveResult, PostImport } from "@flotilla/client";
+import { readOutcome } from "@flotilla/client/internal";
+import { isVolumeName } from "@flotilla/units/internal";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";

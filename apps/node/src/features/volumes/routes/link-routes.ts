@@ -1,11 +1,7 @@
 import { stat } from "node:fs/promises";
 import { json } from "node:stream/consumers";
-import {
-  type MachinePath,
-  type MoveResult,
-  type PathIdentity,
-  readOutcome,
-} from "@flotilla/client";
+import type { MachinePath, MoveResult, PathIdentity } from "@flotilla/client";
+import { readOutcome } from "@flotilla/client/internal";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { pipeline } from "node:stream/promises";
-import { readOutcome } from "@flotilla/client";
+import { readOutcome } from "@flotilla/client/internal";
 import { bodyOf, streamJob } from "../../../api/job-stream.js";
 import type { Peers } from "../../../api/peers.js";
 import { numberOption } from "../../../api/query.js";

@@ -1,4 +1,5 @@
-import { type MoveResult, readOutcome, type VolumeSnapshot } from "@flotilla/client";
+import type { MoveResult, VolumeSnapshot } from "@flotilla/client";
+import { readOutcome } from "@flotilla/client/internal";
 import { hasCapability } from "@flotilla/internal";
 import { sendJson } from "../../../api/http-errors.js";
 import { streamJob } from "../../../api/job-stream.js";

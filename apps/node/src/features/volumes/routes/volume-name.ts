@@ -1,4 +1,4 @@
-import { isVolumeName } from "@flotilla/units";
+import { isVolumeName } from "@flotilla/units/internal";
 import type { Call } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 

@@ -1,0 +1,19 @@
+// Flotilla's own packages share these. They are not a public API: any release may change them.
+
+export { contains, gatewayAddress, overlaps, serviceRange, widenRange } from "./addresses.js";
+export { commandRunner } from "./host/commands.js";
+export { ineffectiveDockerRules } from "./host/docker-user.js";
+export { tablesBlockingInput } from "./host/other-firewalls.js";
+export { probePacketSize } from "./host/probe.js";
+export { generateWireguardKey, wireguardPublicKey } from "./host/wireguard.js";
+export {
+  DASHBOARD_PORT,
+  DNS_OVERFLOW_PORT,
+  DNS_PORT,
+  STORE_PORT,
+  TUNNEL_PORTS,
+  vethName,
+} from "./names.js";
+export { mainAddress, outwardEndpoint } from "./plan/interfaces.js";
+export { foreignRoutes } from "./plan/links.js";
+export { MTU_MIN } from "./state.js";
