@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { expect, test } from "vitest";
-import { contextImages } from "../../src/build/context/index.js";
+import { contextImages } from "../../src/build/context/pack.js";
 import { type LocalContextOptions, packContext } from "../../src/build/index.js";
 import { useDirectories } from "./support.js";
 

@@ -1,5 +1,5 @@
-import { withPins } from "@flotilla/client";
-import { withPodContainers } from "@flotilla/units";
+import { withPins } from "@flotilla/client/internal";
+import { withPodContainers } from "@flotilla/units/internal";
 import { expect, it } from "vitest";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { hasNewImage } from "./changed-keys.js";
