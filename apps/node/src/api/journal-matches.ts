@@ -1,6 +1,6 @@
-import { stripVTControlCharacters } from "node:util";
 import type { JournalLine } from "@flotilla/client";
 import { PlainLog } from "@flotilla/client/internal/status";
+import { withoutColours } from "@flotilla/internal";
 import { NodeError } from "../errors.js";
 import { numberOption } from "./query.js";
 
@@ -51,8 +51,7 @@ export async function* lastMatches<Line extends Omit<JournalLine, "machine">>(
 /** Tells whether a search for a text finds a line. */
 export function hasText(line: Omit<JournalLine, "machine">, text: string): boolean {
   const wanted = text.toLowerCase();
-  const isIn = (message = ""): boolean =>
-    stripVTControlCharacters(message).toLowerCase().includes(wanted);
+  const isIn = (message = ""): boolean => withoutColours(message).toLowerCase().includes(wanted);
   return isIn(line.message) || isIn(plainWordsOf(line));
 }
 

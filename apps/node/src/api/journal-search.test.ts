@@ -72,6 +72,12 @@ it("takes the text literally, and ignores colour codes", async () => {
   expect(await search({ text: "31m" })).toEqual([]);
 });
 
+it("looks for the end of no other escape sequence, which takes quadratic time", async () => {
+  const message = "\u001b]0;title\u0007ready";
+  journals.here = [{ timestamp: 1, message }];
+  expect(await search({ text: "title" })).toEqual([`here: ${message}`]);
+});
+
 it("finds a crash by the words in which Compose's logs show it", async () => {
   const message = "Main process exited, code=exited, status=3/NOTIMPLEMENTED";
   journals.here = ["supervisor", "stdout"].map((source) => ({ timestamp: 1, source, message }));
