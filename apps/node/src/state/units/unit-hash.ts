@@ -30,11 +30,6 @@ export function unitSha256(content: string): string {
   return inheritedDigests(content)?.sha256 ?? digest("sha256", content);
 }
 
-/** Tells whether a file has the hash of an earlier one. */
-export function hasInheritedHash(content: string): boolean {
-  return inheritedDigests(content) !== undefined;
-}
-
 /** Returns `content` with the hash of `predecessor`. Both must describe the same container. */
 export function inheritHash(content: string, predecessor: string): string {
   const pins = withoutOrigin(splitPins(content).pins);
