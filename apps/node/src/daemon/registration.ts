@@ -16,6 +16,8 @@ import { markRecovery } from "./recovery-mark.js";
 import { startRollCall } from "./roll-call.js";
 
 const RETRY_MS = 1_000;
+/** The refusals of a release that is too old for the cluster's data, or too new for its machines. */
+const OF_RELEASE: readonly NodeError["code"][] = ["data-too-new", "update-conflict"];
 
 /** The parts of the daemon that take part in the registration. */
 interface Joining {
@@ -107,8 +109,8 @@ export class Registration {
     } catch (error) {
       if (signal.aborted || this.#cancel.signal.aborted) return;
       // The cluster refuses this machine, for example as a copy of another.
-      // If only its release is too old, the units stay for the next one to adopt.
-      if (!NodeError.is(error) || error.code !== "data-too-new") running.units.abandon();
+      // If only its release does not fit, the units stay for the next one to adopt.
+      if (!NodeError.is(error) || !OF_RELEASE.includes(error.code)) running.units.abandon();
       throw error;
     }
 
