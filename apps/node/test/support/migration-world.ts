@@ -82,6 +82,7 @@ export class MigrationWorld {
     const addresses = { name: id, ip: "", api: "" };
     const member = { role, keyFingerprint: "", peerUrl: "", clientUrl: "", joinedAt: 0 };
     await this.put("member", id, { ...addresses, ...member });
+    await this.put("roster", id, { name: id, ip: "", inPlace: true });
     const identity = { id, directoryId: id, bootId: id, version: "", metadata: {} };
     const state = { schedulable: true, worker: role === "worker", dataVersion: 99, ...more };
     await this.put("machine", id, { ...addresses, ...identity, ...state });
@@ -124,7 +125,7 @@ export class MigrationWorld {
         return local[method](...args);
       };
     const txn = (request) => around(() => local.txn(request), "txn");
-    const backup = { store: { member: this.member }, directory: this.backups, signal };
+    const backup = { store: { member: this.member }, keys, directory: this.backups, signal };
     const controller = new MigrationController({
       store: { txn, get: read("get"), range: read("range") },
       keys,

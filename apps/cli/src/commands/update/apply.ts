@@ -5,7 +5,9 @@ import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { UpdateStatus } from "@flotilla/client";
 import { requireSupported } from "@flotilla/deploy/internal/light";
+import { OLDEST_RELEASE } from "@flotilla/internal";
 import { writeRelease } from "@flotilla/update";
+import { compareVersions } from "@flotilla/update/internal";
 import type { Context } from "../../command-context.js";
 import { chooseSource, releaseVersion, type SourceOptions } from "../../distribution/source.js";
 import { CliError } from "../../errors.js";
@@ -35,7 +37,10 @@ export async function apply(
   const policy = policyOf(options);
   const [before, machines] = await Promise.all([api.updates.status(), api.machines()]);
   // An archive may be the release that such a cluster has to pass through.
-  if (!options.archive?.length) requireSupported(machines, "update the cluster");
+  if (!options.archive?.length) {
+    requireSupported(machines, "update the cluster");
+    refuseOutdatedDownMachines(before);
+  }
   const architectures = new Set(machines.flatMap(({ architecture }) => architecture ?? []));
   const sources = [...architectures].sort().map((architecture) => ({
     architecture,
@@ -72,6 +77,24 @@ export async function apply(
   const result = isDone && !isRunning ? upToDateText(status, version) : undefined;
   if (options.block) await followUpdate(context, status, result);
   else await output.show(status, () => result ?? statusText(status));
+}
+
+/** Such a machine could return to a cluster that no longer supports it. Call it after `requireSupported`. */
+function refuseOutdatedDownMachines({ machines }: UpdateStatus): void {
+  // An OS image has version numbers of its own. One that a running machine has is supported.
+  const running = machines.filter(({ state }) => state !== "down").map(({ version }) => version);
+  const names = machines
+    .filter(({ version }) => version !== "" && !running.includes(version))
+    .filter(({ version }) => compareVersions(version, OLDEST_RELEASE) < 0)
+    .map(({ name }) => name);
+  if (names.length === 0) return;
+
+  const [verb, each] = names.length === 1 ? ["is", "it"] : ["are", "each"];
+  const reason = `${names.join(", ")} ${verb} down, and last ran a release before ${OLDEST_RELEASE}`;
+  throw new CliError(`cannot update the cluster: ${reason}`, {
+    code: "update-conflict",
+    hint: `start ${each} and update it to ${OLDEST_RELEASE} first, or run flotilla machine remove ${names.join(" ")}`,
+  });
 }
 
 function upToDateText({ machines }: UpdateStatus, version: string): string {

@@ -1,3 +1,4 @@
+import { isOutdated } from "@flotilla/internal";
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type Records } from "../../state/records.js";
@@ -23,12 +24,14 @@ export function rosterChanges(
   const changes: Change[] = [];
   for (const [id, { value }] of machines) {
     const { name, ip } = value;
-    const { downSince, ...known } = records.roster.get(id)?.value ?? { name: "", ip: "" };
-    const isCurrent =
-      known.name === name && known.ip === ip && known.inPlace === true && downSince === undefined;
-    if (isCurrent || view.isUnreadable("roster", id)) continue;
+    const listed = records.roster.get(id)?.value ?? { name: "", ip: "" };
+    const { downSince, inPlace: wasInPlace = false, ...known } = listed;
     // A manager of 0.7.0 refuses changes in place while a machine without `inPlace` is down.
-    changes.push([id, { ...known, name, ip, inPlace: true }]);
+    const inPlace = !isOutdated(value);
+    const isCurrent =
+      known.name === name && known.ip === ip && wasInPlace === inPlace && downSince === undefined;
+    if (isCurrent || view.isUnreadable("roster", id)) continue;
+    changes.push([id, { ...known, name, ip, ...(inPlace && { inPlace }) }]);
   }
   const down: [id: string, since: number][] = [];
   for (const [id, { value }] of records.roster) {

@@ -73,3 +73,24 @@ it("deletes the guard unit of ingress", async () => {
   const { view } = await migrated();
   expect([view.units.size, view.desired.size]).toEqual([0, 0]);
 });
+
+it.each([
+  ["whose roster record lacks inPlace", (world) => world.put("roster", "w", { name: "w", ip: "" })],
+  ["without a roster record", (world) => world.remove("roster", "w")],
+])("keeps the guard unit for a down machine %s, until it is removed", async (_, change) => {
+  const world = await migrated(async (world) => {
+    await world.addMachine("w", { role: "worker" });
+    await world.remove("machine", "w");
+    await change(world);
+  });
+  const { view } = world;
+  expect([world.version().version, view.units.size, view.desired.size]).toEqual([
+    MIGRATIONS.length,
+    1,
+    1,
+  ]);
+
+  await world.put("member", "w", { ...(await world.stored("member", "w")), removed: true });
+  await (await world.lead()).pass();
+  expect([view.units.size, view.desired.size]).toEqual([0, 0]);
+});

@@ -9,7 +9,7 @@ const schemas = {
     ip: v.string(),
     /** When the leading engine noticed that the machine's lease had ended, in milliseconds since the epoch. */
     downSince: v.exactOptional(v.number()),
-    /** It had the capability `in-place-changes` when it was last up. */
+    /** When it was last up, its release had changes in place and route options. */
     inPlace: v.exactOptional(v.boolean()),
   }),
   /** The machines that a unit has left, by unit name. */
