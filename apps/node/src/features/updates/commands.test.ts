@@ -161,6 +161,24 @@ it("allows a downgrade to 0.7.0, and to nothing older", () => {
   expect(() => downgrade("0.6.0")).toThrow("cannot update a to 0.6.0");
 });
 
+it("installs and rolls back OS images, whose versions are not Flotilla's", () => {
+  const view = updated([]);
+  const [first, second] = ["0.1.0", "0.2.0"].map((version) => ({
+    id: version,
+    version,
+    format: 1,
+  }));
+  const os = { ...PLATFORM, kind: "os" };
+  const report = view.records.updateReport.get("a").value;
+  view.records.release.set(second.id, { value: { ...os, ...second, readsFormat: 1 } });
+  Object.assign(report, os, { current: first });
+  expect(start(view, { ...REQUEST, version: second.version }, 2).phase).toBe("running");
+
+  report.current = second;
+  view.records.update.get(LATEST).value.turns.a.from = first;
+  expect(rollback(view, 3, capabilityUsers).restore).toEqual({ a: first });
+});
+
 /** The machine `a` was updated. Both machines have these capabilities. */
 function updated(capabilities: string[]): ClusterView {
   const turns = { a: { at: 1, outcome: "done", release: NEW.id, from: OLD } } as const;

@@ -11,9 +11,11 @@ export function refuseOutdatedTarget(view: ClusterView, update: Update): void {
     if (progress === "done" || target === undefined) continue;
 
     // The signer chooses the version, so the capabilities count too if the machine has run the release.
-    const previous = machine.report?.previous;
+    const { previous, kind } = machine.report ?? {};
     const wasOutdated = previous?.id === target.id && isOutdated(previous);
-    if (!wasOutdated && compareVersions(target.version, OLDEST_RELEASE) >= 0) continue;
+    // An OS image has version numbers of its own.
+    const isOlder = kind === "directory" && compareVersions(target.version, OLDEST_RELEASE) < 0;
+    if (!wasOutdated && !isOlder) continue;
 
     const operation = update.restore ? "roll back" : "update";
     throw conflict(
