@@ -9,6 +9,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";
 import { withConstantCapabilities } from "../../agent/presence/constant-capabilities.js";
 import { OLDEST_PEER_HEADER } from "../../probe-machine.js";
+import { BUMP_REVISION } from "../../store/restore-store.js";
 import { updateFindings } from "./findings.js";
 import { refuseOutdatedCluster } from "./outdated-cluster.js";
 
@@ -40,7 +41,16 @@ async function cluster() {
   const context = { store, keys, machineId: "self", log: pino({ level: "silent" }) };
   const start = (slots = undefined) =>
     refuseOutdatedCluster({ ...context, dataDirectory, slots, tls: undefined, signal });
-  return { view, add, start };
+  /** Raises the store's revision as a restore does. */
+  function restore() {
+    context.store = {
+      async range(...args) {
+        const result = await store.range(...args);
+        return { ...result, revision: result.revision + BUMP_REVISION };
+      },
+    };
+  }
+  return { view, add, start, restore };
 }
 
 it("refuses to start beside outdated daemons, until they are stopped", async () => {
@@ -59,6 +69,13 @@ it("refuses to start beside outdated daemons, until they are stopped", async () 
 it("starts if a daemon of this release has yet to replace an outdated record", async () => {
   const { add, start } = await cluster();
   await add("a", OUTDATED, { [OLDEST_PEER_HEADER]: "0.7.0" });
+  await expect(start()).resolves.toBeUndefined();
+});
+
+it("starts on a restored store while the machines of its backup are running", async () => {
+  const { add, start, restore } = await cluster();
+  await add("a", OUTDATED);
+  restore();
   await expect(start()).resolves.toBeUndefined();
 });
 

@@ -16,6 +16,7 @@ import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { askHealth, OLDEST_PEER_HEADER } from "../../probe-machine.js";
 import { decodeRecord, type MachineRecord } from "../../state/records.js";
+import { isRestoredBetween } from "../../store/restore-store.js";
 import type { UpdateContext } from "./context.js";
 
 /** Exists in a data directory whose daemon has passed the check. */
@@ -95,8 +96,10 @@ async function readMachines(options: OutdatedClusterOptions): Promise<MachineRec
   for (;;) {
     try {
       const all = { prefix: true, signal: limited(signal, READ_MS) };
-      const { kvs } = await store.range(keys.machine(""), all);
-      return kvs.flatMap(({ value }) => decodeRecord("machine", value) ?? []);
+      const { kvs, revision } = await store.range(keys.machine(""), all);
+      // The records of a backup may describe a cluster that still runs elsewhere.
+      const own = kvs.filter(({ modRevision }) => !isRestoredBetween(modRevision, revision));
+      return own.flatMap(({ value }) => decodeRecord("machine", value) ?? []);
     } catch (error) {
       signal.throwIfAborted();
       log.info({ reason: messageOf(error) }, "waiting for the store");
