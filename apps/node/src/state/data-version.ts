@@ -25,8 +25,13 @@ export async function refuseNewerCluster(
 
 /** Rejects with NodeError `data-too-new` if an opened backup needs a newer release. */
 export async function refuseNewerBackup(store: KeyValue, keys: RegistryKeys): Promise<void> {
+  refuseNewerRecord(await read(store, keys));
+}
+
+/** Throws NodeError `data-too-new` if the backup with this record needs a newer release. */
+export function refuseNewerRecord(record: DataVersion | undefined): void {
   const hint = "nothing was restored; install the release that made the backup, or a newer one";
-  const error = refusal(await read(store, keys), "cannot restore the backup", hint);
+  const error = refusal(record, "cannot restore the backup", hint);
   if (error !== undefined) throw error;
 }
 

@@ -13,15 +13,21 @@ import { keyFingerprint } from "../../pki/fingerprint.js";
 import { addPendingRecords } from "../../pki/pending-records.js";
 import { refuseNewerBackup } from "../../state/data-version.js";
 import { type RegistryKeys, registryKeys } from "../../state/keys.js";
-import { type Members, MemberTable } from "../../state/membership/member-table.js";
-import { encodeRecord } from "../../state/records.js";
+import {
+  type MemberRecord,
+  type Members,
+  MemberTable,
+} from "../../state/membership/member-table.js";
+import { decodeRecord, encodeRecord, textOf } from "../../state/records.js";
 import { restoreStore } from "../../store/restore-store.js";
 import { warn } from "./report.js";
+import { restoreExternal } from "./restore-external.js";
 
 /** The data that `flotillad init --restore` reads from a backup. */
 export interface Backup {
   readonly file: string;
   readonly clusterId: string;
+  /** All its machines, including those that have registered without `init` or `join`. */
   readonly members: Members;
   /** The keys of the export. The daemon makes the one that the backup uses the primary one. */
   readonly clusterKeys: readonly ClusterKey[];
@@ -37,17 +43,13 @@ export function ownRecord({ name }: Config, enrollment: Enrollment): string {
   return encodeRecord("member", { ...record, role: "manager" });
 }
 
-/** Restores a backup on a manager, as the store's only member. Returns the store's directory. */
+/** Restores a backup on a manager, as the store's only member. Returns the store's location. */
 export async function restoreManager(
   config: Config,
   enrollment: Enrollment,
   from: string,
 ): Promise<string> {
-  if (enrollment.state.externalStore) {
-    throw new NodeError("bad-option", "--restore: this cluster runs on an external etcd", {
-      hint: "restore etcd with etcdutl snapshot restore",
-    });
-  }
+  if (enrollment.state.externalStore) return await restoreExternal(config, from);
   if (enrollment.state.role !== "manager" || enrollment.authority === undefined) {
     throw new NodeError("bad-option", `--restore: ${config.name} is not a manager`, {
       hint: "restore on one manager, or on a new machine with `flotillad init --restore`",
@@ -73,8 +75,9 @@ export async function restoreManager(
   return directory.store;
 }
 
-/** Restores a backup on a machine without `init` or `join`. Returns the store's directory. */
+/** Restores a backup on a machine without `init` or `join`. Returns the store's location. */
 export function restoreMember(config: Config, from: string): Promise<string> {
+  if (config.store !== "embedded") return restoreExternal(config, from);
   const keys = registryKeys(config["key-prefix"]);
   return restoreStore(config, from, (directory) => inBackup(from, keys, directory, async () => {}));
 }
@@ -92,7 +95,8 @@ export async function readBackup(
   }
   return await inBackup(file, keys, directory, async (member) => {
     const clusterId = await clusterIdOf(member, keys, file);
-    const members = await new MemberTable(member.local, keys).list(new AbortController().signal);
+    const joined = await new MemberTable(member.local, keys).list(new AbortController().signal);
+    const members = new Map([...(await registeredMachines(member, keys)), ...joined]);
     const authority =
       key &&
       (await readAuthorityBackup(member.local, keys, async (storeKey, sealed) =>
@@ -109,6 +113,22 @@ export async function readBackup(
     }
     return { file, clusterId, members, clusterKeys: key ?? [], authority };
   });
+}
+
+/** Returns a member record for each machine that has registered, so that a restore can leave it behind. */
+async function registeredMachines({ local }: StoreMember, keys: RegistryKeys): Promise<Members> {
+  const members = new Map<string, MemberRecord>();
+  const unknown = { keyFingerprint: "", api: "", peerUrl: "", clientUrl: "", joinedAt: 0 };
+  for (const kind of ["roster", "machine"] as const) {
+    const folder = keys.of(kind, "");
+    for (const { key, value } of (await local.range(folder, { prefix: true })).kvs) {
+      const record = decodeRecord(kind, value);
+      if (record === undefined) continue;
+      const { name, ip } = record;
+      members.set(textOf(key).slice(folder.length), { ...unknown, name, ip, role: "worker" });
+    }
+  }
+  return members;
 }
 
 async function clusterIdOf(

@@ -1,14 +1,9 @@
 import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { join } from "node:path";
-import { connect } from "@flotilla/kv/client";
 import { describe, expect, it, vi } from "vitest";
-import {
-  contentOfFile,
-  MigrationWorld,
-  oldDeployment,
-} from "../../../test/support/migration-world.js";
-import { saveStore } from "../../store/save-store.js";
+import { keys, MigrationWorld, oldDeployment } from "../../../test/support/migration-world.js";
+import { readExport } from "../../store/cluster-export.js";
 import { rollback } from "../updates/commands.js";
 import { backUpStore } from "./backup.js";
 import { MIGRATIONS } from "./list.js";
@@ -209,30 +204,39 @@ describe("the backup", { timeout: 60_000 }, () => {
     expect(world.files()).toEqual([expect.stringMatching(/^before-20/), earlier[1], "notes"]);
   });
 
-  it("holds the migration back on a full disk, until the hint is followed", async () => {
+  it("holds the migration back on a full disk, until there is space", async () => {
     const world = await startOld();
     const original = await world.content();
     const full = { bavail: 1_000, bsize: 4_096 };
     vi.mocked(statfs).mockResolvedValueOnce(full).mockResolvedValueOnce(full);
     const { pass, controller } = await world.lead();
     for (; world.nowMs <= 60_000; world.nowMs += 60_000) await pass();
-    const [{ code, what, hint }] = controller.findings("m1");
+    const [{ code, what }] = controller.findings("m1");
     expect([code, await world.content()]).toEqual(["migration-failed", original]);
     expect(what).toMatch(/cannot back up the store to .*: its disk has less than \d+ MiB free/);
 
-    const [, manual] = /flotilla kv save FILE .* to (\S+) /.exec(hint);
-    await saveStore({ member: world.member }, manual, new AbortController().signal);
     await pass();
     expect([world.version(), controller.findings("m1")]).toEqual([CURRENT, []]);
     expect(world.files()).toEqual([expect.stringMatching(/^before-/)]);
   });
 
-  it("is taken from an external store too", async () => {
+  it("has an external store's keys as of one revision", async () => {
     const world = await startOld();
-    await using client = connect({ endpoints: world.member.clientUrls });
+    const { local } = world.member;
+    const secret = `${keys.privatePrefix}secret`;
+    await Promise.all(Array.from({ length: 40 }, (_, i) => local.put(`${keys.prefix}x/${i}`, "")));
+    await local.put(secret, "before");
+    const expected = { ...(await world.content()), [secret]: "before" };
+    async function range(...args) {
+      const page = await local.range(...args);
+      await local.put(secret, "after");
+      return page;
+    }
     const { signal } = new AbortController();
-    const file = await backUpStore({ store: { client }, directory: world.backups, signal }, false);
+    const options = { store: { keyValue: { range } }, keys, directory: world.backups, signal };
+    const file = await backUpStore(options, false);
     expect(statSync(file).mode & 0o777).toBe(0o600);
-    expect(await contentOfFile(file)).toEqual(await world.content());
+    const saved = [...(await readExport(file))].map(([key, value]) => [key, `${value}`]);
+    expect(Object.fromEntries(saved)).toEqual(expected);
   });
 });

@@ -4,6 +4,7 @@ import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { projectsFeature } from "../projects/index.js";
 import { updatesFeature } from "../updates/index.js";
 import { backUpStore, backupDirectory } from "./backup.js";
+import { BackupExpiry } from "./backup-expiry.js";
 import { MigrationController } from "./controller.js";
 import { MIGRATIONS } from "./list.js";
 import { waitingFindings } from "./waiting.js";
@@ -27,6 +28,8 @@ async function openMigrations(context: FeatureContext): Promise<Feature> {
   // A demoted manager must not keep what only managers may read.
   if (member.isWorker) await rm(directory, { recursive: true, force: true });
 
+  const log = context.log.child({ part: "migrations" });
+  const expiry = new BackupExpiry(directory, log);
   const closing = new AbortController();
   const { signal } = closing;
   const now = (): number => performance.now();
@@ -36,10 +39,13 @@ async function openMigrations(context: FeatureContext): Promise<Feature> {
     keys,
     view,
     migrations: MIGRATIONS,
-    backUp: (isResumed) => backUpStore({ store: member, directory, signal }, isResumed),
+    backUp: (isResumed) =>
+      backUpStore({ store: member, keys, directory, signal }, isResumed).finally(() =>
+        expiry.check(),
+      ),
     signal,
     now,
-    log: context.log.child({ part: "migrations" }),
+    log,
   });
   // A worker's view lacks most machines.
   const reportsWait = (): boolean => !member.isWorker && now() - openedMs >= LONG_WAIT_MS;
@@ -48,10 +54,14 @@ async function openMigrations(context: FeatureContext): Promise<Feature> {
       cluster: () => (reportsWait() ? waitingFindings(view, MIGRATIONS) : []),
       machine: () => controller.findings(config.name),
     },
-    start: ({ engine }) => engine?.addController("migrations", controller),
+    start({ engine }) {
+      engine?.addController("migrations", controller);
+      void expiry.check();
+    },
     async close() {
       closing.abort();
       await controller.settled();
+      await expiry[Symbol.asyncDispose]();
     },
   };
 }
