@@ -1,4 +1,5 @@
 // Compares what a release has reported with what this checkout reports. New fields and entries are allowed.
+import { withDeclaredSettings, withPlainPaths } from "./normalize.js";
 import type { Observation } from "./observe.js";
 
 /** The first of these fields identifies an element of a list, whose position may change. */
@@ -35,10 +36,7 @@ const VOLATILE: RegExp[] = [
 ];
 
 /** The paths of values that a migration changes or deletes. */
-const MIGRATED: RegExp[] = [
-  /^store \/flotilla\/projects\/\S+ (services|checkpointPolicy)/,
-  /flotilla-ingress-guard\.service/,
-];
+const MIGRATED: RegExp[] = [/flotilla-ingress-guard\.service/];
 
 /** The paths of values that are not stored, and that this release derives in another way. */
 const DERIVED: RegExp[] = [
@@ -46,8 +44,6 @@ const DERIVED: RegExp[] = [
   /^api build-settings network$/,
   // The default backup method in a folder.
   /^api backup-status items board\S* method$/,
-  // The names and methods of the paths that a backup saves or leaves out.
-  /^api backup-status items (\w+:)?\//,
 ];
 
 /** The paths of values that belong to the old machines, which a restore of the cluster replaces. */
@@ -99,8 +95,8 @@ export function differences(
   ignored: RegExp[] = [],
 ): string[] {
   const patterns = [...VOLATILE, ...MIGRATED, ...DERIVED, ...ignored];
-  const values = new Map(leaves(found, "", 0));
-  return [...leaves(recorded, "", Date.now())]
+  const values = new Map(leaves(withPlainPaths(withDeclaredSettings(found)), "", 0));
+  return [...leaves(withPlainPaths(recorded), "", Date.now())]
     .filter(
       ([path, value]) => values.get(path) !== value && !patterns.some((one) => one.test(path)),
     )
