@@ -70,9 +70,10 @@ describe.runIf(has(DEBIAN_ETCD) && has(ETCDCTL))("with the documented user of an
     expect((await restore(wrong)).stderr).toContain("it is not complete JSON");
     writeFileSync(wrong, JSON.stringify({ "/flotilla/cluster": btoa("another") }));
     expect((await restore(wrong)).stderr).toContain("is not a backup of cluster");
-    await asRoot("put /flotilla/engine leader");
-    expect((await restore(file)).stderr).toContain("the cluster still has a leader");
-    await asRoot("del /flotilla/engine");
+    await asRoot("put /flotilla/machines/other {}");
+    expect((await restore(file)).stderr).toContain("machines of the cluster are still up");
+    await asRoot("del /flotilla/machines/other");
+    await waitFor("the lease to end", async () => !(await stored("--prefix /flotilla/machines/")));
 
     const restored = await restore(file);
     expect(restored, restored.stderr).toMatchObject({ code: 0 });

@@ -2,11 +2,11 @@ import { messageOf } from "@flotilla/internal";
 import { openDataDirectory } from "../../config/data-directory.js";
 import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
+import { nameOf, readExport, restoreExport } from "../../state/cluster-export.js";
 import { refuseNewerRecord } from "../../state/data-version.js";
 import { registryKeys } from "../../state/keys.js";
 import { CURRENT_DATA } from "../../state/kinds/data-version.js";
 import { decodeRecord } from "../../state/records.js";
-import { nameOf, readExport, restoreExport } from "../../store/cluster-export.js";
 import { connectExternal } from "../../store/external-store.js";
 import { checkClusterStore } from "./external-store.js";
 
@@ -30,8 +30,9 @@ export async function restoreExternal(config: Config, from: string): Promise<str
   await checkClusterStore(config, { mayBeEmpty: true });
 
   await using client = connectExternal(config);
-  if ((await client.get(keys.engine)) !== null) {
-    throw new NodeError("failed", "--restore: the cluster still has a leader", {
+  const { count } = await client.range(keys.machine(""), { prefix: true, countOnly: true });
+  if (count > 0) {
+    throw new NodeError("failed", "--restore: machines of the cluster are still up", {
       hint: "stop flotillad on all machines, wait for their --machine-ttl, and repeat this command",
     });
   }

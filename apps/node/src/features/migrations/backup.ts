@@ -4,8 +4,8 @@ import { dirname, join, resolve } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import { syncPath } from "@flotilla/internal/node";
 import { NodeError } from "../../errors.js";
+import { saveExport } from "../../state/cluster-export.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import { saveExport } from "../../store/cluster-export.js";
 import type { NodeStore } from "../../store/node-store.js";
 import { saveStore } from "../../store/save-store.js";
 

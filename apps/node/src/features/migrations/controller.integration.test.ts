@@ -3,7 +3,7 @@ import { statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, it, vi } from "vitest";
 import { keys, MigrationWorld, oldDeployment } from "../../../test/support/migration-world.js";
-import { readExport } from "../../store/cluster-export.js";
+import { readExport } from "../../state/cluster-export.js";
 import { rollback } from "../updates/commands.js";
 import { backUpStore } from "./backup.js";
 import { MIGRATIONS } from "./list.js";

@@ -9,7 +9,7 @@ import { readFile } from "node:fs/promises";
 import { replaceFile } from "@flotilla/internal/node";
 import { type KeyValue, type KeyValuePair, prefixEnd } from "@flotilla/kv";
 import * as v from "valibot";
-import type { RegistryKeys } from "../state/keys.js";
+import type { RegistryKeys } from "./keys.js";
 
 /** The keys of one request. A record may have a megabyte. */
 const PAGE_KEYS = 32;
