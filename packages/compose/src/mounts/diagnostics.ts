@@ -16,6 +16,7 @@ export type MountProblem =
       readonly code:
         | "special-file"
         | "missing-path"
+        | "missing-upload"
         | "file-becomes-directory"
         | "too-large"
         | "writes-not-shared"

@@ -57,9 +57,14 @@ export async function planUpload(
     };
   }
 
-  const deployed = options.recreates?.(service) ? undefined : application.deployed.get(service);
+  const configs = application.deployed.get(service)?.configs ?? [];
+  if (facts === undefined && (await uploads.differsFromDeployed(upload, configs))) {
+    report({ code: "missing-upload", path: shown });
+  }
+
+  const reusable = options.recreates?.(service) ? [] : configs;
   const { names, files } = await (isExact
-    ? uploads.storeExact(upload, deployed?.configs ?? [])
+    ? uploads.storeExact(upload, reusable)
     : uploads.storePlain(upload));
   return {
     form: { type: "archive", parts: names, number: targets.indexOf(target), keepsWrites },

@@ -1,5 +1,5 @@
 import { storedFilePrefix } from "@flotilla/internal/compose";
-import { archivePartLabel, uploadedFileLabel } from "@flotilla/internal/node";
+import { archivePartLabel, isUploadOf, uploadedFileLabel } from "@flotilla/internal/node";
 import type { MountProblem } from "./diagnostics.js";
 import type { MountOptions } from "./inputs.js";
 import type { BindContent, LocalFiles, StoredFile } from "./types.js";
@@ -114,6 +114,13 @@ export class Uploads {
       (value, i): StoredFile => ({ kind: "config", name: stem(i) + suffix, value, origin: shown }),
     );
     return { names: files.map(({ name }) => name), files };
+  }
+
+  /** Tells whether `deployed` has an upload of a path, and that has other files than the path. */
+  async differsFromDeployed(upload: Upload, deployed: readonly string[]): Promise<boolean> {
+    if (!deployed.some((name) => isUploadOf(upload.storedPath, name))) return false;
+    const { files } = await this.storeExact(upload, deployed);
+    return files.length > 0;
   }
 
   /** Returns an archive. After reporting a problem, it is empty. */

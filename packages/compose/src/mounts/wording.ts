@@ -40,6 +40,10 @@ export function wordProblem(problem: MountProblem, terms: MountTerms): WordedPro
     }
     case "missing-path":
       return error(`${problem.path} does not exist`);
+    case "missing-upload": {
+      const hint = `put its files back, or create ${problem.path} as an empty directory to deploy that`;
+      return error(`${problem.path} does not exist, but the service has its files now`, hint);
+    }
     case "file-becomes-directory":
       return warning(`${problem.path} does not exist, so it is mounted as an empty directory`);
     case "too-large": {
