@@ -195,7 +195,11 @@ it("starts nothing on a restored cluster whose data was not restored", async () 
   const homes = (kind) =>
     [...cluster.view.records[kind]].map(([name, { value }]) => `${name} ${value.machine}`);
   expect(homes("volume").sort()).toEqual(["lost m2", "saved new"]);
-  expect(homes("sticky").sort()).toEqual(["sticky.service m2", "whole.service new"]);
+  expect(homes("sticky").sort()).toEqual([
+    "pinned.service new",
+    "sticky.service m2",
+    "whole.service new",
+  ]);
   const unloaded = [...cluster.view.desired].filter(([, { value }]) => value.state === "inactive");
   expect(unloaded.map(([name]) => name).sort()).toEqual(["loose.service", "pinned.service"]);
   expect(["m1", "m2"].map((id) => cluster.value("member", id).removed)).toEqual([true, undefined]);

@@ -80,7 +80,7 @@ export { cgroupOf } from "./snapshots/freezer.js";
 export type { Snapshot, SnapshotPool } from "./snapshots/pool.js";
 export { freeBytes } from "./snapshots/pool-file.js";
 export { RESERVE_BYTES } from "./snapshots/pool-size.js";
-export { anonymousCopies, stillMounted } from "./unit-homes.js";
+export { anonymousCopies, declaresHome, stillMounted } from "./unit-homes.js";
 export { FILE_ENTRY, VolumeDisk } from "./volume-disk.js";
 export {
   destinationOf,

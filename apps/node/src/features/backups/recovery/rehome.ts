@@ -4,6 +4,7 @@ import { hostDataOf } from "../../../state/data/local-data.js";
 import { TRIAL } from "../../../state/membership/trial.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { splitName } from "../../data/index.js";
+import { declaresHome } from "../../volumes/index.js";
 import type { Manifest } from "../cluster-state.js";
 import { CLUSTER, type Item, pathKey, volumeKey } from "../items.js";
 import type { Snapshot } from "../restic/snapshots.js";
@@ -186,6 +187,9 @@ async function editUnits(
 ): Promise<string[]> {
   const notes: string[] = [];
   const [sticky, desired] = [await records.list("sticky"), await records.list("desired")];
+  const schedule = await records.list("schedule");
+  const owners = await listDataOwners(records);
+  const here = { machine: machine.id, machineName: machine.name, directoryId: machine.directoryId };
   for (const [unit, { content }] of await records.list("unit")) {
     const { model } = parseUnit(unit, content);
     if (model === undefined || model.name.isTemplate || model.fleet.global) continue;
@@ -203,9 +207,17 @@ async function editUnits(
       missing.some(({ type, name, owner }) => type === "path" || owner || isPart(name));
     const pin = pinOf(model, machine);
     const wanted = desired.get(unit);
+
+    // A saved store may lack a unit's home: 0.7.0 records none for paths, anonymous volumes or uploads.
+    // The leader would derive it from the unit's old placement and from the old machines' records.
+    if (home === undefined && !lacksPath) {
+      if (schedule.has(unit) && declaresHome(model, content))
+        await records.put("sticky", unit, here);
+      else if (owners.has(unit)) await records.put("sticky", unit, { ...here, anonymous: true });
+    }
+
     if (home !== undefined && !lacksPath) {
-      const { id, name: machineName, directoryId } = machine;
-      await records.put("sticky", unit, { ...home, machine: id, machineName, directoryId });
+      await records.put("sticky", unit, { ...home, ...here });
     } else if (home !== undefined) {
       awaited.add(home.machine);
       notes.push(
@@ -213,6 +225,8 @@ async function editUnits(
       );
     } else if ((lacksPath || (hasPaths && pin)) && wanted && wanted.state !== "inactive") {
       await records.put("desired", unit, { ...wanted, state: "inactive" });
+      // The old placement would become its home. A pod has the placement of its containers.
+      if (model.container?.pod === undefined) await records.delete("schedule", unit);
       notes.push(
         `${unit} was unloaded, so that it does not start without its data. To start it: flotilla start ${unit}`,
       );
@@ -224,6 +238,12 @@ async function editUnits(
     }
   }
   return notes;
+}
+
+/** Returns the units that have anonymous volumes or written uploads. The leader drops a home that these do not justify. */
+async function listDataOwners(records: RecordEditor): Promise<Set<string>> {
+  const [copies, uploads] = [await records.list("volumeCopy"), await records.list("writtenUpload")];
+  return new Set([...copies.values(), ...uploads.values()].flatMap(({ unit }) => unit ?? []));
 }
 
 /** A job that has completed since the backup of its project's data began may have left no trace in that. */
