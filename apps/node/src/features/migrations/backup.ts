@@ -4,13 +4,12 @@ import { dirname, join, resolve } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import { syncPath } from "@flotilla/internal/node";
 import { NodeError } from "../../errors.js";
-import { saveExport } from "../../state/cluster-export.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import type { NodeStore } from "../../store/node-store.js";
-import { saveStore } from "../../store/save-store.js";
+import { savePausedExport, savePausedSnapshot } from "./paused-update.js";
 
-/** The backups of unmigrated data that stay. */
-const KEPT = 2;
+/** The backups of unmigrated data that stay. A restore causes another, which should not push out its file. */
+const KEPT = 10;
 /** The backup of partly migrated data. It has its own name, so that retries push out no other. */
 const RESUMED = "resumed";
 const TIMED = /^before-[\dTZ]+\.(db|json)$/;
@@ -69,12 +68,12 @@ async function save(options: BackupOptions, file: string): Promise<void> {
     (one) => isBackup(one) && one.endsWith(".new"),
   );
   for (const one of leftovers) await rm(join(directory, one), { force: true });
-  if (store.member === undefined) return await saveExport(store.keyValue, keys, file, signal);
+  if (store.member === undefined) return await savePausedExport(store.keyValue, keys, file, signal);
 
   const neededBytes = store.member.status().dbSize + RESERVE_BYTES;
   const { bavail, bsize } = await statfs(directory);
   if (bavail * bsize < neededBytes) {
     throw new Error(`its disk has less than ${Math.ceil(neededBytes / 2 ** 20)} MiB free`);
   }
-  await saveStore(store, file, signal);
+  await savePausedSnapshot(store.member, keys, file, signal);
 }

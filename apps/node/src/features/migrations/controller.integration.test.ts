@@ -2,9 +2,15 @@ import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, it, vi } from "vitest";
-import { keys, MigrationWorld, oldDeployment } from "../../../test/support/migration-world.js";
+import {
+  contentOfFile,
+  keys,
+  MigrationWorld,
+  oldDeployment,
+} from "../../../test/support/migration-world.js";
 import { readExport } from "../../state/cluster-export.js";
 import { rollback } from "../updates/commands.js";
+import { nextUpdate } from "../updates/controller/update-controller.js";
 import { backUpStore } from "./backup.js";
 import { MIGRATIONS } from "./list.js";
 import { waitingFindings } from "./waiting.js";
@@ -18,6 +24,18 @@ const CURRENT = { version: MIGRATIONS.length, needsFormat: 1 };
 const OLD_RELEASE = { dataVersion: undefined };
 const waits = ({ view }, migrations = MIGRATIONS) =>
   waitingFindings(view, migrations).map(({ what }) => what.split(" waits for machines ")[1]);
+
+const FROM = { id: "installed", version: "0.7.0", format: 1 };
+const RELEASE = "0".repeat(32);
+
+/** An update in which m1 has had its turn, or still has it. */
+function updateRecord(phase: string, outcome?: string) {
+  const turns = { m1: { at: 1, outcome, release: RELEASE, from: FROM } };
+  const limits = { canaries: 0, concurrency: 1, rejoinMs: 1, healthyMs: 1, timeoutMs: 1_000 };
+  const policy = { channel: "stable", selector: {}, windows: [], ...limits };
+  const update = { version: "1.0.0", allowDowngrade: false, policy, reason: "", startedAt: 1 };
+  return { ...update, phase, skipped: [], turns };
+}
 
 async function startOld() {
   const world = await MigrationWorld.start();
@@ -157,15 +175,10 @@ describe("a migration to a new format", { timeout: 60_000 }, () => {
 
   it("makes update rollback refuse the release before it, from its first write on", async () => {
     const world = await startOld();
-    const from = { id: "installed", version: "0.7.0", format: 1 };
-    const turns = { m1: { at: 1, outcome: "done", release: "0".repeat(32), from } };
-    const limits = { canaries: 0, concurrency: 1, rejoinMs: 1, healthyMs: 1, timeoutMs: 1 };
-    const policy = { channel: "stable", selector: {}, windows: [], ...limits };
-    const update = { version: "1.0.0", allowDowngrade: false, policy, reason: "", startedAt: 1 };
-    await world.put("update", "latest", { ...update, phase: "done", skipped: [], turns });
+    await world.put("update", "latest", updateRecord("done", "done"));
     const rollBack = () => rollback(world.view, 2, () => []);
     await (await world.lead()).pass();
-    expect(rollBack().restore).toEqual({ m1: from });
+    expect(rollBack().restore).toEqual({ m1: FROM });
 
     const around = async (write, type) => {
       const result = await write();
@@ -193,15 +206,68 @@ describe("the backup", { timeout: 60_000 }, () => {
     expect(await restored.content()).toEqual(await world.content());
   });
 
-  it("replaces all but the newest of the earlier ones, and what a power loss has left", async () => {
+  it.for([
+    ["running", undefined],
+    ["done", "done"],
+    ["paused", undefined],
+    ["failed", undefined],
+  ])("installs nothing after its restore, if the update was %s", async ([phase, outcome]) => {
+    const world = await startOld();
+    const original = updateRecord(phase, outcome);
+    const target = { kind: "directory", architecture: "amd64" };
+    const file = { id: RELEASE, size: 1, key: "", publishedAt: 1, origin: "m1" };
+    await world.put("release", RELEASE, { ...target, ...file, version: "1.0.0", readsFormat: 1 });
+    await world.put("update", "latest", original);
+    await (await world.lead()).pass();
+    expect([world.version(), await world.stored("update", "latest")]).toEqual([CURRENT, original]);
+
+    const restored = await MigrationWorld.start({ from: join(world.backups, world.files()[0]) });
+    const { view } = restored;
+    await restored.addMachine("m1", { capabilities: ["updates"] });
+    await restored.put("updateReport", "m1", {
+      ...target,
+      current: FROM,
+      step: "idle",
+      failed: {},
+    });
+    const saved = await restored.stored("update", "latest");
+    const next = nextUpdate(view, saved, { kind: "external" }, 2) ?? saved;
+    // A turn without an outcome makes its machine install the release.
+    expect(next.turns.m1.outcome).toBeDefined();
+    expect(next.phase).toBe(phase === "failed" ? "failed" : "paused");
+    expect(rollback(view, 2, () => []).restore).toEqual({ m1: FROM });
+  });
+
+  it("differs from the store only in the update, which is paused for an external store too", async () => {
+    const world = await startOld();
+    await world.put("update", "latest", updateRecord("running"));
+    const { signal } = new AbortController();
+    const options = { keys, directory: world.backups, signal };
+    const { member } = world;
+    const snapshot = await backUpStore({ ...options, store: { member } }, false);
+    const file = await backUpStore({ ...options, store: { keyValue: member.local } }, false);
+    const exported = [...(await readExport(file))].map(([key, value]) => [key, `${value}`]);
+
+    const key = keys.of("update", "latest");
+    const paused = expect.stringMatching(/"phase":"paused".*"outcome":"lost"/);
+    const expected = { ...(await world.content()), [key]: paused };
+    expect(await contentOfFile(snapshot)).toEqual(expected);
+    expect(Object.fromEntries(exported)).toEqual(expected);
+  });
+
+  it("replaces all but the newest nine of the earlier ones, and what a power loss has left", async () => {
     const world = await startOld();
     mkdirSync(world.backups);
-    const earlier = ["before-29990101T000000Z.db", "before-29990102T000000Z.db", "resumed.db"];
-    for (const name of [...earlier, "resumed.db.new", "notes"]) {
+    const earlier = Array.from({ length: 10 }, (_, i) => `before-2999011${i}T000000Z.db`);
+    for (const name of [...earlier, "resumed.db", "resumed.db.new", "notes"]) {
       writeFileSync(join(world.backups, name), "");
     }
     await (await world.lead()).pass();
-    expect(world.files()).toEqual([expect.stringMatching(/^before-20/), earlier[1], "notes"]);
+    expect(world.files()).toEqual([
+      expect.stringMatching(/^before-20/),
+      ...earlier.slice(1),
+      "notes",
+    ]);
   });
 
   it("holds the migration back on a full disk, until there is space", async () => {

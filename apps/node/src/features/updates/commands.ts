@@ -139,6 +139,15 @@ export function pause(view: ClusterView): Update {
   return update.phase === "failed" ? update : { ...update, phase: "paused", reason: "" };
 }
 
+/** Returns an update that installs nothing until it is resumed. Unlike {@link pause}, it ends the open turns. */
+export function halted(update: Update, reason: string): Update {
+  const turns: Update["turns"] = {};
+  for (const [id, turn] of Object.entries(update.turns)) {
+    turns[id] = { ...turn, outcome: turn.outcome ?? "lost" };
+  }
+  return { ...update, turns, ...(update.phase !== "failed" && { phase: "paused", reason }) };
+}
+
 export function resume(view: ClusterView, skipFailed: boolean): Update {
   const update = required(view);
   if (update.phase === "running" || update.phase === "done") return update;

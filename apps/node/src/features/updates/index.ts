@@ -21,7 +21,7 @@ import { ReleaseStore } from "./release-store.js";
 import { releasePeers, updateRoutes } from "./routes/update-routes.js";
 import { runningVersion, UpdateAgent } from "./update-agent.js";
 
-export { isInProgress } from "./commands.js";
+export { halted, isInProgress } from "./commands.js";
 export { LATEST, latestUpdate, storedFormat } from "./context.js";
 export { hasSlots, setUpSlots } from "./launcher.js";
 export { isBusy } from "./progress.js";
