@@ -17,7 +17,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { canChangeUser } from "@flotilla/test-support/abilities";
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
 
 const PACKAGE = join(import.meta.dirname, "../..");
 const TIME_LIMIT_MS = 120_000;
@@ -42,6 +42,7 @@ async function startAndStop() {
   const daemon = spawn(process.execPath, [join(copy, "bin/flotillad.js"), "--dev"], {
     stdio: ["ignore", "pipe", "inherit"],
   });
+  onTestFinished(() => void daemon.kill("SIGKILL"));
   const exited = once(daemon, "exit");
   let output = "";
   daemon.stdout.on("data", (chunk) => {
@@ -73,7 +74,8 @@ it(
     expect(await isAccepted()).toBe(false);
 
     // V8 by itself would accept the cache of any source of the same length.
-    writeFileSync(bundle, readFileSync(bundle, "latin1").replace("deletes ", "removes "));
+    const source = readFileSync(bundle, "latin1");
+    writeFileSync(bundle, source.replace("// src/daemon/", "// SRC/daemon/"), "latin1");
     expect(await isAccepted()).toBe(false);
   },
   TIME_LIMIT_MS,
