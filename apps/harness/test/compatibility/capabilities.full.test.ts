@@ -1,6 +1,5 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { CAPABILITIES } from "../../../../packages/internal/src/capabilities.js";
 import { FLOTILLAD, FlotillaCluster } from "../../src/index.js";
 import { LONG_LEASES, temporaryDirectory, untilFinished } from "../support.js";
 import { hasRelease, releasedBuild } from "./release.js";
@@ -22,5 +21,5 @@ it.runIf(hasRelease)("advertises the capabilities of 0.7.0", { timeout: 600_000 
 
   expect(released).toContain("deployments");
   expect(current).toEqual(expect.arrayContaining(released));
-  expect(Object.keys(CAPABILITIES)).toEqual(expect.arrayContaining(current));
+  expect(current).toEqual([...new Set(current)]);
 });

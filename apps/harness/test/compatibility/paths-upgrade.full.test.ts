@@ -75,7 +75,8 @@ it.runIf(hasRelease && canRunNetworkCluster)(
         printed.push(await project.ok(`${flotilla} compose up --dry-run 2>&1`));
         printed.push(await project.ok(`${flotilla} plan deploy ${folder} 2>&1`));
       }
-      return printed;
+      // The advice after a semicolon is worded differently in each release.
+      return printed.map((text) => text.replaceAll(/;.*/g, ""));
     }
 
     async function deployed() {
