@@ -7,9 +7,13 @@ import { IDENTITY_KINDS } from "./kinds/identities.js";
 import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
 import { REPLACEMENT_KINDS } from "./kinds/replacements.js";
+import { ROLLOUT_KINDS } from "./kinds/rollouts.js";
+import { RUN_KINDS } from "./kinds/runs.js";
+import { UNIT_STATE_KINDS } from "./kinds/unit-state.js";
 import { TRIAL_KINDS } from "./membership/trial.js";
 
-export type { Availability, Desired } from "./kinds/core.js";
+export type { Availability } from "./kinds/core.js";
+export type { Desired } from "./kinds/runs.js";
 
 /** The kinds that exist without any feature. Authentication reads those of members and clients. */
 export const BASE_KINDS = {
@@ -19,7 +23,10 @@ export const BASE_KINDS = {
   ...IDENTITY_KINDS,
   ...MEMBERSHIP_KINDS,
   ...REPLACEMENT_KINDS,
+  ...ROLLOUT_KINDS,
+  ...RUN_KINDS,
   ...TRIAL_KINDS,
+  ...UNIT_STATE_KINDS,
 } as const;
 
 /** A copy of an object type that an interface can extend. */

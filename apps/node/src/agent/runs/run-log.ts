@@ -1,5 +1,5 @@
 import type { Logger } from "pino";
-import { type Run, RunSchema } from "../../state/kinds/core.js";
+import { type Run, RunSchema } from "../../state/kinds/runs.js";
 import { readLedger, UnitLedger } from "../host/unit-ledger.js";
 
 /** The latest run of each of this machine's containers. The cluster has its own copy of them. */

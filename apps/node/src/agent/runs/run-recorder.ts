@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
-import type { Run } from "../../state/kinds/core.js";
+import type { Run } from "../../state/kinds/runs.js";
 import { conditionsOf } from "../../state/ordering/start-conditions.js";
 import {
   launchOf as currentLaunch,

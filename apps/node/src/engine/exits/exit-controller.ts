@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { RegistryKeys } from "../../state/keys.js";
-import type { Run } from "../../state/kinds/core.js";
+import type { Run } from "../../state/kinds/runs.js";
 import { modelOf } from "../../state/placement/ties.js";
 import { encodeRecord, type Records, type StateRecord } from "../../state/records.js";
 import { isBatch, launchOf, timedRunOf } from "../../state/runs/launch.js";

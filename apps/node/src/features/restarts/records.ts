@@ -1,6 +1,6 @@
 import * as v from "valibot";
-import { FailureSchema } from "../../state/kinds/core.js";
 import { fields } from "../../state/kinds/kind.js";
+import { FailureSchema } from "../../state/kinds/rollouts.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 
 const PartSchema = fields({

@@ -1,42 +1,14 @@
-import type { RefusalCause } from "@flotilla/client";
 import * as v from "valibot";
 import {
   machineFollowers,
   peerFollowers,
-  rolloutFollowers,
   scheduleFollowers,
-  stateFollowers,
   unitFollowers,
 } from "../view/topics.js";
-import { fields, openCode, WarningSchema } from "./kind.js";
-
-const DesiredSchema = v.picklist(["inactive", "loaded", "launched"]);
-export type Desired = v.InferOutput<typeof DesiredSchema>;
+import { fields } from "./kind.js";
 
 const AvailabilitySchema = v.picklist(["active", "cordoned", "draining"]);
 export type Availability = v.InferOutput<typeof AvailabilitySchema>;
-
-const PhaseSchema = v.picklist(["running", "paused", "done", "failed", "reverting", "reverted"]);
-
-/** The failure that stopped a rollout or a rolling restart. */
-export const FailureSchema = fields({
-  cause: v.string(),
-  unit: v.exactOptional(v.string()),
-  container: v.exactOptional(v.string()),
-  machine: v.exactOptional(v.string()),
-  newerData: v.exactOptional(v.string()),
-  keepsProtection: v.exactOptional(v.boolean()),
-});
-
-/** A launch of a timer's job, or of a container of `compose` or `run`, that has started on a machine. */
-export const RunSchema = fields({
-  launch: v.string(),
-  /** Present once its command has ended permanently. A signal counts as 128 plus its number. */
-  exit: v.exactOptional(fields({ code: v.number(), failed: v.boolean() })),
-  /** It is about to start without its WaitFor= conditions. The machine's report then replaces this record. */
-  skipsWaits: v.exactOptional(v.boolean()),
-});
-export type Run = v.InferOutput<typeof RunSchema>;
 
 const schemas = {
   unit: fields({
@@ -44,25 +16,6 @@ const schemas = {
     hash: v.string(),
     /** Distinguishes the containers that have had this file: see `nextFile`. Releases up to 0.5.0 set none. */
     generation: v.exactOptional(v.number()),
-  }),
-  desired: fields({
-    state: DesiredSchema,
-    /** Changes each time that the unit is launched: see `launchOf`. */
-    run: v.exactOptional(v.string()),
-    /** A pod's: changes with each request, also one that repeats the last. See `requestOf`. */
-    request: v.exactOptional(v.string()),
-    /** A pod's container's: the request of the pod that it has followed. See `followsPod`. */
-    follows: v.exactOptional(v.string()),
-    /** The launch of a Compose container or a timer's job that has exited successfully: see `runOf`. */
-    exited: v.exactOptional(v.string()),
-    /** The leader's copy of the latest `run` in the unit's state. It outlives the machine. */
-    lastRun: v.exactOptional(RunSchema),
-    /** This run happens once. `timer` is present if an elapse has launched it: see `timedRunOf`. */
-    timed: v.exactOptional(fields({ run: v.string(), timer: v.exactOptional(v.string()) })),
-    /** An automatic update of this project and revision has stopped this run: see `updateStopOf`. */
-    updateStop: v.exactOptional(
-      fields({ run: v.string(), project: v.string(), revision: v.number() }),
-    ),
   }),
   schedule: fields({ machine: v.string(), reason: v.string() }),
   machine: fields({
@@ -123,101 +76,6 @@ const schemas = {
     /** False stops all of its units, global ones too, as its own shutdown would. */
     schedulable: v.exactOptional(v.literal(false)),
   }),
-  rollout: fields({
-    /** SHA-1 of the unit file that is being rolled out. */
-    hash: v.string(),
-    /** The units, in update order. */
-    units: v.array(v.string()),
-    /** The hash that each unit, and their template, had before. */
-    before: v.record(v.string(), v.string()),
-    /** Unit files by hash. */
-    contents: v.record(v.string(), v.string()),
-    strategy: fields({
-      atOnce: v.number(),
-      healthyMs: v.number(),
-      deadlineMs: v.number(),
-      canaries: v.number(),
-      revert: v.boolean(),
-      /** Reverts even if the earlier image then starts on data that the new one could write to. */
-      forceRevert: v.exactOptional(v.boolean()),
-      /** Starts an extra instance before it stops one that serves. */
-      surge: v.exactOptional(v.boolean()),
-      /** A unit that has yet to become healthy may be unhealthy until the deadline. */
-      patient: v.exactOptional(v.boolean()),
-    }),
-    /** The extra instance, and the run that marks it as the rollout's own: see `surgeOf`. */
-    surge: v.exactOptional(fields({ unit: v.string(), run: v.string() })),
-    /** The failure that stopped the rollout. `reason` describes it for people. */
-    failure: v.exactOptional(FailureSchema),
-    /** Set for a global unit, which is updated machine by machine: see `fileOn`. */
-    given: v.exactOptional(
-      fields({
-        /** The revision of the unit's record that these files override. */
-        over: v.number(),
-        /** Hashes by machine. */
-        files: v.record(v.string(), v.string()),
-      }),
-    ),
-    phase: PhaseSchema,
-    reason: v.string(),
-    /** The hash of the previous different version, which a requested rollback restores. */
-    previous: v.exactOptional(v.string()),
-    /** Hashes in `before` that a failed rollout left behind. A requested rollback skips them. */
-    abandoned: v.exactOptional(v.array(v.string())),
-    /** Units that were out of service before they got the file, or had it already. They may fail. */
-    excused: v.exactOptional(v.array(v.string())),
-    /** Units that the current rollback took out of service. It stops if one does not recover. */
-    restored: v.exactOptional(v.array(v.string())),
-    /** This version's number in the history. */
-    revision: v.exactOptional(v.number()),
-    /** Earlier versions, oldest first. They do not keep their images or secrets from deletion. */
-    history: v.exactOptional(
-      v.array(
-        fields({ revision: v.number(), hash: v.string(), content: v.string(), phase: PhaseSchema }),
-      ),
-    ),
-  }),
-  finished: fields({
-    launch: v.string(),
-    machine: v.string(),
-    /** Milliseconds since the epoch, by that machine's clock. */
-    at: v.number(),
-    /** A manager adds these afterwards: see state/runs/job-inputs.ts. */
-    inputs: v.exactOptional(
-      fields({
-        files: v.exactOptional(v.string()),
-        volumes: v.exactOptional(v.record(v.string(), v.string())),
-        isRestored: v.exactOptional(v.boolean()),
-      }),
-    ),
-  }),
-  failure: fields({
-    launch: v.string(),
-    /** The number of consecutive times that a machine has given up on the unit. */
-    count: v.number(),
-    /** Milliseconds since the epoch, by the clock of the engine that led. */
-    at: v.number(),
-    /** The machine where the failed unit stays until its retry is due. */
-    waitsOn: v.exactOptional(v.string()),
-    /** Machines that are excluded from retries for now. */
-    on: v.array(v.string()),
-  }),
-  timer: fields({
-    launch: v.string(),
-    /** Milliseconds since the epoch, by the clock of the engine that led. */
-    activatedAt: v.number(),
-    elapsedAt: v.exactOptional(v.number()),
-    /** The latest run of the unit that it starts. */
-    job: v.exactOptional(
-      fields({
-        run: v.string(),
-        /** Present unless the timer's own elapse has launched it. */
-        startedAt: v.exactOptional(v.number()),
-        /** By the clock of the unit's machine. Present only if the timer counts from it. */
-        endedAt: v.exactOptional(v.number()),
-      }),
-    ),
-  }),
   token: fields({
     name: v.string(),
     role: v.picklist(["read", "deploy", "admin"]),
@@ -243,84 +101,6 @@ const schemas = {
       }),
     ),
   }),
-  state: fields({
-    hash: v.string(),
-    /**
-     * Whether the machine has started the unit, whatever the outcome, rather than only loaded it.
-     */
-    launched: v.boolean(),
-    load: v.string(),
-    active: v.string(),
-    sub: v.string(),
-    mainPid: v.number(),
-    restarts: v.number(),
-    changedAt: v.number(),
-    /** When its last run began there, also by a restart or a dependency. */
-    startedAt: v.exactOptional(v.number()),
-    /** Present if the unit has health checks. */
-    health: v.exactOptional(v.picklist(["starting", "healthy", "unready", "unhealthy"])),
-    /** A container's consecutive failed health checks, if they are few: see `publishedStreak`. */
-    failingStreak: v.exactOptional(v.number()),
-    /** It is about to be stopped, so proxies must send it no more requests. */
-    leaving: v.exactOptional(v.boolean()),
-    /** It replaces a run that listened on TCP ports, and does not listen yet. */
-    awaitsPorts: v.exactOptional(v.boolean()),
-    /** Present for a while if its latest replacement has refused clients: see `Outages`. */
-    outage: v.exactOptional(
-      fields({
-        /** The `startedAt` of the run that was replaced. */
-        run: v.number(),
-        /** The revision of the machine's view at the last change of these fields. */
-        revision: v.number(),
-        /** The total of the periods that are over. */
-        refusedMs: v.number(),
-        /** The start of the present period, in milliseconds since the epoch. */
-        refusingSince: v.exactOptional(v.number()),
-        cause: openCode<RefusalCause>(),
-      }),
-    ),
-    /**
-     * The machine has given up on the unit: it failed although Restart= wants it to run, or keeps
-     * turning unhealthy.
-     */
-    gaveUp: v.exactOptional(v.boolean()),
-    /** Its container cannot be prepared there, for a reason that another machine may not have. */
-    unprepared: v.exactOptional(v.boolean()),
-    /** The launch that has ended on this machine, whatever the outcome. */
-    ended: v.exactOptional(v.string()),
-    /** The machine's durable record of this launch, if it keeps one: see `RunLog`. */
-    run: v.exactOptional(RunSchema),
-    /** What Docker's API shows of a container. Times are milliseconds since the epoch. */
-    container: v.exactOptional(
-      fields({
-        loadedAt: v.number(),
-        /** The latest start of its program, and the address that it had. */
-        startedAt: v.exactOptional(v.number()),
-        address: v.exactOptional(v.string()),
-        /** Its latest exit. A signal counts as 128 plus its number. */
-        exitCode: v.exactOptional(v.number()),
-        finishedAt: v.exactOptional(v.number()),
-        /** The latest OOM kill of one of its processes, or 0 if there was none. */
-        oomKilledAt: v.exactOptional(v.number()),
-      }),
-    ),
-    /** Present after consecutive crashes. It works again once it has been up for `settleMs`: see `CrashStreaks`. */
-    crashes: v.exactOptional(fields({ count: v.number(), settleMs: v.number() })),
-    /** The container has a process, but its program has not started yet. */
-    settingUp: v.exactOptional(v.boolean()),
-    /** Describes the running container's failed `post_start` command. It is also one of the warnings. */
-    hookFailure: v.exactOptional(v.string()),
-    /** The result of a failed start job: `dependency`, `canceled`, … */
-    notStarted: v.exactOptional(v.string()),
-    /** The launch has ended with a stop on that machine, as for a dependency, and not by itself. */
-    wasStopped: v.exactOptional(v.boolean()),
-    /** The unit has completed there and is inactive again. Its dependents treat it as active. */
-    done: v.exactOptional(v.boolean()),
-    /** Progress of the preparation phase, such as an image pull, or the wait for a first health check. */
-    progress: v.exactOptional(v.string()),
-    /** The runtime's warnings about the running container. Each may end in `; hint: …`. */
-    warnings: v.exactOptional(v.array(WarningSchema)),
-  }),
 };
 
 /** Record kinds for units and machines. */
@@ -330,13 +110,6 @@ export const CORE_KINDS = {
     schema: schemas.unit,
     writer: "manager",
     followers: unitFollowers,
-    replans: "unit",
-  },
-  desired: {
-    folder: "desired",
-    schema: schemas.desired,
-    writer: "manager",
-    followers: "unit",
     replans: "unit",
   },
   schedule: {
@@ -357,27 +130,6 @@ export const CORE_KINDS = {
     writer: "manager",
     followers: peerFollowers,
   },
-  rollout: {
-    folder: "rollouts",
-    schema: schemas.rollout,
-    writer: "manager",
-    followers: rolloutFollowers,
-  },
-  finished: {
-    folder: "finished",
-    schema: schemas.finished,
-    writer: "host",
-    followers: "unit",
-    replans: "unit",
-  },
-  failure: {
-    folder: "failures",
-    schema: schemas.failure,
-    writer: "manager",
-    followers: "unit",
-    replans: "unit",
-  },
-  timer: { folder: "timers", schema: schemas.timer, writer: "manager", followers: "unit" },
   token: {
     folder: "tokens",
     schema: schemas.token,
@@ -385,5 +137,4 @@ export const CORE_KINDS = {
     followers: "all",
     carried: "deletions",
   },
-  state: { folder: "states", schema: schemas.state, writer: "machine", followers: stateFollowers },
 } as const;

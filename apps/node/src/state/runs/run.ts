@@ -1,7 +1,7 @@
 // The one answer to "does this unit run, and why not?". Only this file knows which record has a result.
 
 import type { UnitRun } from "@flotilla/client";
-import type { Run } from "../kinds/core.js";
+import type { Run } from "../kinds/runs.js";
 import type { Records, StateRecord } from "../records.js";
 import { fileOn } from "../rollouts/file-on.js";
 import type { ClusterView } from "../view/cluster-view.js";
