@@ -1,12 +1,12 @@
 import type { Logger } from "pino";
-import { type Run, RunSchema } from "../../state/kinds/runs.js";
+import { type RunReport, RunReportSchema } from "../../state/kinds/runs.js";
 import { readLedger, UnitLedger } from "../host/unit-ledger.js";
 
 /** The latest run of each of this machine's containers. The cluster has its own copy of them. */
-export class RunLog extends UnitLedger<Run> {
+export class RunLog extends UnitLedger<RunReport> {
   /** Reads the file of a data directory. */
   static async open(directory: string, log: Logger): Promise<RunLog> {
     const place = { directory, name: "runs", log };
-    return new RunLog(place, await readLedger(place, RunSchema));
+    return new RunLog(place, await readLedger(place, RunReportSchema));
   }
 }

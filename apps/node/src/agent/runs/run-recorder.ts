@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
-import type { Run } from "../../state/kinds/runs.js";
+import type { RunReport } from "../../state/kinds/runs.js";
 import { conditionsOf } from "../../state/ordering/start-conditions.js";
 import {
   launchOf as currentLaunch,
@@ -17,7 +17,7 @@ import { wasInterrupted } from "./interruption.js";
 import type { RunLog } from "./run-log.js";
 
 /** How a launch has ended. */
-export type Exit = NonNullable<Run["exit"]>;
+export type Exit = NonNullable<RunReport["exit"]>;
 
 /** Docker reports this code for a container that was running when its host went down. */
 const INTERRUPTED: Exit = { code: 255, failed: true };
@@ -52,7 +52,7 @@ export class RunRecorder implements Disposable {
   }
 
   /** Returns this machine's record of a launch. */
-  recordOf(unit: string, launch: string | undefined): Run | undefined {
+  recordOf(unit: string, launch: string | undefined): RunReport | undefined {
     const run = this.#options.runs.get(unit);
     return run?.launch === launch ? run : undefined;
   }
@@ -122,7 +122,7 @@ export class RunRecorder implements Disposable {
     return isCurrent && timedRunOf(view, unit) !== undefined;
   }
 
-  #known(unit: string): Run[] {
+  #known(unit: string): RunReport[] {
     const { runs, view } = this.#options;
     return [runs.get(unit), recordedRunOf(view, unit)].flatMap((run) => run ?? []);
   }

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { RegistryKeys } from "../../state/keys.js";
-import type { Run } from "../../state/kinds/runs.js";
+import type { RunReport } from "../../state/kinds/runs.js";
 import { modelOf } from "../../state/placement/ties.js";
 import { encodeRecord, type Records, type StateRecord } from "../../state/records.js";
 import { isBatch, launchOf, timedRunOf } from "../../state/runs/launch.js";
@@ -94,8 +94,8 @@ function lastRunOf(
   { model, isOneOff }: ParsedUnit,
   state: StateRecord,
   launch: string,
-  known: Run | undefined,
-): Run | undefined {
+  known: RunReport | undefined,
+): RunReport | undefined {
   const reported = state.run?.launch === launch ? state.run : undefined;
   if (isOneOff) {
     // A launch that has ended before its container ran has no run, and must not be repeated either.
@@ -115,8 +115,8 @@ function timedRun(
   { model }: ParsedUnit,
   state: StateRecord,
   launch: string,
-  known: Run | undefined,
-): Run | undefined {
+  known: RunReport | undefined,
+): RunReport | undefined {
   const reported = state.run?.launch === launch ? state.run : undefined;
   const isKnown = known?.launch === launch;
   if (reported?.exit) return reported;

@@ -1,24 +1,79 @@
 import * as v from "valibot";
-import { fields } from "./kind.js";
+import { fields, openCode } from "./kind.js";
 
 const DesiredSchema = v.picklist(["inactive", "loaded", "launched"]);
 export type Desired = v.InferOutput<typeof DesiredSchema>;
 
-/** A launch of a timer's job, or of a container of `compose` or `run`, that has started on a machine. */
-export const RunSchema = fields({
+/**
+ * Who has started a run.
+ *
+ * - `command`: a request for the unit itself, such as `flotilla start` or `compose run`.
+ * - `deploy`: a deployment, such as `compose up`, `compose start` or `flotilla deploy`.
+ * - `rollback`: a rollback, or a failed deployment that brings earlier units back.
+ * - `timer`: an elapse.
+ * - `cluster`: a controller, such as the autoscaler.
+ * - `unknown`: a release up to 0.7.0, which recorded no cause.
+ */
+export type RunCause = "command" | "deploy" | "rollback" | "timer" | "cluster" | "unknown";
+
+/** How a run has ended. `stopped` is by request, and `interrupted` by the loss of its machine. */
+export type RunResult = "succeeded" | "failed" | "interrupted" | "stopped";
+
+/** Times are milliseconds since the epoch. */
+const RunSchema = fields({
+  id: v.string(),
+  cause: openCode<RunCause>(),
+  /** No reboot, move or new file repeats it. */
+  once: v.boolean(),
+  /** By the clock of the manager that has launched it. Absent if the cause is unknown. */
+  requestedAt: v.exactOptional(v.number()),
+  /** The timer whose elapse has launched it. */
+  timer: v.exactOptional(v.string()),
+  machine: v.exactOptional(v.string()),
+  /** By the clock of its machine, as is `endedAt`. */
+  startedAt: v.exactOptional(v.number()),
+  outcome: v.exactOptional(
+    fields({
+      result: openCode<RunResult>(),
+      /** A signal counts as 128 plus its number. */
+      exitCode: v.exactOptional(v.number()),
+      endedAt: v.exactOptional(v.number()),
+    }),
+  ),
+});
+
+/** One request to run a unit, with its cause and outcome. Read it through state/runs/run-record.ts. */
+export type Run = v.InferOutput<typeof RunSchema>;
+
+/** A machine's report of a launch that has started there. */
+export const RunReportSchema = fields({
   launch: v.string(),
+  machine: v.exactOptional(v.string()),
+  startedAt: v.exactOptional(v.number()),
   /** Present once its command has ended permanently. A signal counts as 128 plus its number. */
-  exit: v.exactOptional(fields({ code: v.number(), failed: v.boolean() })),
+  exit: v.exactOptional(
+    fields({
+      code: v.number(),
+      failed: v.boolean(),
+      at: v.exactOptional(v.number()),
+      /** Its machine went down while it ran. */
+      interrupted: v.exactOptional(v.boolean()),
+    }),
+  ),
   /** It is about to start without its WaitFor= conditions. The machine's report then replaces this record. */
   skipsWaits: v.exactOptional(v.boolean()),
 });
-export type Run = v.InferOutput<typeof RunSchema>;
+export type RunReport = v.InferOutput<typeof RunReportSchema>;
 
 const schemas = {
   desired: fields({
     state: DesiredSchema,
     /** Changes each time that the unit is launched: see `launchOf`. */
     run: v.exactOptional(v.string()),
+    /** Who has started `run`, and when. A manager of 0.7.0 leaves that of an earlier run in place. */
+    origin: v.exactOptional(
+      fields({ run: v.string(), cause: openCode<RunCause>(), at: v.number() }),
+    ),
     /** A pod's: changes with each request, also one that repeats the last. See `requestOf`. */
     request: v.exactOptional(v.string()),
     /** A pod's container's: the request of the pod that it has followed. See `followsPod`. */
@@ -26,7 +81,7 @@ const schemas = {
     /** The launch of a Compose container or a timer's job that has exited successfully: see `runOf`. */
     exited: v.exactOptional(v.string()),
     /** The leader's copy of the latest `run` in the unit's state. It outlives the machine. */
-    lastRun: v.exactOptional(RunSchema),
+    lastRun: v.exactOptional(RunReportSchema),
     /** This run happens once. `timer` is present if an elapse has launched it: see `timedRunOf`. */
     timed: v.exactOptional(fields({ run: v.string(), timer: v.exactOptional(v.string()) })),
     /** An automatic update of this project and revision has stopped this run: see `updateStopOf`. */
@@ -48,6 +103,8 @@ const schemas = {
       }),
     ),
   }),
+  /** A job's runs before its current one, newest first. */
+  pastRuns: fields({ runs: v.array(RunSchema) }),
   failure: fields({
     launch: v.string(),
     /** The number of consecutive times that a machine has given up on the unit. */
@@ -92,6 +149,12 @@ export const RUN_KINDS = {
     writer: "host",
     followers: "unit",
     replans: "unit",
+  },
+  pastRuns: {
+    folder: "past-runs",
+    schema: schemas.pastRuns,
+    writer: "manager",
+    followers: "managers",
   },
   failure: {
     folder: "failures",

@@ -2,7 +2,7 @@ import type { RefusalCause } from "@flotilla/client";
 import * as v from "valibot";
 import { stateFollowers } from "../view/topics.js";
 import { fields, openCode, WarningSchema } from "./kind.js";
-import { RunSchema } from "./runs.js";
+import { RunReportSchema } from "./runs.js";
 
 /**
  * How far a unit has come on its machine.
@@ -73,7 +73,7 @@ const schemas = {
     /** The launch that has ended on this machine, whatever the outcome. */
     ended: v.exactOptional(v.string()),
     /** The machine's durable record of this launch, if it keeps one: see `RunLog`. */
-    run: v.exactOptional(RunSchema),
+    run: v.exactOptional(RunReportSchema),
     /** What Docker's API shows of a container. Times are milliseconds since the epoch. */
     container: v.exactOptional(
       fields({

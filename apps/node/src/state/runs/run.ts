@@ -1,7 +1,7 @@
 // The one answer to "does this unit run, and why not?". Only this file knows which record has a result.
 
 import type { UnitRun } from "@flotilla/client";
-import type { Run } from "../kinds/runs.js";
+import type { RunReport } from "../kinds/runs.js";
 import type { Records, StateRecord } from "../records.js";
 import { fileOn } from "../rollouts/file-on.js";
 import type { ClusterView } from "../view/cluster-view.js";
@@ -38,7 +38,7 @@ export function hasEarlierResult(view: ClusterView, unit: string): boolean {
 }
 
 /** Returns the last start or exit that the cluster has recorded for a unit. It may be of an earlier launch. */
-export function recordedRunOf(view: ClusterView, unit: string): Run | undefined {
+export function recordedRunOf(view: ClusterView, unit: string): RunReport | undefined {
   return view.desired.get(unit)?.value.lastRun;
 }
 
