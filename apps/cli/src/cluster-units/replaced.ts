@@ -1,5 +1,5 @@
-import type { UnitStateInfo } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
+import { readinessOf } from "@flotilla/client/internal/status";
 import type { Context } from "../command-context.js";
 import { poll, type WaitOptions } from "./wait.js";
 
@@ -30,14 +30,10 @@ export async function untilArrived(
   await untilReplaced(context, names, options);
   for (const name of names) {
     const { states = [] } = (await context.api.findUnit(name)) ?? {};
-    if (states.some(isFailing)) {
+    if (states.some((state) => readinessOf(state) === "failed")) {
       context.warn(
         harmless(`warning: ${name} has moved, but is not healthy; see flotilla status ${name}`),
       );
     }
   }
-}
-
-function isFailing({ active, sub, health }: UnitStateInfo): boolean {
-  return active === "failed" || sub === "auto-restart" || health === "unhealthy";
 }

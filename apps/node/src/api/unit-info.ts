@@ -2,6 +2,7 @@ import type { DesiredState, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { UnplacedReasons } from "../engine/placement/unplaced-reasons.js";
 import { arrivalOf } from "../state/placement/arrivals.js";
 import { mayRunOn } from "../state/placement/may-run-on.js";
+import { failureCauseOf, readinessOf } from "../state/readiness.js";
 import { isBeingReplaced } from "../state/rollouts/replacements.js";
 import { hashOfLaunch, launchOf, timedRunOf } from "../state/runs/launch.js";
 import { recentCrashesOf } from "../state/runs/recent-crashes.js";
@@ -88,6 +89,7 @@ export class UnitReader {
     return byMachine.map(([machine, { value }]) => {
       const {
         launched,
+        problem,
         gaveUp: _gaveUp,
         unprepared: _unprepared,
         hookFailure: _hookFailure,
@@ -102,11 +104,14 @@ export class UnitReader {
         ...state
       } = value;
       const run = isGlobal && runOf(this.#view, name, machine);
+      const cause = failureCauseOf(value);
       const recentCrashes = recentCrashesOf(this.#view, name, value, Date.now());
       return {
         name,
         machine,
         ...state,
+        readiness: readinessOf(value),
+        ...(cause && { problem: problem ?? { cause } }),
         ...(launched && { launched }),
         ...(run && { run }),
         ...(recentCrashes && { recentCrashes }),

@@ -16,7 +16,7 @@ export function failureCauseOf(state: StateRecord | undefined): FailureCause | u
   if (state === undefined || readinessOf(state) !== "failed") return undefined;
   if (state.problem !== undefined) return state.problem.cause;
   if (state.health === "unhealthy") return "unhealthy";
-  return state.active === "failed" ? "failed" : "crash-loop";
+  return state.sub === "auto-restart" ? "crash-loop" : "failed";
 }
 
 /** Tells whether a unit takes requests. */
@@ -29,7 +29,8 @@ export function isServing(state: StateRecord | undefined): boolean {
 function derivedReadiness(state: StateRecord): Readiness {
   const { active, health = "healthy" } = state;
   if (active === "failed" || health === "unhealthy") return "failed";
-  if (active === "active")
+  if (active === "inactive" && state.notStarted !== undefined) return "failed";
+  if (active === "active" || active === "reloading")
     return health === "healthy" && !state.awaitsPorts ? "stable" : "starting";
   if (state.done) return "completed";
   if (state.crashes !== undefined && state.sub === "auto-restart") return "failed";

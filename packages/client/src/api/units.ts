@@ -104,6 +104,29 @@ export interface UnitDetail extends UnitInfo {
   readonly awaits?: string;
 }
 
+/**
+ * How far a unit has come on its machine.
+ *
+ * - `starting`: it is launched, and takes no requests yet. That includes the pause after one crash.
+ * - `serving`: it runs, passes its health check, and listens on the ports of the run it replaces.
+ * - `stable`: it has been serving for long enough to count as started, and longer after crashes.
+ * - `completed`: it has ended successfully.
+ * - `failed`: it has failed, is unhealthy, keeps crashing, or cannot be loaded or prepared.
+ * - `stopped`: it is only loaded, or was stopped.
+ */
+export type Readiness = "starting" | "serving" | "stable" | "completed" | "failed" | "stopped";
+
+/** Why a unit's readiness is `failed`. */
+export type FailureCause =
+  "failed" | "unhealthy" | "crash-loop" | "cannot-run" | "unprepared" | "unloadable";
+
+/** The cause of a unit's failure on its machine. */
+export interface UnitProblem {
+  readonly cause: FailureCause;
+  /** Describes the cause for people. */
+  readonly reason?: string;
+}
+
 /** A unit's state on one machine. */
 export interface UnitStateInfo {
   readonly name: string;
@@ -120,6 +143,10 @@ export interface UnitStateInfo {
    * Present if the machine has started the unit, whatever the result. Absent if it is only loaded.
    */
   readonly launched?: boolean;
+  /** The machine's verdict on the unit. A node of 0.7.0 sends none. */
+  readonly readiness?: Readiness;
+  /** Present if `readiness` is `failed`. */
+  readonly problem?: UnitProblem;
   /** The run of a global unit on this machine. Absent for other units. */
   readonly run?: UnitRun;
   /**

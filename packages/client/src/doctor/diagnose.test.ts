@@ -203,6 +203,7 @@ it("blames a full disk for a manager that has dropped out, and for units that fa
     name: `on-${machine}`,
     machine,
     active: "failed",
+    sub: "failed",
   }));
   const reports = [report("n1", { disk: disk(0) }), report("n2", { disk: disk(8) })];
   expect(linksOf(reports, { states, disks: [{ name: "n3", disk: disk(0) }] })).toEqual([

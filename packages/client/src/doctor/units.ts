@@ -2,7 +2,9 @@ import type { KnownFinding } from "../api/doctor.js";
 import type { MachineReport } from "../api/reports.js";
 import type { UnitInfo, UnitStateInfo } from "../api/units.js";
 import { composeServiceOf } from "../status/container-name.js";
+import { runStatus } from "../status/container-status.js";
 import { judgeContainer } from "../status/container-verdict.js";
+import { startObstacleOf } from "../status/readiness.js";
 import { counted } from "./counted.js";
 import { isDiskFull } from "./machines.js";
 
@@ -62,23 +64,30 @@ export function unitFindings(
 }
 
 function problemOf(
-  { active, sub, restarts, recentCrashes, notStarted, health }: UnitStateInfo,
+  state: UnitStateInfo,
   machine: string,
 ): Pick<KnownFinding, "code" | "what"> | undefined {
-  if (sub === "auto-restart") {
+  const { active, restarts, recentCrashes } = state;
+  const obstacle = startObstacleOf(state);
+  if (obstacle !== undefined) {
+    return { code: "unit-not-started", what: `cannot start on ${machine}: ${obstacle}` };
+  }
+  const status = runStatus(state);
+  if (status === "restarting") {
     const what = `failed on ${machine} and is restarting (${counted(restarts, "restart")} so far)`;
     return { code: "unit-restarting", what };
   }
-  if (active === "failed") return { code: "unit-failed", what: `failed on ${machine}` };
-  if (active === "inactive" && notStarted !== undefined) {
-    return { code: "unit-not-started", what: `could not be started on ${machine}` };
+  if (status === "failed") {
+    return active === "inactive"
+      ? { code: "unit-not-started", what: `could not be started on ${machine}` }
+      : { code: "unit-failed", what: `failed on ${machine}` };
   }
   if (recentCrashes !== undefined) {
     const times = recentCrashes === 1 ? "once" : `${recentCrashes} times in a row`;
     const what = `failed ${times} on ${machine}, and has not yet stayed up for longer`;
     return { code: "unit-restarting", what };
   }
-  if (active === "active" && health === "unhealthy") {
+  if (status === "unhealthy") {
     return { code: "unit-unhealthy", what: `is unhealthy on ${machine}` };
   }
   return undefined;

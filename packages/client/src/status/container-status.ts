@@ -1,6 +1,7 @@
 import type { ContainerStatus } from "../api/deployments/progress.js";
 import type { UnitRun } from "../api/runs.js";
 import type { UnitInfo, UnitStateInfo } from "../api/units.js";
+import { failureCauseOf, readinessOf } from "./readiness.js";
 
 /** Reduces a unit's run and its state on one machine to one word. */
 export function containerStatus(unit: UnitInfo, state: UnitStateInfo | undefined): ContainerStatus {
@@ -51,13 +52,22 @@ function statusWithoutRun(unit: UnitInfo, state: UnitStateInfo | undefined): Con
 }
 
 /** Reduces the state of one run to one word, whatever the unit's desired state is. */
-export function runStatus({ active, sub, health, notStarted }: UnitStateInfo): ContainerStatus {
+export function runStatus(state: UnitStateInfo): ContainerStatus {
+  const { active, sub, health } = state;
   if (active === "deactivating") return "stopping";
   if (sub.startsWith("auto-restart")) return "restarting";
   if (active === "failed") return "failed";
-  if (active === "inactive") return notStarted === undefined ? "exited" : "failed";
-  if (active === "activating" || health === "starting" || health === "unready") return "starting";
-  return health ?? "running";
+
+  const cause = failureCauseOf(state);
+  if (active === "inactive") {
+    // A unit is inactive for a moment during each restart.
+    const isBetweenRuns = cause === "crash-loop" || cause === "unhealthy";
+    return cause === undefined || isBetweenRuns ? "exited" : "failed";
+  }
+  if (active === "activating") return "starting";
+  if (cause === "unhealthy") return "unhealthy";
+  if (cause !== undefined || readinessOf(state) === "starting") return "starting";
+  return health === undefined ? "running" : "healthy";
 }
 
 /** Returns a unit's states: one for each machine if it is global, and otherwise exactly one. */

@@ -2,6 +2,7 @@ import type { ContainerStatus } from "../api/deployments/progress.js";
 import type { UnitInfo, UnitStateInfo } from "../api/units.js";
 import { composeServiceOf, containerName, type PlacedUnit } from "./container-name.js";
 import { containerStatus } from "./container-status.js";
+import { failureCauseOf, startObstacleOf } from "./readiness.js";
 
 /** The reason why a container that should run does not work. */
 export type ContainerProblem = "unplaced" | "blocked" | "failed" | "crashing" | "unhealthy";
@@ -45,6 +46,11 @@ function judge({ unit, state }: PlacedUnit, pod: UnitInfo | undefined): Judgemen
     return { status: status === "failed" || status === "exited" ? "pending" : status };
   }
 
+  const obstacle = state && startObstacleOf(state);
+  if (obstacle !== undefined) {
+    const shown = status === "restarting" ? status : "failed";
+    return { status: shown, problem: "failed", reason: `cannot start: ${obstacle}` };
+  }
   if (status === "failed") return { status, problem: "failed", reason: failureOf(state) };
   if (state !== undefined && isCrashing(status, state)) {
     return { status: "restarting", problem: "crashing", reason: crashesOf(state) };
@@ -53,8 +59,9 @@ function judge({ unit, state }: PlacedUnit, pod: UnitInfo | undefined): Judgemen
   return { status };
 }
 
+/** Users also learn of a single crash, and of a loop that is between two crashes and serves. */
 function isCrashing(status: ContainerStatus, state: UnitStateInfo): boolean {
-  if (state.recentCrashes !== undefined) return true;
+  if (failureCauseOf(state) === "crash-loop" || state.recentCrashes !== undefined) return true;
   // Some workers exit after a batch of work, and leave the rest to their restart policy.
   return status === "restarting" && state.container?.exitCode !== 0;
 }

@@ -26,6 +26,12 @@ const REPLICAS = {
   between: [{ run: { type: "stopped", by: "machine" } }, { ...ENDED, recentCrashes: 2 }],
   recovered: [{}, { restarts: 7, ...exit(1) }],
   unhealthy: [{}, { health: "unhealthy" }],
+  notListening: [{}, { health: "healthy", readiness: "starting" }],
+  judgedCrashing: [{}, { readiness: "failed", problem: { cause: "crash-loop" }, ...exit(1) }],
+  unloadable: [
+    { run: { type: "waiting" } },
+    { ...ENDED, readiness: "failed", problem: { cause: "unloadable", reason: "it is too long" } },
+  ],
   replaced: [
     { run: FAILED, replacing: true },
     { ...DEAD, ...exit(143) },
@@ -68,6 +74,7 @@ it.for([
   [["recovered"], "up"],
   [["running", "starting"], "up"],
   [["starting"], "starting"],
+  [["notListening"], "starting"],
   [["waiting"], "starting"],
   [["replaced"], "starting"],
   [["recycled"], "starting"],
@@ -135,4 +142,16 @@ it("keeps a unit's name in a path, which must still exist", () => {
     units.find((unit) => unit.name === name),
   );
   expect(message).toBe(`shop-web-1 wrote ${path}`);
+});
+
+it("reports the problem that a container's machine has found", () => {
+  const reasonOf = (kind) => {
+    const { units, states } = service([kind]);
+    return judgeServices(units, states)[0].reason;
+  };
+  expect(reasonOf("judgedCrashing")).toBe("shop-web-1 exited with code 1 and is restarting");
+  expect(reasonOf("unloadable")).toBe("shop-web-1 cannot start: it is too long");
+  expect(findingsOf(service(["unloadable"]))).toMatchObject([
+    { code: "unit-not-started", what: expect.stringContaining("it is too long") },
+  ]);
 });

@@ -76,7 +76,7 @@ it("waits until a moved unit is active and healthy", async () => {
 
 it("is not blocked by a failed unit or a long-running oneshot", async () => {
   expect(await moving({ active: "failed", ended: "x" })).toBe(0);
-  expect(await moving({ active: "activating", sub: "auto-restart" })).toBe(0);
+  expect(await moving({ active: "activating", sub: "auto-restart", readiness: "failed" })).toBe(0);
   expect(await moving({ active: "activating", sub: "start" }, "Type=oneshot\n")).toBe(0);
   expect(await moving({ active: "inactive", ended: "x" })).toBe(0);
 });

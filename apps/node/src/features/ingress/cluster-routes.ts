@@ -3,7 +3,8 @@ import { type IngressForwardAuth, isValidUnitName, type UnitModel } from "@floti
 import { attachmentOf } from "@flotilla/units/internal";
 import { formatAddress } from "../../address.js";
 import { modelOf } from "../../state/placement/ties.js";
-import type { Records, StateRecord } from "../../state/records.js";
+import { isServing } from "../../state/readiness.js";
+import type { Records } from "../../state/records.js";
 import { fileOn, givenIn } from "../../state/rollouts/file-on.js";
 import { replacementsOf } from "../../state/rollouts/replacements.js";
 import { instancesOf } from "../../state/units/instances.js";
@@ -143,7 +144,7 @@ export class ClusterRoutes {
   #isOutdated(unit: string): boolean {
     return [...(this.#view.states.get(unit) ?? [])].some(
       ([machine, { value: state }]) =>
-        isReady(state) && state.hash !== fileOn(this.#view, unit, machine)?.hash,
+        isServing(state) && state.hash !== fileOn(this.#view, unit, machine)?.hash,
     );
   }
 
@@ -172,7 +173,7 @@ export class ClusterRoutes {
           unit,
           machine,
           ...(host !== undefined && { address: formatAddress({ host, port }) }),
-          healthy: host !== undefined && stays && isReady(state),
+          healthy: host !== undefined && stays && isServing(state),
         });
       }
     }
@@ -253,11 +254,6 @@ export function holdsIn(records: ReadonlyMap<string, Records["ingressHold"]>): H
       isNew: value.newRoutes?.includes(routeName(rule)) === true,
     })),
   );
-}
-
-function isReady({ active, health = "healthy", awaitsPorts }: StateRecord): boolean {
-  const isUp = active === "active" || active === "reloading";
-  return isUp && health === "healthy" && awaitsPorts !== true;
 }
 
 /** A pod's containers have records of their own, but a pod's template must claim for them. */

@@ -4,6 +4,7 @@ import { claimsOn } from "../../state/data/claims.js";
 import { MachineData } from "../../state/data/machine-data.js";
 import { arrivalOf } from "../../state/placement/arrivals.js";
 import { isSticky, modelOf } from "../../state/placement/ties.js";
+import { isServing } from "../../state/readiness.js";
 import type { MachineRecord } from "../../state/records.js";
 import { isBatch, launchOf } from "../../state/runs/launch.js";
 import { runOf, staysFinished } from "../../state/runs/run.js";
@@ -173,7 +174,7 @@ class Usage {
       if (staysFinished(runOf(view, unit))) continue;
       if (!this.placed.get(value.machine)?.push(unit)) this.placed.set(value.machine, [unit]);
       const template = modelOf(unit, view, models)?.name.template;
-      if (template !== undefined && this.#isActive(unit, value.machine)) {
+      if (template !== undefined && this.#isServing(unit, value.machine)) {
         this.#instances.set(template, (this.#instances.get(template) ?? 0) + 1);
       }
     }
@@ -195,7 +196,7 @@ class Usage {
       if (view.desired.get(unit)?.value.state !== "launched") continue;
       const others =
         (this.#instances.get(model.name.template ?? "") ?? 0) -
-        Number(this.#isActive(unit, machine.id));
+        Number(this.#isServing(unit, machine.id));
       if (others <= 0) return `moving ${unit} would interrupt it: it has no other active instance`;
     }
     for (const resource of ["cpu", "memory"] as const) {
@@ -206,8 +207,7 @@ class Usage {
     return undefined;
   }
 
-  #isActive(unit: string, machine: string): boolean {
-    const { active, health = "healthy" } = this.#view.states.get(unit)?.get(machine)?.value ?? {};
-    return active === "active" && health === "healthy";
+  #isServing(unit: string, machine: string): boolean {
+    return isServing(this.#view.states.get(unit)?.get(machine)?.value);
   }
 }

@@ -1,4 +1,5 @@
 import type { ScalePlan } from "@flotilla/client";
+import { isServing } from "../../state/readiness.js";
 import type { UnitRecord } from "../../state/records.js";
 import { unitWithKeptVersion } from "../../state/rollouts/kept-version.js";
 import { isExtraInstance } from "../../state/rollouts/surge.js";
@@ -105,7 +106,6 @@ export function planCount(
 export function progressOf(name: string, view: ClusterView): 0 | 1 | 2 {
   const machine = view.schedule.get(name)?.value.machine;
   if (machine === undefined) return 0;
-  const { active, health = "healthy", leaving } = view.states.get(name)?.get(machine)?.value ?? {};
-  const isUp = active === "active" || active === "reloading";
-  return isUp && health === "healthy" && leaving !== true ? 2 : 1;
+  const state = view.states.get(name)?.get(machine)?.value;
+  return isServing(state) && state?.leaving !== true ? 2 : 1;
 }

@@ -66,9 +66,13 @@ it.each([
   expect(await movedAfter(STABLE_MS)).toHaveLength(moves);
 });
 
-it("waits while another replica is out of service", async () => {
+it.each([
+  ["has not passed its health check", { health: "starting" }],
+  ["does not listen yet, on a machine of 0.7.0", { health: "healthy", awaitsPorts: true }],
+  ["does not serve according to its machine", { health: "healthy", readiness: "starting" }],
+])("waits while another replica %s", async (_, state) => {
   const { movedAfter, report } = await setUp(COMPOSE);
-  await report("web@2.service", { health: "starting" });
+  await report("web@2.service", state);
   expect(await movedAfter(STABLE_MS)).toEqual([]);
   await report("web@2.service", { health: "healthy" });
   expect(await movedAfter(STABLE_MS)).toHaveLength(1);

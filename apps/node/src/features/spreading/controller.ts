@@ -1,5 +1,6 @@
 import type { Controller, Engine } from "../../engine/engine.js";
 import { modelOf } from "../../state/placement/ties.js";
+import { isServing } from "../../state/readiness.js";
 import { launchOf } from "../../state/runs/launch.js";
 import { runOf, staysFinished } from "../../state/runs/run.js";
 import { instancesOf } from "../../state/units/instances.js";
@@ -23,7 +24,7 @@ const INTERVAL_MS = 5_000;
 const REST_MS = 600_000;
 
 /**
- * Moves one replica at a time, and only while all replicas of its template are healthy. A move
+ * Moves one replica at a time, and only while all replicas of its template serve. A move
  * improves the spread only if there are two or more, so the others serve meanwhile. The agent takes
  * the replica out of discovery and ingress before it stops it.
  */
@@ -106,9 +107,8 @@ export class SpreadController implements Controller {
       const host = view.machines.get(machine)?.value;
       if (state === undefined || launchOf(view, unit) === undefined) return false;
       if (!host?.schedulable || host.availability === "draining") return false;
-      const { active, health = "healthy", leaving, hash } = state;
-      const isCurrent = hash === view.units.get(unit)?.value.hash;
-      return active === "active" && health === "healthy" && !leaving && isCurrent;
+      const isCurrent = state.hash === view.units.get(unit)?.value.hash;
+      return isServing(state) && !state.leaving && isCurrent;
     });
   }
 }

@@ -1,5 +1,6 @@
 import type { UnitStatus } from "@flotilla/supervisor";
 import { modelOf, waitsFor } from "../../state/placement/ties.js";
+import { failureCauseOf, isServing, readinessOf } from "../../state/readiness.js";
 import { hasEnded, runOf } from "../../state/runs/run.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -15,7 +16,7 @@ export interface LocalUnits {
 /** The units that are active and healthy, and that a new release must therefore keep so. */
 export function healthyUnits(units: LocalUnits): string[] {
   return units.statuses
-    .filter(({ name, active }) => active === "active" && healthOf(name, units) === "healthy")
+    .filter(({ name, active }) => active === "active" && faultOf(name, units) === undefined)
     .map(({ name }) => name);
 }
 
@@ -35,7 +36,8 @@ export function unitProblem(expected: readonly string[], units: LocalUnits): str
     }
     if (active === "inactive" && hasEnded(runOf(view, name, machineId))) continue;
     if (active !== "active") return `${name} is ${active ?? "not loaded"}`;
-    if (healthOf(name, units) !== "healthy") return `${name} is ${state?.health}`;
+    const fault = faultOf(name, units);
+    if (fault !== undefined) return `${name} is ${fault}`;
   }
   return undefined;
 }
@@ -47,6 +49,11 @@ function isAwaited(name: string, { view, models, machineId }: LocalUnits): boole
   return model !== undefined && availability === "active" && waitsFor(model, machineId, view);
 }
 
-function healthOf(name: string, { view, machineId }: LocalUnits): string {
-  return view.states.get(name)?.get(machineId)?.value.health ?? "healthy";
+/** Returns a word for an active unit that does not work, according to its published state. */
+function faultOf(name: string, { view, machineId }: LocalUnits): string | undefined {
+  const state = view.states.get(name)?.get(machineId)?.value;
+  if (state === undefined) return undefined;
+  const readiness = readinessOf(state);
+  if (isServing(state) || readiness === "completed") return undefined;
+  return failureCauseOf(state) === "unhealthy" ? "unhealthy" : readiness;
 }

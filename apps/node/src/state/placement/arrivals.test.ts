@@ -38,13 +38,15 @@ it("awaits a drained unit without a gap, until it is healthy on its new machine"
   expect(await arrivalWith({ launched: false, active: "inactive" })).toEqual(AWAITED);
   expect(await arrivalWith({ active: "activating", sub: "preparing" })).toEqual(AWAITED);
   expect(await arrivalWith({ health: "starting" })).toEqual(AWAITED);
+  expect(await arrivalWith({ health: "healthy", readiness: "starting" })).toEqual(AWAITED);
   expect(await arrivalWith({ health: "healthy" })).toBeUndefined();
   expect(await arrivalWith({})).toBeUndefined();
 });
 
 it("reports a failing or late unit, but does not await it", async () => {
   const { arrivalWith, launch } = await setUp();
-  expect(await arrivalWith({ active: "activating", sub: "auto-restart" })).toEqual(GIVEN_UP);
+  const looping = { active: "activating", sub: "auto-restart", readiness: "failed" };
+  expect(await arrivalWith(looping)).toEqual(GIVEN_UP);
   expect(await arrivalWith({ health: "unhealthy" })).toEqual(GIVEN_UP);
   expect(await arrivalWith({ active: "failed", ended: launch })).toEqual(GIVEN_UP);
   const late = await setUp({ at: Date.now() - START_TIMEOUT_MS });

@@ -2,6 +2,7 @@
 
 import type { UnitModel } from "@flotilla/units";
 import { awaitedDependencies } from "../ordering/dependencies.js";
+import { readinessOf } from "../readiness.js";
 import type { StateRecord } from "../records.js";
 import { isBatch } from "../runs/launch.js";
 import { isClosed, runOf, staysFinished } from "../runs/run.js";
@@ -40,8 +41,7 @@ export function arrivalOf(
   if (isBetweenMachines || isStarting(unit, view, models)) {
     return { from, awaitedUntil: departure.at + START_TIMEOUT_MS };
   }
-  const { sub, health = "healthy" } = stateOnTarget(unit, view) ?? {};
-  const isFailing = run.type === "failed" || sub === "auto-restart" || health !== "healthy";
+  const isFailing = run.type === "failed" || readinessOf(stateOnTarget(unit, view)) === "failed";
   return isFailing ? { from, awaitedUntil: 0 } : undefined;
 }
 
@@ -70,17 +70,13 @@ export function stateOnTarget(unit: string, view: ClusterView): StateRecord | un
 }
 
 /** Whether a unit is still starting. Crash loops and running batch jobs do not count. */
-function starts(
-  { launched, active, sub, ended, notStarted, health, awaitsPorts }: StateRecord,
-  model: UnitModel | undefined,
-): boolean {
-  if (active === "inactive" && notStarted !== undefined) return false;
-  if (!launched) return true;
-  if (active === "inactive") return ended === undefined;
-  if (active === "activating") {
-    return sub !== "auto-restart" && !(model !== undefined && isBatch(model));
-  }
-  return active === "active" && (health === "starting" || awaitsPorts === true);
+function starts(state: StateRecord, model: UnitModel | undefined): boolean {
+  const readiness = readinessOf(state);
+  if (readiness === "failed") return false;
+  // The machine has loaded it, and is about to launch it.
+  if (!state.launched) return true;
+  const isRunningBatch = state.active === "activating" && model !== undefined && isBatch(model);
+  return readiness === "starting" && !isRunningBatch;
 }
 
 /**

@@ -1,4 +1,6 @@
 import { modelOf } from "../../../state/placement/ties.js";
+import { failureCauseOf, readinessOf } from "../../../state/readiness.js";
+import type { StateRecord } from "../../../state/records.js";
 import { isBatchOrOneOff, runningJobs } from "../../data/index.js";
 import { applicationsOf, mayStop } from "../groups.js";
 import { type Item, type Known, listItems } from "../items.js";
@@ -58,10 +60,7 @@ function startingPeer(known: Known, items: readonly Item[]): Obstacle | undefine
     return model && !isBatchOrOneOff(model) ? model.container?.image : undefined;
   };
   const isStarting = (unit: string): boolean =>
-    [...(view.states.get(unit)?.values() ?? [])].some(
-      ({ value }) =>
-        value.active === "activating" || (value.active === "active" && value.health === "starting"),
-    );
+    [...(view.states.get(unit)?.values() ?? [])].some(({ value }) => isTryingToStart(value));
   const writers = items.filter(mayStop).flatMap((item) => item.writers);
   const images = new Set(
     writers.filter((unit) => !isStarting(unit)).flatMap((unit) => imageOf(unit) ?? []),
@@ -77,4 +76,10 @@ function startingPeer(known: Known, items: readonly Item[]): Obstacle | undefine
     what: `${peer} to start`,
     hint: "fix or stop that unit, or choose a backup method that stops nothing",
   };
+}
+
+/** A member in a crash loop is missing from its cluster too. One that only waits has not joined yet. */
+function isTryingToStart(state: StateRecord): boolean {
+  if (state.active === "inactive") return false;
+  return readinessOf(state) === "starting" || failureCauseOf(state) === "crash-loop";
 }

@@ -59,8 +59,12 @@ export function entriesOf(name: string, before: readonly Entry[], source: EntryS
   const unit = reader.info(name);
   if (unit === undefined) return [];
   const states = reader.states(name).map((state) => {
-    const { run: _, ...present } = unpublished(name, state.machine) ?? {};
-    return { ...state, ...present };
+    const facts = unpublished(name, state.machine);
+    if (facts === undefined) return state;
+    // The published verdict is older than these facts.
+    const { readiness: _readiness, problem: _problem, ...published } = state;
+    const { run: _run, ...present } = facts;
+    return { ...published, ...present };
   });
   return dockerContainers(unit, states).flatMap((container) => {
     const { machine = "" } = container.state ?? {};
