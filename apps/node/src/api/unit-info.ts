@@ -98,6 +98,7 @@ export class UnitReader {
         crashes: _crashes,
         done: _done,
         ended: _ended,
+        notExecuted: _notExecuted,
         run: _run,
         startedAt: _startedAt,
         wasStopped: _wasStopped,
@@ -105,7 +106,7 @@ export class UnitReader {
       } = value;
       const run = isGlobal && runOf(this.#view, name, machine);
       const cause = failureCauseOf(value);
-      const recentCrashes = recentCrashesOf(this.#view, name, value, Date.now());
+      const recentCrashes = recentCrashesOf(this.#view, name, value);
       return {
         name,
         machine,

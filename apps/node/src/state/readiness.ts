@@ -5,6 +5,9 @@ import type { StateRecord } from "./records.js";
 
 export type { FailureCause, Readiness };
 
+/** Why a unit has failed. */
+export type Problem = NonNullable<StateRecord["problem"]>;
+
 /** Returns a machine's verdict on a unit. A unit that no machine has reported yet is `starting`. */
 export function readinessOf(state: StateRecord | undefined): Readiness {
   if (state === undefined) return "starting";
@@ -14,25 +17,47 @@ export function readinessOf(state: StateRecord | undefined): Readiness {
 /** Returns why a unit has failed, or undefined if it has not. */
 export function failureCauseOf(state: StateRecord | undefined): FailureCause | undefined {
   if (state === undefined || readinessOf(state) !== "failed") return undefined;
-  if (state.problem !== undefined) return state.problem.cause;
-  if (state.health === "unhealthy") return "unhealthy";
-  return state.sub === "auto-restart" ? "crash-loop" : "failed";
+  return state.problem?.cause ?? derivedCause(state) ?? "failed";
 }
 
-/** Tells whether a unit takes requests. */
+/** Tells whether a unit takes requests. One in a crash loop has failed, but does so between its crashes. */
 export function isServing(state: StateRecord | undefined): boolean {
   const readiness = readinessOf(state);
-  return readiness === "serving" || readiness === "stable";
+  return readiness === "serving" || readiness === "stable" || state?.problem?.serves === true;
 }
 
-/** Machines of 0.7.0 report only the facts. */
+/** Tells whether a unit has exited, and its machine is about to start it again. */
+export function isRestarting(state: StateRecord | undefined): boolean {
+  return state?.sub === "auto-restart";
+}
+
+/** Tells whether a unit's machine has measured how long it has been up. Those of 0.7.0 do not. */
+export function isTimedByMachine(state: StateRecord | undefined): boolean {
+  return state?.readiness !== undefined;
+}
+
+// Machines of 0.7.0 report only the facts. No migration can convert those: its `upgrades` would be
+// stored, and a state belongs to its machine's lease.
+
+/** With Compose's default pauses, this many crashes take as long as the agent's `LOOP`. */
+const LOOP_CRASHES = 7;
+
 function derivedReadiness(state: StateRecord): Readiness {
   const { active, health = "healthy" } = state;
-  if (active === "failed" || health === "unhealthy") return "failed";
-  if (active === "inactive" && state.notStarted !== undefined) return "failed";
-  if (active === "active" || active === "reloading")
+  if (derivedCause(state) !== undefined) return "failed";
+  if (active === "active" || active === "reloading") {
     return health === "healthy" && !state.awaitsPorts ? "stable" : "starting";
-  if (state.done) return "completed";
-  if (state.crashes !== undefined && state.sub === "auto-restart") return "failed";
+  }
+  if (state.done || (state.ended !== undefined && !state.wasStopped)) return "completed";
   return state.launched && state.ended === undefined ? "starting" : "stopped";
+}
+
+function derivedCause(state: StateRecord): FailureCause | undefined {
+  const { active, health, notStarted, crashes, container } = state;
+  const isDown = active === "failed" || isRestarting(state);
+  if (isDown && state.unprepared) return "unprepared";
+  if (isDown && [203, 226].includes(container?.exitCode ?? 0)) return "cannot-run";
+  if (active === "failed" || (active === "inactive" && notStarted !== undefined)) return "failed";
+  if (isDown) return (crashes?.count ?? 0) >= LOOP_CRASHES ? "crash-loop" : undefined;
+  return health === "unhealthy" && active !== "inactive" ? "unhealthy" : undefined;
 }

@@ -6,7 +6,6 @@ import { createSupervisor, type UnitStatus } from "@flotilla/supervisor";
 import { systemClock } from "@flotilla/supervisor/internal";
 import { expect, it, onTestFinished } from "vitest";
 import type { StateRecord } from "../../state/records.js";
-import { recentCrashesOf } from "../../state/runs/recent-crashes.js";
 import { CrashStreaks } from "./crash-streaks.js";
 
 const NAME = "web.service";
@@ -17,11 +16,6 @@ ExecStart=/bin/sleep 1000
 Restart=always
 RestartSec=10ms
 `;
-const LAUNCHED = {
-  units: new Map([[NAME, { value: { hash: "h" } }]]),
-  desired: new Map([[NAME, { value: { state: "launched" } }]]),
-  failures: new Map(),
-};
 /** systemd counts an exit by SIGTERM as a success. */
 const SIGNALS = { crash: "SIGKILL", success: "SIGTERM" };
 const HOUR = 3_600;
@@ -43,7 +37,7 @@ async function supervised() {
   let hash = "1";
   let streaks = new CrashStreaks(() => state);
   supervisor.onChange((status) => {
-    const crashes = streaks.observe(status, hash);
+    const { crashes } = streaks.observe(status, hash);
     state = { ...status, hash, changedAt: status.stateChangedAt, crashes };
   });
   await supervisor.load(NAME, FILE);
@@ -68,7 +62,8 @@ async function supervised() {
     changeFile() {
       hash = "2";
     },
-    crashesAfter: (seconds) => recentCrashesOf(LAUNCHED, NAME, state, now + seconds * 1_000),
+    crashesAfter: (seconds) =>
+      seconds * 1_000 < state.crashes?.settleMs ? state.crashes.count : undefined,
   };
 }
 

@@ -1,16 +1,25 @@
 import type { UnitStatus } from "@flotilla/supervisor";
+import { failureCauseOf } from "../../state/readiness.js";
 import type { StateRecord } from "../../state/records.js";
+import { afterCrash, type CrashSeries, isLoop, LOOP, STARTED_MS } from "./crash-series.js";
+import { isPaused } from "./judge-readiness.js";
 
 type Crashes = NonNullable<StateRecord["crashes"]>;
 
-/** As in Docker, a program that exits within this time has not started successfully. */
-const STARTED_MS = 10_000;
+/** What a unit's earlier runs say about it. */
+export interface CrashHistory {
+  /** Present after consecutive crashes, however long the unit has been up since. */
+  readonly crashes: Crashes | undefined;
+  /** Present if the latest of them were a loop: how long a run must last to end it. */
+  readonly loopSettleMs: number | undefined;
+}
+
 /** A run of this length is long. */
 const LONG_MS = 600_000;
 /** A crash after a run of this length is an incident of its own, such as one during a nightly backup. */
 const UNRELATED_MS = 12 * 3_600_000;
-/** The crashes that make a loop. Two that are hours apart can be a coincidence. */
-const LOOP_MIN = { quick: 2, slow: 3 } as const;
+/** The crashes that make a streak. Two that are hours apart can be a coincidence. */
+const STREAK_MIN = { quick: 2, slow: 3 } as const;
 
 const NONE: Crashes = { count: 0, settleMs: 0 };
 
@@ -32,6 +41,7 @@ interface Known {
   /** The end of that run, if the pause after it was seen. */
   readonly exit?: { readonly at: number; readonly isClean: boolean } | undefined;
   readonly streaks: Streaks;
+  readonly series: CrashSeries | undefined;
 }
 
 /**
@@ -48,18 +58,23 @@ export class CrashStreaks {
     this.#publishedOf = publishedOf;
   }
 
-  /** Takes note of a unit's status. Returns undefined unless its latest runs were a crash loop. */
-  observe(status: UnitStatus, hash: string): Crashes | undefined {
+  /** Takes note of a unit's status, and returns its history. */
+  observe(status: UnitStatus, hash: string): CrashHistory {
     const { name, restarts, startedAt } = status;
     const before = this.#known.get(name) ?? this.#published(name);
 
     // A new file and a start by a command both begin afresh.
     const isContinued = before?.hash === hash && restarts >= before.restarts;
     const streaks = isContinued ? extended(before, status) : NO_STREAKS;
+    const exit = exitOf(status);
+    const series = seriesAfter(isContinued ? before : undefined, startedAt, exit);
+    this.#known.set(name, { hash, restarts, startedAt, exit, streaks, series });
 
-    this.#known.set(name, { hash, restarts, startedAt, exit: exitOf(status), streaks });
-    if (streaks.slow.count >= LOOP_MIN.slow) return streaks.slow;
-    return streaks.quick.count >= LOOP_MIN.quick ? streaks.quick : undefined;
+    const crashes = crashesOf(streaks);
+    if (crashes === undefined || series === undefined || !isLoop(series)) {
+      return { crashes, loopSettleMs: undefined };
+    }
+    return { crashes, loopSettleMs: Math.min(series.settleMs, crashes.settleMs) };
   }
 
   forget(unit: string): void {
@@ -71,8 +86,30 @@ export class CrashStreaks {
     if (state === undefined) return undefined;
     const { hash, restarts, startedAt, crashes = NONE } = state;
     const kind = crashes.settleMs > LONG_MS ? "slow" : "quick";
-    return { hash, restarts, startedAt, streaks: { ...NO_STREAKS, [kind]: crashes } };
+    const streaks = { ...NO_STREAKS, [kind]: crashes };
+
+    // A series that was no loop yet begins again.
+    const loop = { ...LOOP, latestAt: state.changedAt, settleMs: crashes.settleMs };
+    const series = failureCauseOf(state) === "crash-loop" ? loop : undefined;
+    return { hash, restarts, startedAt, streaks, series };
   }
+}
+
+function crashesOf({ quick, slow }: Streaks): Crashes | undefined {
+  if (slow.count >= STREAK_MIN.slow) return slow;
+  return quick.count >= STREAK_MIN.quick ? quick : undefined;
+}
+
+/** Adds an exit to the series when its pause begins, and thus before the restart is counted. */
+function seriesAfter(
+  before: Known | undefined,
+  startedAt: number | undefined,
+  exit: Known["exit"],
+): CrashSeries | undefined {
+  if (exit === undefined || before?.exit !== undefined) return before?.series;
+  const ranMs = Math.max(0, exit.at - (startedAt ?? exit.at));
+  if (exit.isClean && ranMs >= STARTED_MS) return undefined;
+  return afterCrash(before?.series, ranMs, exit.at);
 }
 
 /** Adds the restarts since the previous observation to the streaks. */
@@ -103,7 +140,7 @@ function joined(earlier: Crashes, later: Crashes): Crashes {
   };
 }
 
-function exitOf({ willRestart, sub, stateChangedAt, result }: UnitStatus): Known["exit"] {
-  const isPaused = willRestart || sub.startsWith("auto-restart");
-  return isPaused ? { at: stateChangedAt, isClean: result === "success" } : undefined;
+function exitOf(status: UnitStatus): Known["exit"] {
+  if (!isPaused(status)) return undefined;
+  return { at: status.stateChangedAt, isClean: status.result === "success" };
 }

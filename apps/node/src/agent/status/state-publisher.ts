@@ -23,6 +23,8 @@ import { unitStatus, wasStopped } from "../host/unit-status.js";
 import type { MachinePresence } from "../presence/machine-presence.js";
 import type { LoadedUnit } from "../reconcile/unit-worker.js";
 import { type Completion, endedLaunch, whyNotStarted } from "./completion.js";
+import { wasNotExecuted } from "./judge-readiness.js";
+import type { Judgement } from "./readiness-tracker.js";
 
 export interface StatePublisherOptions {
   readonly store: KeyValue;
@@ -58,8 +60,8 @@ export interface StatePublisherOptions {
   readonly runOf?: (name: string, launch: string | undefined) => StateRecord["run"];
   /** Returns the times and the last exit of a container. */
   readonly containerOf?: (status: UnitStatus) => StateRecord["container"];
-  /** Returns the unit's consecutive crashes. */
-  readonly crashesOf?: (status: UnitStatus) => StateRecord["crashes"];
+  /** Returns the verdict on the unit. */
+  readonly judge: (status: UnitStatus, loaded: LoadedUnit) => Judgement;
   /** Returns the completion to write together with a final state. */
   readonly completionOf: (status: UnitStatus, loaded: LoadedUnit) => Completion | undefined;
   /** Returns a comparison that succeeds while the unit's placement matches this machine's view. */
@@ -280,7 +282,6 @@ export class StatePublisher implements AsyncDisposable {
     const health = healthOf(name);
     const run = this.#options.runOf?.(name, loaded.launch);
     const container = this.#options.containerOf?.(status);
-    const crashes = this.#options.crashesOf?.(status);
     const outage = this.#options.outageOf?.(name);
     const failingStreak = container && health && this.#options.failingStreakOf?.(name);
     const progress = this.#options.progressOf?.(name);
@@ -289,6 +290,7 @@ export class StatePublisher implements AsyncDisposable {
     if (hookFailure) warnings.push(`${hookFailure}; hint: ${HOOK_HINT}`);
     const record = encodeRecord("state", {
       ...toRecord(status, loaded),
+      ...this.#options.judge(status, loaded),
       ...(health === undefined ? {} : { health }),
       ...(failingStreak !== undefined && { failingStreak }),
       ...(this.#options.isLeaving?.(name) ? { leaving: true } : {}),
@@ -298,7 +300,6 @@ export class StatePublisher implements AsyncDisposable {
       ...(isDone(status, loaded) ? { done: true } : {}),
       ...(run && { run }),
       ...(container && { container }),
-      ...(crashes && { crashes }),
       ...(outage && { outage }),
       ...(progress && { progress }),
       ...(hookFailure && { hookFailure }),
@@ -339,6 +340,7 @@ function toRecord(status: UnitStatus, loaded: LoadedUnit): StateRecord {
     ...start,
     ...(ended && wasStopped(status) && { wasStopped: true }),
     ...(status.startedAt !== undefined && { startedAt: status.startedAt }),
+    ...(wasNotExecuted(status) && { notExecuted: true }),
     ...(status.isSettingUp && { settingUp: true }),
     ...(progress && { progress }),
   };

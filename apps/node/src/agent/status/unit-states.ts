@@ -9,8 +9,8 @@ import type { UnitTraffic } from "../traffic/unit-traffic.js";
 import { publishedState, type UnitContext } from "../unit-context.js";
 import { completionOf, isDone } from "./completion.js";
 import { ContainerTimes } from "./container-times.js";
-import { CrashStreaks } from "./crash-streaks.js";
 import { StatePublisher } from "./state-publisher.js";
+import { UnitReadiness } from "./unit-readiness.js";
 
 /** The dependencies of {@link UnitStates}. */
 export interface UnitStatesOptions {
@@ -27,12 +27,16 @@ export class UnitStates {
   readonly publisher: StatePublisher;
   readonly #context: UnitContext;
   readonly #times: ContainerTimes;
-  readonly #crashes: CrashStreaks;
+  readonly #readiness: UnitReadiness;
 
   constructor(context: UnitContext, options: UnitStatesOptions) {
     const { supervisor, host, files, creations } = context;
     this.#context = context;
-    this.#crashes = new CrashStreaks((name) => publishedState(context, name));
+    this.#readiness = new UnitReadiness(context, {
+      health: options.health,
+      traffic: options.traffic,
+      onChange: (name) => this.publisher.changed(name),
+    });
     this.#times = new ContainerTimes({
       isContainer: (name) => files.isContainer(name),
       creations,
@@ -42,7 +46,7 @@ export class UnitStates {
 
     // Times are noted at once, because a run may be over before it is published.
     supervisor.onChange((status) => this.observeContainer(status));
-    supervisor.onChange((status) => this.#observeCrashes(status));
+    supervisor.onChange((status) => this.#readiness.observe(status));
     this.publisher = this.#createPublisher(options);
     if (host.warnings) host.warnings.onChange = (name) => this.publisher.changed(name);
   }
@@ -58,11 +62,6 @@ export class UnitStates {
     if (status === undefined) return undefined;
     const hash = this.#context.loadedUnit(status.name)?.hash;
     return hash ? this.#times.observe(status, hash) : undefined;
-  }
-
-  #observeCrashes(status: UnitStatus): StateRecord["crashes"] {
-    const hash = this.#context.loadedUnit(status.name)?.hash;
-    return hash ? this.#crashes.observe(status, hash) : undefined;
   }
 
   #createPublisher({
@@ -92,7 +91,7 @@ export class UnitStates {
       gaveUp: (status) => health.needsRetry(status),
       isUnprepared: (status) => failures.isUnprepared(status),
       containerOf: (status) => this.observeContainer(status),
-      crashesOf: (status) => this.#observeCrashes(status),
+      judge: (status, loaded) => this.#readiness.judge(status, loaded),
       isDone: (status, loaded) => isDone(status, loaded, files.wanted(status.name)?.model),
       runOf: (name, launch) => runs.recordOf(name, launch),
       completionOf: (status, loaded) =>
@@ -101,7 +100,7 @@ export class UnitStates {
       onUnloaded: (name) => {
         failures.forget(name);
         this.#times.forget(name);
-        this.#crashes.forget(name);
+        this.#readiness.forget(name);
         if (view.isAbsent("unit", name)) creations.noteRemoval(name);
       },
       onClaimed,

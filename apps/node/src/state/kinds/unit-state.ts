@@ -7,7 +7,7 @@ import { RunReportSchema } from "./runs.js";
 /**
  * How far a unit has come on its machine.
  *
- * - `starting`: it is launched, and takes no requests yet. That includes the pause after a single crash.
+ * - `starting`: it is launched, and takes no requests yet. That includes the pauses after a few crashes.
  * - `serving`: it runs, passes its health check, and listens on the ports of the run that it replaces.
  * - `stable`: it has been serving for long enough to count as started, and longer after crashes.
  * - `completed`: it has ended successfully.
@@ -29,9 +29,17 @@ const schemas = {
     launched: v.boolean(),
     /** The machine's verdict, by its own clock. Read it through state/readiness.ts. */
     readiness: v.exactOptional(openCode<Readiness>()),
-    /** Present if `readiness` is `failed`. `reason` describes the cause for people. */
+    /** Present if `readiness` is `failed`. */
     problem: v.exactOptional(
-      fields({ cause: openCode<FailureCause>(), reason: v.exactOptional(v.string()) }),
+      fields({
+        cause: openCode<FailureCause>(),
+        /** Describes the cause for people. */
+        reason: v.exactOptional(v.string()),
+        /** For a pod: the container that has the problem. */
+        unit: v.exactOptional(v.string()),
+        /** It is between two crashes of a loop, and takes requests. */
+        serves: v.exactOptional(v.boolean()),
+      }),
     ),
     load: v.string(),
     active: v.string(),
@@ -88,8 +96,10 @@ const schemas = {
         oomKilledAt: v.exactOptional(v.number()),
       }),
     ),
-    /** Present after consecutive crashes. It works again once it has been up for `settleMs`: see `CrashStreaks`. */
+    /** Present after consecutive crashes, until it has been up for `settleMs`: see `CrashStreaks`. */
     crashes: v.exactOptional(fields({ count: v.number(), settleMs: v.number() })),
+    /** It is down after an attempt that has failed before its program began. */
+    notExecuted: v.exactOptional(v.boolean()),
     /** The container has a process, but its program has not started yet. */
     settingUp: v.exactOptional(v.boolean()),
     /** Describes the running container's failed `post_start` command. It is also one of the warnings. */

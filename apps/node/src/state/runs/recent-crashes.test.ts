@@ -1,28 +1,29 @@
 import { expect, it } from "vitest";
-import { launchOf } from "./launch.js";
 import { recentCrashesOf } from "./recent-crashes.js";
 
 const LAUNCHED = {
   units: new Map([["web", { value: { hash: "h" } }]]),
   desired: new Map([["web", { value: { state: "launched" } }]]),
-  failures: new Map(),
+  failures: new Map([["web", { value: { launch: "h", count: 2 } }]]),
 };
+const CRASHED = { active: "active", sub: "running", crashes: { count: 3, settleMs: 44_000 } };
 
-it("counts the leader's retries, until the unit is healthy", () => {
-  const crashes = (health, launch = launchOf(LAUNCHED, "web")) => {
-    const failures = new Map([["web", { value: { launch, count: 2 } }]]);
-    return recentCrashesOf({ ...LAUNCHED, failures }, "web", { active: "active", health }, 0);
-  };
-  expect(crashes("starting")).toBe(2);
-  expect(crashes("healthy")).toBeUndefined();
-  expect(crashes("starting", "an earlier launch")).toBeUndefined();
+it("counts the leader's retries, until the machine ends the loop", () => {
+  const looping = { active: "active", readiness: "failed", problem: { cause: "crash-loop" } };
+  expect(recentCrashesOf(LAUNCHED, "web", looping)).toBe(2);
+  expect(recentCrashesOf(LAUNCHED, "web", { active: "active", readiness: "stable" })).toBe(
+    undefined,
+  );
 });
 
-it("keeps a loop through the stop between two runs, but not after its end", () => {
-  const state = { active: "inactive", changedAt: 0, crashes: { count: 3, settleMs: 44_000 } };
+it("counts the crashes that the machine reports, unless the unit is stopped", () => {
+  const state = { ...CRASHED, readiness: "serving" };
   const stopped = { ...LAUNCHED, desired: new Map([["web", { value: { state: "loaded" } }]]) };
-  expect(recentCrashesOf(LAUNCHED, "web", state, 100)).toBe(3);
-  expect(recentCrashesOf(LAUNCHED, "web", state, 10_000)).toBeUndefined();
-  expect(recentCrashesOf(LAUNCHED, "web", { ...state, run: { exit: {} } }, 100)).toBeUndefined();
-  expect(recentCrashesOf(stopped, "web", state, 100)).toBeUndefined();
+  expect(recentCrashesOf(LAUNCHED, "web", state)).toBe(3);
+  expect(recentCrashesOf(stopped, "web", state)).toBeUndefined();
+});
+
+it("counts those of a 0.7.0 machine only during a pause, because it never withdraws them", () => {
+  expect(recentCrashesOf(LAUNCHED, "web", CRASHED)).toBeUndefined();
+  expect(recentCrashesOf(LAUNCHED, "web", { ...CRASHED, sub: "auto-restart" })).toBe(3);
 });

@@ -1,0 +1,205 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { failureCauseOf, isServing } from "../../state/readiness.js";
+import { judgePod } from "./judge-pod.js";
+import { ReadinessTracker } from "./readiness-tracker.js";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** The pauses of a Compose service between its first restarts, in seconds. */
+const PAUSES = [0.5, 1, 2, 4, 8, 15, 15, 15];
+
+/** A unit on a machine whose agent publishes each change. Times are in seconds. */
+function launched({ isRetry = false, name = "web.service", ...given } = {}) {
+  const loaded = { hash: "h", launch: "h", started: "done" };
+  const facts = { loaded, awaitsPorts: false, gaveUp: false, ...given };
+  let status = { name, restarts: 0 };
+  let tracker: ReadinessTracker;
+
+  const publish = () => {
+    const judgement = tracker.judge({ ...facts, status });
+    unit.state = { ...status, hash: "h", changedAt: status.stateChangedAt, ...judgement };
+  };
+  const change = (fields) => {
+    const { restarts, startedAt } = status;
+    status = { name, restarts, startedAt, mainPid: 0, stateChangedAt: Date.now(), ...fields };
+    publish();
+  };
+  const unit = {
+    state: undefined,
+    change,
+    get verdict() {
+      return failureCauseOf(unit.state) ?? unit.state.readiness;
+    },
+    set(fields) {
+      Object.assign(facts, fields);
+      publish();
+    },
+    wait: (seconds) => vi.advanceTimersByTime(seconds * 1_000),
+    start: (restarts = 0) =>
+      change({ active: "active", sub: "running", mainPid: 7, startedAt: Date.now(), restarts }),
+    exit: (exitCode = 1) =>
+      change({ active: "activating", sub: "auto-restart", result: "exit-code", exitCode }),
+    crashesAfter(seconds, pause = 0.5) {
+      unit.wait(seconds);
+      unit.exit();
+      unit.wait(pause);
+      unit.start(status.restarts + 1);
+    },
+    restartDaemon() {
+      tracker?.forget(name);
+      tracker = new ReadinessTracker({
+        publishedOf: () => unit.state,
+        isRetry: () => isRetry,
+        onDue: publish,
+      });
+      if (unit.state) publish();
+    },
+  };
+  unit.restartDaemon();
+  unit.start();
+  return unit;
+}
+
+/** Expects a verdict to last for exactly so many seconds, and the unit to be stable afterwards. */
+function expectStableAfter(unit, seconds, verdict) {
+  unit.wait(seconds - 0.01);
+  expect(unit.verdict).toBe(verdict);
+  unit.wait(0.02);
+  expect(unit.verdict).toBe("stable");
+}
+
+describe("a start", () => {
+  it("serves at once, and is stable after a second without a health check", () => {
+    expectStableAfter(launched(), 1, "serving");
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
+  it("is stable as soon as it passes its check and listens", () => {
+    const unit = launched({ health: "starting", awaitsPorts: true });
+    unit.set({ health: "healthy" });
+    expect(unit.verdict).toBe("starting");
+    unit.set({ awaitsPorts: false });
+    expect([unit.verdict, vi.getTimerCount()]).toEqual(["stable", 0]);
+  });
+
+  it("is stable at once without a program", () => {
+    expect(launched({ name: "web.socket" }).verdict).toBe("stable");
+  });
+
+  it("is not judged anew by the next daemon, a reload or a clock that is set back", () => {
+    const unit = launched();
+    unit.wait(5);
+    unit.restartDaemon();
+    vi.setSystemTime(Date.now() - 3_600_000);
+    unit.change({ active: "reloading", sub: "reload", mainPid: 7 });
+    expect(unit.verdict).toBe("stable");
+  });
+
+  it.for([
+    ["completed", { active: "inactive", exitCode: 0, hasFinished: true }],
+    ["stopped", { active: "inactive", exitSignal: "SIGTERM" }],
+    ["failed", { active: "failed", exitCode: 255 }],
+    ["cannot-run", { active: "failed", exitCode: 217 }],
+    ["cannot-run", { active: "failed", result: "resources" }],
+    ["starting", { active: "failed", exitCode: 217, willRestart: true }],
+    ["starting", { active: "inactive", exitCode: 0, willRestart: true }],
+  ])("is %s after the end %j", ([verdict, end]) => {
+    const unit = launched();
+    unit.change({ sub: "dead", ...end });
+    expect(unit.verdict).toBe(verdict);
+  });
+
+  it("cannot run until an attempt has executed its program", () => {
+    const unit = launched();
+    unit.exit(203);
+    unit.change({ active: "activating", sub: "start", mainPid: 7, isSettingUp: true, restarts: 1 });
+    expect(unit.verdict).toBe("cannot-run");
+    unit.start(1);
+    expect(unit.verdict).toBe("serving");
+  });
+});
+
+describe("crashes", () => {
+  it("are no failure while a program waits half a minute for its database", () => {
+    const unit = launched({ health: "healthy" });
+    for (const pause of PAUSES.slice(0, 7)) {
+      unit.crashesAfter(0, pause);
+      expect(unit.verdict).toBe("serving");
+    }
+    expectStableAfter(unit, 10, "serving");
+    expect(unit.state.crashes).toBeUndefined();
+  });
+
+  it.for([
+    { runs: [0, 0, 0, 0, 0, 0, 0, 0], settles: 10 },
+    { runs: [25, 25, 25], settles: 60 },
+    { runs: [500, 500, 500], settles: 600 },
+    { runs: [3_600, 3_600, 3_600], settles: 7_210 },
+    { runs: [180, 0, 0, 0, 0, 0, 0, 0], settles: 10, thenServes: true },
+  ])("after $runs s are a loop for $settles s", ({ runs, settles, thenServes }) => {
+    const unit = launched();
+    for (const [index, seconds] of runs.entries()) unit.crashesAfter(seconds, PAUSES[index]);
+    expect([unit.verdict, isServing(unit.state)]).toEqual(["crash-loop", true]);
+    unit.wait(settles - 1);
+    expect(unit.verdict).toBe("crash-loop");
+    unit.wait(1);
+    expect(unit.verdict).toBe(thenServes ? "serving" : "stable");
+  });
+
+  it("are no loop if the unit has settled between their bursts", () => {
+    const unit = launched();
+    for (const seconds of [0, 0, 0, 120, 0, 0, 120, 0, 0]) unit.crashesAfter(seconds);
+    expectStableAfter(unit, 60, "serving");
+  });
+
+  it("stay a loop under the next daemon", () => {
+    const unit = launched();
+    for (const seconds of [25, 25, 25]) unit.crashesAfter(seconds);
+    unit.wait(20);
+    unit.restartDaemon();
+    expectStableAfter(unit, 40, "crash-loop");
+  });
+
+  it("stay a loop through a retry on the same machine", () => {
+    const unit = launched();
+    unit.change({ active: "failed", sub: "failed", exitCode: 1 });
+    unit.set({ gaveUp: true });
+    expect([unit.verdict, isServing(unit.state)]).toEqual(["crash-loop", false]);
+    unit.set({ gaveUp: false });
+    unit.start();
+    expectStableAfter(unit, 10, "crash-loop");
+  });
+
+  it("stay a loop through a retry by the leader, but not once that has settled", () => {
+    const unit = launched({ isRetry: true });
+    expectStableAfter(unit, 10, "crash-loop");
+    unit.restartDaemon();
+    unit.crashesAfter(30);
+    expect(unit.verdict).toBe("serving");
+  });
+});
+
+describe("a pod", () => {
+  const UNHEALTHY = { readiness: "failed", problem: { cause: "unhealthy" } };
+  const STABLE = { readiness: "stable" };
+  const db = { name: "db", readiness: "starting", isOver: false };
+  const app = { name: "app", readiness: "failed", problem: { cause: "failed" }, isOver: true };
+
+  it("has failed only once no container runs or is going to", () => {
+    expect(judgePod(UNHEALTHY, [db, app]).problem).toEqual({ cause: "unhealthy", unit: "app" });
+    const ended = { ...db, readiness: "completed", isOver: true };
+    expect(judgePod(UNHEALTHY, [ended, app]).problem).toEqual({ cause: "failed", unit: "app" });
+  });
+
+  it("is stable once all its containers are", () => {
+    expect(judgePod(STABLE, [{ ...db, readiness: "serving" }])).toEqual({ readiness: "serving" });
+    expect(judgePod(STABLE, [{ ...db, readiness: "stable" }])).toEqual(STABLE);
+  });
+
+  it("is in the crash loop of a container, and serves between the crashes", () => {
+    const looping = { ...app, problem: { cause: "crash-loop", serves: true }, isOver: false };
+    const verdict = judgePod(STABLE, [looping]);
+    expect(verdict.problem).toEqual({ cause: "crash-loop", unit: "app", serves: true });
+  });
+});

@@ -1,0 +1,167 @@
+import type { UnitStatus } from "@flotilla/supervisor";
+import { failureCauseOf, readinessOf } from "../../state/readiness.js";
+import type { StateRecord } from "../../state/records.js";
+import { staysDown } from "../host/unit-status.js";
+import { type CrashHistory, CrashStreaks } from "./crash-streaks.js";
+import {
+  cannotRun,
+  isPaused,
+  isUp,
+  judgeReadiness,
+  type UnitFacts,
+  type Verdict,
+} from "./judge-readiness.js";
+
+/** A program without a health check must stay up this long. */
+const STABLE_MS = 1_000;
+/** A unit that has been restarted must stay up this long, unless its crashes call for more. */
+const RECOVERED_MS = 10_000;
+/** The longest time that crashes add without being a loop. */
+const RECOVERED_MS_MAX = 60_000;
+
+/** The dependencies of {@link ReadinessTracker}. */
+export interface ReadinessTrackerOptions {
+  /** Returns the state that this machine has published, which may be the previous daemon's. */
+  readonly publishedOf: (unit: string) => StateRecord | undefined;
+  /** Tells whether the leader has placed a launch here because a machine had given up on it. */
+  readonly isRetry: (unit: string, launch: string) => boolean;
+  /** Called when the passing of time has changed a unit's verdict. */
+  readonly onDue: (unit: string) => void;
+}
+
+/** A verdict, with the crashes that the unit has not recovered from yet. */
+export interface Judgement extends Verdict {
+  readonly crashes?: NonNullable<StateRecord["crashes"]>;
+}
+
+/** What the tracker remembers of one file of a unit. */
+interface Memory {
+  readonly hash: string;
+  /** The run that is up, by its `startedAt`, and the `performance.now()` at which it came up. */
+  up: { readonly run: number | undefined; readonly sinceMs: number } | undefined;
+  cannotRun: boolean;
+  /** The latest launch that was looked up with `isRetry`. */
+  checkedLaunch: string | undefined;
+  /** The launch that a machine has given up on, until it has settled. */
+  retriedLaunch: string | undefined;
+  timer: NodeJS.Timeout | undefined;
+}
+
+/** Keeps the history that the verdicts on this machine's units need. A settled unit has no timer. */
+export class ReadinessTracker {
+  readonly #options: ReadinessTrackerOptions;
+  readonly #streaks: CrashStreaks;
+  readonly #memories = new Map<string, Memory>();
+
+  constructor(options: ReadinessTrackerOptions) {
+    this.#options = options;
+    this.#streaks = new CrashStreaks(options.publishedOf);
+  }
+
+  /** Takes note of a status. Call it for each change, because a run may be over before it is judged. */
+  observe(status: UnitStatus, hash: string): CrashHistory {
+    const memory = this.#memoryOf(status.name, hash);
+
+    if (!isUp(status)) memory.up = undefined;
+    else if (memory.up === undefined || memory.up.run !== status.startedAt) {
+      // An adopted unit came up under the previous daemon.
+      const ageMs = Math.max(0, Date.now() - status.stateChangedAt);
+      memory.up = { run: status.startedAt, sinceMs: performance.now() - ageMs };
+    }
+
+    // The next attempt has no result until it has ended or has executed the program.
+    const isExecuting = isUp(status) || (status.mainPid > 0 && status.isSettingUp !== true);
+    if (staysDown(status) || isPaused(status)) memory.cannotRun = cannotRun(status);
+    else if (isExecuting) memory.cannotRun = false;
+
+    return this.#streaks.observe(status, hash);
+  }
+
+  /** Judges a unit now, and has `onDue` called when time alone changes the result. */
+  judge(facts: UnitFacts): Judgement {
+    const { status, loaded, health } = facts;
+    const { crashes, loopSettleMs } = this.observe(status, loaded.hash);
+    const memory = this.#memoryOf(status.name, loaded.hash);
+    this.#noteRetry(memory, facts);
+
+    // Find the periods that the present run has yet to last.
+    const upMs = memory.up && performance.now() - memory.up.sinceMs;
+    const pendingMs: number[] = [];
+    const hasLasted = (periodMs: number): boolean => {
+      if (upMs === undefined) return false;
+      if (upMs < periodMs) pendingMs.push(periodMs - upMs);
+      return upMs >= periodMs;
+    };
+
+    // A retry resets the count of restarts, and may be due to failed health checks.
+    const isRetried = loaded.launch !== undefined && memory.retriedLaunch === loaded.launch;
+    const passesCheck = health === undefined || health === "healthy";
+    const isStillRetried = isRetried && !(hasLasted(RECOVERED_MS) && passesCheck);
+    if (isRetried && !isStillRetried) memory.retriedLaunch = undefined;
+
+    const isLooping = isStillRetried || (loopSettleMs !== undefined && !hasLasted(loopSettleMs));
+    const verdict = judgeReadiness(facts, {
+      hasLasted: hasLasted(provingMs(facts, crashes)),
+      isLooping,
+      cannotRun: memory.cannotRun,
+    });
+    const hasRecovered = crashes === undefined || staysDown(status) || hasLasted(crashes.settleMs);
+
+    this.#setTimer(status.name, memory, pendingMs);
+    return hasRecovered ? verdict : { ...verdict, crashes };
+  }
+
+  /** Forgets a unit that has left the machine. */
+  forget(unit: string): void {
+    clearTimeout(this.#memories.get(unit)?.timer);
+    this.#memories.delete(unit);
+    this.#streaks.forget(unit);
+  }
+
+  #noteRetry(memory: Memory, { status, loaded: { launch }, gaveUp }: UnitFacts): void {
+    if (launch === undefined) return;
+    if (gaveUp) memory.retriedLaunch = launch;
+    if (launch === memory.checkedLaunch) return;
+    memory.checkedLaunch = launch;
+
+    // The previous daemon may have seen this very run settle.
+    const published = this.#options.publishedOf(status.name);
+    const isSameRun = isUp(status) && published?.startedAt === status.startedAt;
+    const hasSettled = isSameRun && readinessOf(published) === "stable";
+    if (!hasSettled && this.#options.isRetry(status.name, launch)) memory.retriedLaunch = launch;
+  }
+
+  #setTimer(unit: string, memory: Memory, pendingMs: readonly number[]): void {
+    clearTimeout(memory.timer);
+    if (pendingMs.length === 0) return;
+    const delayMs = Math.ceil(Math.min(...pendingMs));
+    memory.timer = setTimeout(() => this.#options.onDue(unit), delayMs).unref();
+  }
+
+  #memoryOf(unit: string, hash: string): Memory {
+    const known = this.#memories.get(unit);
+    if (known?.hash === hash) return known;
+    clearTimeout(known?.timer);
+
+    const published = this.#options.publishedOf(unit);
+    const memory: Memory = {
+      hash,
+      up: undefined,
+      cannotRun: published?.hash === hash && failureCauseOf(published) === "cannot-run",
+      checkedLaunch: undefined,
+      retriedLaunch: undefined,
+      timer: undefined,
+    };
+    this.#memories.set(unit, memory);
+    return memory;
+  }
+}
+
+/** Returns how long a run must be up until it is `stable`. */
+function provingMs({ status, health }: UnitFacts, crashes: StateRecord["crashes"]): number {
+  if (status.restarts > 0) return Math.min(crashes?.settleMs ?? RECOVERED_MS, RECOVERED_MS_MAX);
+
+  // A socket, a target or a finished command has no program that could still exit.
+  const mayExit = status.name.endsWith(".service") && status.sub !== "exited";
+  return mayExit && health === undefined ? STABLE_MS : 0;
+}
