@@ -111,12 +111,13 @@ describe.runIf(canRunNetworkCluster)("a machine", { timeout: 600_000 }, () => {
   it("starts what ran before, although its dependencies are stopped or wait for it", async () => {
     const first = `rm -f /ready; [ ! -e /data/joined ] || until nc -w1 second 80 </dev/null; do sleep 1; done
       touch /ready /data/joined; exec sleep 1000`;
-    // A dependency that is still starting would be awaited for five minutes.
-    const healthcheck = { test: "test -e /ready", interval: "2s", retries: 15 };
+    // They have the same image and a restart policy, so `second` does not wait for this check.
+    const healthcheck = { test: "test -e /ready", interval: "2s", start_period: "1h" };
     const app = shellProject(cluster, "order", {
       services: {
         first: script(first, { healthcheck, volumes: ["data:/data"] }),
         second: script("exec httpd -f", {
+          restart: "always",
           depends_on: { first: { condition: "service_healthy" } },
         }),
         db: idle(),

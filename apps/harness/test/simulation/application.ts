@@ -13,6 +13,7 @@ add "migrated to $VERSION.$SETTING"; fault=\${FAULT:-$IMAGE_FAULT}
 if [ "$fault" = crash ]; then pause 1; exit 1; fi
 if [ "$fault" = exit-137 ]; then pause 1; exit 137; fi
 if [ "$fault" = hang ]; then pause 9999999; fi
+[ -z "$REJOINS" ] || [ "$(grep -c migrated $DATA/rows)" = 1 ] || until ping -c1 "$REJOINS"; do pause 1; done
 while [ "$fault" = unready ]; do wget -qO/dev/null "$USES:8080" && add "row $(date +%s)"; pause 2; done
 for i in $(seq "$DURATION"); do
   pause 1; [ -z "$USES" ] || wget -qO/dev/null "$USES:8080" || exit 2
@@ -112,6 +113,7 @@ export class Applications extends EventEmitter {
     if (fault === "crash") return await task.sleep(1_000).then(() => 1);
     if (fault === "exit-137") return await task.sleep(1_000).then(() => 137);
     if (fault === "hang") await new Promise(() => {});
+    if (task.env.REJOINS) await this.#rejoin(container);
     const hasPeer = () => this.serving(project).some(({ service }) => service === USES);
     while (fault === "unready") {
       if (hasPeer() && !task.isFrozen) this.#add(container, "row");
@@ -128,6 +130,16 @@ export class Applications extends EventEmitter {
       if (!task.isFrozen) this.#add(container, "row");
       await task.sleep(ROW_MS);
     }
+  }
+
+  /** Waits for the other member of its cluster, unless its data is new. */
+  async #rejoin({ task, project, directories }: Container): Promise<void> {
+    const rows = directories.get(task.env.DATA).entries.get("rows").data.toString();
+    if (rows.match(/migrated/g).length === 1) return;
+
+    const isMember = (one: Container) =>
+      one.project === project && one.service === task.env.REJOINS;
+    while (![...this.running].some(isMember)) await task.sleep(1_000);
   }
 
   #add(container: Container, text: string): void {

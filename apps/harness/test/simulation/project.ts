@@ -66,6 +66,8 @@ export interface Service {
   readonly reads?: string;
   /** A server that it needs at every moment of its run. */
   readonly uses?: string;
+  /** A container that must run before it serves again, as in a cluster of databases. It needs `data`. */
+  readonly rejoins?: string;
   readonly dependsOn?: Readonly<Record<string, "started" | "healthy" | "completed_successfully">>;
   readonly routes?: readonly Route[];
   readonly hasEnvFile?: boolean;
@@ -135,6 +137,7 @@ function definitionOf(project: string, name: string, services: Record<string, Se
       DURATION: service.seconds ?? 0,
       FAULT: service.fault,
       USES: services[uses] && uses,
+      REJOINS: service.rejoins,
       DATA: owners.map((owner) => `/data/${owner}`).join(" ") || undefined,
       BY_HOST: service.byHost && !canShare ? 1 : undefined,
       LARGE: service.isLarge ? 1 : undefined,

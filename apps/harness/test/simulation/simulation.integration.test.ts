@@ -11,6 +11,7 @@ import { isKnown } from "./known-failures.js";
 import { POD_SITUATIONS } from "./pod-situations.js";
 import { hintsOf } from "./promises/hints.js";
 import { PROMISES } from "./promises/wording.js";
+import { RESUME_SITUATIONS } from "./resume-situations.js";
 import { ROUTE_SITUATIONS } from "./route-situations.js";
 import { shrink } from "./shrink.js";
 import { SITUATIONS as OTHER_SITUATIONS } from "./situations.js";
@@ -22,6 +23,7 @@ const SITUATIONS = {
   ...CONSEQUENCE_SITUATIONS,
   ...FOLDER_SITUATIONS,
   ...POD_SITUATIONS,
+  ...RESUME_SITUATIONS,
   ...ROUTE_SITUATIONS,
   ...TIMER_SITUATIONS,
   "a folder loses a unit, and its others fail in turn": generateFolders(1, 7),

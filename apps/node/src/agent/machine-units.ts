@@ -302,6 +302,7 @@ export class MachineUnits {
       hasClaimed: (name) => this.#states.publisher.hasClaimed(name),
       beforeStop: (name) => this.#stops.beforeStop(name),
       ttlSeconds: config["machine-ttl"],
+      graceSeconds: config["restart-grace"],
       intervalMs: AGENT_INTERVAL_MS,
       log: log.child({ part: "agent" }),
     });

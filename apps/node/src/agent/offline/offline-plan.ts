@@ -5,7 +5,7 @@ import {
   type StartCondition,
   type UnitModel,
 } from "@flotilla/units";
-import { unmetConditions } from "../../state/ordering/start-conditions.js";
+import { unmetConditions, type Waiting } from "../../state/ordering/start-conditions.js";
 import { needsQuorum, tieOf } from "../../state/placement/ties.js";
 import { isBatch, timedRunOf } from "../../state/runs/launch.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
@@ -45,7 +45,7 @@ function ownReason(model: UnitModel, view: ClusterView, machineId: string): stri
  * `awaitable` count, because the state of the others cannot change before the quorum returns.
  */
 export function awaitedOffline(
-  model: UnitModel,
+  model: Waiting,
   view: ClusterView,
   models: UnitModels,
   awaitable: readonly string[],

@@ -22,8 +22,9 @@ function afterBoot({
   newest = "",
   view = new ClusterView({ store: undefined, keys }),
   moreRecords = [],
+  files = FILES,
 }) {
-  const records = Object.entries(FILES).flatMap(([name, content]) => [
+  const records = Object.entries(files).flatMap(([name, content]) => [
     { key: keys.unit(name), value: { content, hash: name } },
     {
       key: keys.desired(name),
@@ -48,6 +49,7 @@ function afterBoot({
       models: new UnitModels(),
       machineId: "m",
       ttlSeconds: 3,
+      graceSeconds: 120,
       runs: { hasRun: () => hasRun },
       log: pino({ level: "silent" }),
     },
@@ -56,41 +58,92 @@ function afterBoot({
   );
   waits.noteRegistration();
   waits.awaitable = ["first.service"];
-  const targets = new Map([[name, { content: FILES[name], hash: name, launch: "launch" }]]);
-  targets.set("first.service", { content: FILES["first.service"], hash: "first.service" });
+  const targets = new Map([[name, { content: files[name], hash: name, launch: "launch" }]]);
+  targets.set("first.service", { content: files["first.service"], hash: "first.service" });
   return (seconds: number): boolean => {
     now.mockReturnValue(1_000_000 + seconds * 1_000);
     return waits.awaitsOthers(name, { loaded: {} }, targets);
   };
 }
 
-it.for([true, false])("holds a container that ran before for 60 s (quorum: %s)", (hasQuorum) => {
-  expect([0, 59, 60].map(afterBoot({ hasQuorum }))).toEqual([true, true, false]);
-});
+it.for([true, false])(
+  "gives a dependency without a live machine the restart grace (quorum: %s)",
+  (hasQuorum) => {
+    expect([0, 119, 120].map(afterBoot({ hasQuorum }))).toEqual([true, true, false]);
+  },
+);
 
 /** Returns the record of a state of `first`, whose process runs. */
-function stateOfFirst(fields: object) {
+function stateOfFirst(fields: object, unit = "first.service") {
   const running = { load: "loaded", active: "active", sub: "running", mainPid: 1, restarts: 0 };
-  const value = { ...running, hash: "first.service", launched: true, changedAt: 0, ...fields };
-  return { key: keys.state("first.service", "writer"), value };
+  const value = { ...running, hash: unit, launched: true, changedAt: 0, ...fields };
+  return { key: keys.state(unit, "writer"), value };
 }
 
-it.for([true, false])(
-  "holds it for five minutes while its dependency is starting (quorum: %s)",
-  (hasQuorum) => {
-    const moreRecords = [stateOfFirst({ health: "starting" })];
-    const waitsAt = afterBoot({ hasQuorum, moreRecords });
-    expect([0, 60, 299, 300].map(waitsAt)).toEqual([true, true, true, false]);
+const STARTING = { readiness: "starting" };
+const ALWAYS = "[Service]\nRestart=always\n";
+
+/** Returns the files, with these lines in the section [Container] of `first` and `second`. */
+function filesWith(first: string, second: string, condition = "healthy") {
+  return {
+    ...FILES,
+    "first.service": `[Container]\n${first}\n`,
+    "second.service": `[Container]\n${second}\n[X-Flotilla]\nWaitFor=first.service ${condition}\n`,
+  };
+}
+
+it.for([true, false])("waits for as long as a dependency is starting (quorum: %s)", (hasQuorum) => {
+  const waitsAt = afterBoot({ hasQuorum, moreRecords: [stateOfFirst(STARTING)] });
+  expect([0, 3_600].map(waitsAt)).toEqual([true, true]);
+});
+
+it.for([{ readiness: "failed" }, { ...STARTING, restarts: 1 }])(
+  "waits for a failing dependency only if it has no restart policy: %j",
+  (fields) => {
+    const moreRecords = [stateOfFirst(fields)];
+    expect([0, 119, 120].map(afterBoot({ moreRecords }))).toEqual([true, true, false]);
+
+    const files = filesWith("Image=db", `Image=web\n${ALWAYS}`);
+    expect(afterBoot({ moreRecords, files })(0)).toBe(false);
   },
 );
 
-it.for([{ health: "unhealthy" }, { health: "starting", restarts: 1 }])(
-  "holds it for only 60 s if its dependency's start has failed: %j",
-  (fields) => {
-    const waitsAt = afterBoot({ moreRecords: [stateOfFirst(fields)] });
-    expect([0, 59, 60].map(waitsAt)).toEqual([true, true, false]);
-  },
-);
+it.for([
+  ["Image=db", `Image=db\n${ALWAYS}`, false],
+  ["Image=a\nHealthCmd=synced", `Image=b\nHealthCmd=synced\n${ALWAYS}`, false],
+  ["Image=db\nHealthCmd=synced", `Image=web\nHealthCmd=answers\n${ALWAYS}`, true],
+  ["Image=db", `Image=web\n${ALWAYS}`, true],
+  ["Image=db", "Image=db", true],
+])("after %j has started, %j waits for its health: %s", ([first, second, waits]) => {
+  const boot = { files: filesWith(first, second), moreRecords: [stateOfFirst(STARTING)] };
+  expect(afterBoot(boot)(0)).toBe(waits);
+  expect(afterBoot({ ...boot, hasRun: false })(0)).toBe(true);
+});
+
+it("starts a member only after its peer has started", () => {
+  const files = filesWith("Image=db", `Image=db\n${ALWAYS}`);
+  const loaded = stateOfFirst({ launched: false, active: "inactive", sub: "dead", mainPid: 0 });
+  expect(afterBoot({ files, moreRecords: [loaded] })(0)).toBe(true);
+});
+
+it("gives a job that runs again only the restart grace", () => {
+  const files = filesWith("Image=job", "Image=web", "completed");
+  const waitsAt = afterBoot({ files, moreRecords: [stateOfFirst(STARTING)] });
+  expect([0, 119, 120].map(waitsAt)).toEqual([true, true, false]);
+});
+
+it.for([
+  ["starting", true],
+  ["failed", false],
+])("waits beyond the grace for a first start behind a %s unit: %s", ([readiness, waits]) => {
+  const files = {
+    ...filesWith("Image=api\n[X-Flotilla]\nWaitFor=db.service healthy", "Image=web"),
+    "db.service": "[Container]\nImage=db\n",
+  };
+  const loaded = stateOfFirst({ launched: false, active: "inactive" });
+  const moreRecords = [loaded, stateOfFirst({ readiness }, "db.service")];
+  expect([0, 120].map(afterBoot({ files, moreRecords }))).toEqual([true, waits]);
+});
 
 it("starts it at once if its dependency is stopped", () => {
   expect(afterBoot({ first: "loaded" })(0)).toBe(false);
@@ -113,7 +166,7 @@ function withHealthyState(modRevision: number, ttls: Record<string, number>) {
     value: { ...facts, id, name: id, schedulable: true, ttlSeconds },
     modRevision: id === "m" ? 10 : 1,
   }));
-  const state = { ...stateOfFirst({}), modRevision };
+  const state = { ...stateOfFirst({ readiness: "stable" }), modRevision };
 
   const view = new ClusterView({ store: undefined, keys });
   return { view, waitsAt: afterBoot({ hasRun: false, view, moreRecords: [...machines, state] }) };

@@ -2,12 +2,8 @@ import { NEEDS, namedBy, type StartCondition, type UnitModel } from "@flotilla/u
 import type { Logger } from "pino";
 import { longestTtlSeconds } from "../../state/membership/cluster-size.js";
 import { awaitedElsewhere, isElsewhere } from "../../state/ordering/dependencies.js";
-import {
-  completedJobsBefore,
-  isHopeless,
-  isStarting,
-  unmetConditions,
-} from "../../state/ordering/start-conditions.js";
+import { isPeer, type Prospect, prospectOf } from "../../state/ordering/prospects.js";
+import { completedJobsBefore, unmetConditions } from "../../state/ordering/start-conditions.js";
 import { stoppedDependency } from "../../state/ordering/stopped-dependency.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
 import { replacementsOf } from "../../state/rollouts/replacements.js";
@@ -25,17 +21,13 @@ export interface StartWaitsOptions extends Omit<TargetSources, "planner"> {
   readonly hostUnits?: HostUnits;
   /** `--machine-ttl`, which is assumed for machines that do not record their TTL. */
   readonly ttlSeconds: number;
+  /** `--restart-grace`: the time that a machine or a unit gets to return. */
+  readonly graceSeconds: number;
   readonly log: Logger;
 }
 
 /** Maximum wait for an ordering-only dependency on another machine, in milliseconds. */
 const EARLIER_MS = 90_000;
-/** Maximum wait for WaitFor= conditions that only keep the order of starts, in milliseconds. */
-const ORDER_MS = 60_000;
-/** The same maximum while a dependency is still starting, as a database in recovery is. */
-const STARTING_MS = 300_000;
-/** The time that a launched unit gets to be placed and reported as starting, in milliseconds. */
-const REPORT_MS = 5_000;
 
 /** Decides whether a loaded unit must wait for other units before it starts. */
 export class StartWaits {
@@ -127,9 +119,9 @@ export class StartWaits {
   }
 
   /**
-   * The first start of a Compose container waits for its conditions. A later one only keeps the order:
-   * the members of a database cluster may need each other, and a job may have been stopped since.
-   * Every start also waits for the dependencies of its completed jobs, but only while they are starting.
+   * A run that a command has caused waits for its conditions without a limit. A run that has started
+   * before only resumes, so it keeps the order of starts, but must return whatever its dependencies do.
+   * Both also wait for the dependencies of their completed jobs, while those are starting.
    */
   #awaitsConditions(model: UnitModel, launch: string): boolean {
     const { view, models, runs, log } = this.#options;
@@ -137,27 +129,48 @@ export class StartWaits {
     const recorded = recordedRunOf(view, name);
     if (recorded?.launch === launch && recorded.skipsWaits) return false;
 
-    const unmetOf = (waiting: UnitModel): readonly StartCondition[] =>
-      view.isSaved
-        ? awaitedOffline(waiting, view, models, this.awaitable)
-        : unmetConditions(waiting, view, models, (writer) => this.#trustedRevision(name, writer));
-    const own = unmetOf(model);
-    if (own.length > 0 && !runs?.hasRun(name, launch)) return true;
-    const ofJobs = completedJobsBefore(model, view, models).flatMap(unmetOf);
+    const resumes = runs?.hasRun(name, launch) ?? false;
+    const conditionsFor = (waiting: UnitModel): readonly StartCondition[] => {
+      const conditions = waiting.flotilla.waitFor ?? [];
+      return resumes ? conditions.map((one) => this.#onResume(model, one)) : conditions;
+    };
+    const own = this.#unmet(name, conditionsFor(model));
+    if (own.length > 0 && !resumes) return true;
+    const jobs = completedJobsBefore(model, view, models);
+    const ofJobs = this.#unmet(name, jobs.flatMap(conditionsFor));
     const unmet = [...own, ...ofJobs];
     if (unmet.length === 0) return false;
 
     const now = performance.now();
     const since = this.#orderedSince.get(name) ?? now;
     this.#orderedSince.set(name, since);
-    const isReported = now - since >= REPORT_MS;
-    const isUnderWay = (condition: StartCondition): boolean => isStarting(condition, view, models);
-    const awaited = [...own, ...ofJobs.filter((condition) => !isReported || isUnderWay(condition))];
-    const attainable = awaited.filter((condition) => !isHopeless(condition, view, models));
-    const limitMs = attainable.some(isUnderWay) ? STARTING_MS : ORDER_MS;
-    if (attainable.length > 0 && now - since < limitMs) return true;
+    const prospect = (condition: StartCondition): Prospect => prospectOf(condition, view, models);
+    if (unmet.map(prospect).includes("starting")) return true;
+
+    // A container without a restart policy has one attempt, so it gives a dependency time to recover.
+    const awaited: Prospect[] = restarts(model) ? ["unknown"] : ["unknown", "failing"];
+    const isInGrace = now - since < this.#options.graceSeconds * 1_000;
+    if (isInGrace && own.some((condition) => awaited.includes(prospect(condition)))) return true;
     log.warn({ unit: name, unmet }, "starting a unit without its dependencies");
     return false;
+  }
+
+  /**
+   * Returns the form that a condition has for a run that resumes. A peer may need the container to become
+   * healthy, so it only has to start. If it did not need it, the early start costs only a restart.
+   */
+  #onResume(model: UnitModel, condition: StartCondition): StartCondition {
+    const { view, models } = this.#options;
+    const mayBeEarly = condition.state === "healthy" && restarts(model);
+    if (!mayBeEarly || !isPeer(model, condition, view, models)) return condition;
+    return { ...condition, state: "started" };
+  }
+
+  #unmet(unit: string, waitFor: readonly StartCondition[]): readonly StartCondition[] {
+    const { view, models } = this.#options;
+    const waiting = { flotilla: { waitFor } };
+    if (view.isSaved) return awaitedOffline(waiting, view, models, this.awaitable);
+    return unmetConditions(waiting, view, models, (writer) => this.#trustedRevision(unit, writer));
   }
 
   #isRunning(unit: string): boolean {
@@ -188,4 +201,9 @@ export class StartWaits {
     if (record === undefined) return longestTtlSeconds(view, ttlSeconds);
     return record.ttlSeconds ?? ttlSeconds;
   }
+}
+
+/** Tells whether a unit starts again if it fails. */
+function restarts({ service }: UnitModel): boolean {
+  return service?.restart === "always" || service?.restart === "on-failure";
 }

@@ -96,7 +96,7 @@ describe("a worker's view", () => {
     expect([...view.desired.keys()].sort()).toEqual(["a.service", "db-pod@1.service"]);
   });
 
-  it("has what its jobs have waited for", async () => {
+  it("has what the units that it waits for wait for", async () => {
     const waitsFor = (name: string) => `[X-Flotilla]\nWaitFor=${name}@.service started\n`;
     const job = `${SERVICE}Type=oneshot\n`;
     const { view } = await oneWorker({
@@ -108,7 +108,7 @@ describe("a worker's view", () => {
       ...activeOn("db@1.service", "other"),
       ...activeOn("log@1.service", "other"),
     });
-    expect([...view.states.keys()]).toEqual(["db@1.service"]);
+    expect([...view.states.keys()]).toEqual(["db@1.service", "log@1.service"]);
   });
 
   it("gets a network together with the placement of a container in it", async () => {

@@ -5,11 +5,12 @@ import { startImageState } from "../../../test/support/image-state.js";
 import { PodController } from "../../features/pods/controller/pod-controller.js";
 import { parseUnit, UnitModels } from "../units/unit-models.js";
 import { unitHash } from "../writes/registry.js";
-import { describeConditions, isHopeless, isStarting, unmetConditions } from "./start-conditions.js";
+import { prospectOf } from "./prospects.js";
+import { describeConditions, isHopeless, unmetConditions } from "./start-conditions.js";
 
-const HEALTHY = { active: "active", health: "healthy" };
-const STARTING = { active: "active", health: "starting" };
-const FAILED = { active: "failed", ended: "h" };
+const HEALTHY = { active: "active", readiness: "serving" };
+const STARTING = { active: "active", readiness: "starting" };
+const FAILED = { active: "failed", readiness: "failed", ended: "h" };
 const FINISHED = { finished: true };
 const NOWHERE = undefined;
 
@@ -53,33 +54,38 @@ it("disregards states from before a power loss, but not a job's recorded success
 });
 
 /** Each replica of db@.service is a desired state and the state on its machine. */
-function isDatabaseStarting(...replicas: [string, object | undefined][]): boolean {
-  const records = { units: new Map(), desired: new Map(), states: new Map() };
+function prospectOfDatabase(...replicas: [string, object | undefined][]) {
+  const records = { units: new Map(), desired: new Map(), states: new Map(), finished: new Map() };
   for (const [i, [state, value]] of replicas.entries()) {
     const name = `db@${i}.service`;
-    records.units.set(name, { value: { hash: "h" } });
+    records.units.set(name, { value: { hash: "h", content: "[Container]\nImage=db\n" } });
     records.desired.set(name, { value: { state } });
-    if (value) records.states.set(name, new Map([["m", { value }]]));
+    if (value) records.states.set(name, new Map([["m", { value: { hash: "h", ...value } }]]));
   }
-  const view = { ...records, isUnreadable: () => false };
-  return isStarting({ unit: "db@.service", state: "healthy" }, view, new UnitModels());
+  const view = { ...records, schedule: new Map(), isUnreadable: () => false };
+  return prospectOf({ unit: "db@.service", state: "healthy" }, view, new UnitModels());
 }
 
+const UNHEALTHY = { launched: true, restarts: 0, active: "active", readiness: "failed" };
+
 it.each([
-  [NOWHERE, false],
-  [{ launched: false, ...FAILED }, true],
-  [{ launched: true, restarts: 0, ...STARTING }, true],
-  [{ launched: true, restarts: 1, ...STARTING }, false],
-  [{ launched: true, restarts: 0, active: "active", health: "unhealthy" }, false],
-])("a unit with the state %j is starting: %s", (value, expected) => {
-  expect(isDatabaseStarting(["launched", value])).toBe(expected);
+  [NOWHERE, "unknown"],
+  [{ launched: false, active: "failed" }, "starting"],
+  [{ launched: false, readiness: "failed", problem: { cause: "unloadable" } }, "failing"],
+  [{ launched: true, restarts: 0, ...STARTING }, "starting"],
+  [{ launched: true, restarts: 1, ...STARTING }, "failing"],
+  [{ launched: true, restarts: 1, ...HEALTHY }, "starting"],
+  [{ launched: true, restarts: 0, ...FAILED }, "hopeless"],
+  [{ launched: true, restarts: 0, ...FAILED, ended: "h/earlier" }, "starting"],
+  [UNHEALTHY, "failing"],
+])("a unit with the state %j has the prospect %s", (value, expected) => {
+  expect(prospectOfDatabase(["launched", value])).toBe(expected);
 });
 
 it("does not take a stopped replica for one that is starting", () => {
-  const unhealthy = { launched: true, restarts: 0, active: "active", health: "unhealthy" };
   const notStarted = { launched: false, active: "inactive" };
-  expect(isDatabaseStarting(["launched", unhealthy], ["loaded", notStarted])).toBe(false);
-  expect(isDatabaseStarting(["launched", unhealthy], ["launched", notStarted])).toBe(true);
+  expect(prospectOfDatabase(["launched", UNHEALTHY], ["loaded", notStarted])).toBe("failing");
+  expect(prospectOfDatabase(["launched", UNHEALTHY], ["launched", notStarted])).toBe("starting");
 });
 
 it("refuses an unknown condition", () => {
@@ -100,7 +106,7 @@ describe.each(["db@.service", "db@1.service"])("a condition for %s, which is in 
     return {
       put,
       lead: () => pods.run(leadership),
-      isStarting: () => isStarting({ unit, state: "healthy" }, view, models),
+      isStarting: () => prospectOf({ unit, state: "healthy" }, view, models) === "starting",
       async putPod(name: string, containers: string[], lines = "") {
         const files = containers.map((container) => ({
           file: `${container}@.container`,

@@ -1,5 +1,6 @@
 import type { StartCondition, UnitModel } from "@flotilla/units";
 import { modelOf } from "../placement/ties.js";
+import { isServing, readinessOf } from "../readiness.js";
 import type { StateRecord } from "../records.js";
 import { launchOf } from "../runs/launch.js";
 import { hasEarlierResult, isClosed, isCompletedJob, runOf } from "../runs/run.js";
@@ -7,12 +8,17 @@ import { isPendingContainer, withContainers } from "../units/pods.js";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 
+/** The part of a unit that has its conditions. */
+export interface Waiting {
+  readonly flotilla: Pick<UnitModel["flotilla"], "waitFor">;
+}
+
 /**
  * Returns the WaitFor= conditions of a unit that are not met. A machine's states are disregarded if
  * they were written before its `sinceRevision`.
  */
 export function unmetConditions(
-  { flotilla }: UnitModel,
+  { flotilla }: Waiting,
   view: ClusterView,
   models: UnitModels,
   sinceRevision: (machine: string) => number = () => 0,
@@ -74,21 +80,6 @@ export function isHopeless(
   return isDown && !isPendingContainer(unit, view, models);
 }
 
-/**
- * Tells whether a live machine has the unit of an unmet condition, and has seen no failure of its start.
- * A container that its pod is about to launch counts too.
- */
-export function isStarting(
-  { unit }: StartCondition,
-  view: ClusterView,
-  models: UnitModels,
-): boolean {
-  const isOnMachine = launchedOf(unit, view)
-    .flatMap((name) => [...(view.states.get(name)?.values() ?? [])])
-    .some(({ value }) => !value.launched || (!isFailing(value) && value.restarts === 0));
-  return isOnMachine || isPendingContainer(unit, view, models);
-}
-
 /** Describes each distinct condition, as in "db@.service to be healthy". */
 export function describeConditions(conditions: readonly StartCondition[]): string {
   const verbs = { started: "start", healthy: "be healthy", completed: "complete" };
@@ -118,7 +109,7 @@ function isMet(
       statesOf(name).some(({ done, ended }) => done === true && ended === launchOf(view, name));
     return launched.length > 0 && launched.every(isDone);
   }
-  if (state === "healthy") return launched.some((name) => statesOf(name).some(isHealthy));
+  if (state === "healthy") return launched.some((name) => statesOf(name).some(isServing));
   return launched.some((name) => {
     const run = runOf(view, name);
     return isCompletedJob(run) || isClosed(run) || statesOf(name).some(hasStarted);
@@ -138,12 +129,8 @@ export function namesOf(unit: string, view: ClusterView): readonly string[] {
 }
 
 /** Returns the unit or its instances, without those that are stopped. */
-function launchedOf(unit: string, view: ClusterView): string[] {
+export function launchedOf(unit: string, view: ClusterView): string[] {
   return namesOf(unit, view).filter((name) => launchOf(view, name) !== undefined);
-}
-
-function isHealthy({ active, health = "healthy" }: StateRecord): boolean {
-  return (active === "active" || active === "reloading") && health === "healthy";
 }
 
 /** As in Docker, a unit that started and then exited still counts. */
@@ -157,6 +144,6 @@ function hasStarted({ active, sub, mainPid, ended, notStarted, container }: Stat
   return sub === "auto-restart" || (ended !== undefined && notStarted === undefined);
 }
 
-function isFailing({ active, health, ended }: StateRecord): boolean {
-  return active === "failed" || health === "unhealthy" || ended !== undefined;
+function isFailing(state: StateRecord): boolean {
+  return readinessOf(state) === "failed" || state.ended !== undefined;
 }

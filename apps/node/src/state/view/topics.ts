@@ -1,6 +1,5 @@
 import { isValidUnitName, NEEDS, namedBy, parseUnitName, type UnitModel } from "@flotilla/units";
 import type { Audience, FollowedRecord, Link } from "../kinds/kind.js";
-import { isBatch } from "../runs/launch.js";
 
 // A worker's view has the records of the topics that it follows. It follows EVERYONE, its own
 // machine's topic, those that it asks for, and every topic that a link leads to from these.
@@ -82,7 +81,7 @@ export function unitFollowers({
 
 /**
  * Returns the links for the machines that wait for a unit. They must know that a pod is about to start a
- * container, and the states of the units that a job has waited for.
+ * container, and the states of the units that the unit itself waits for.
  */
 function awaiterLinks(model: UnitModel): Link[] {
   const from = (awaited: UnitModel, topics: readonly string[]): Link[] =>
@@ -91,7 +90,7 @@ function awaiterLinks(model: UnitModel): Link[] {
     return model.pod.containers.flatMap((each) => from(each.model, [unitTopic(model.name.name)]));
   }
 
-  const conditions = isBatch(model) ? (model.flotilla.waitFor ?? []) : [];
+  const conditions = model.flotilla.waitFor ?? [];
   const topics = conditions.flatMap(({ unit }) => observerTopics(unit));
   return topics.length > 0 ? from(model, topics) : [];
 }
@@ -113,13 +112,14 @@ export function neededTopics(model: UnitModel): string[] {
   ];
 }
 
-/** A machine follows the units that are scheduled to it. */
+/** A machine follows the units that are scheduled to it. Those that wait for one follow the machine. */
 export function scheduleFollowers({
   name,
   value,
 }: FollowedRecord<{ readonly machine: string }>): Audience {
   const topics = withTemplate(name).map(unitTopic);
-  return { topics, links: [hostLink(machineTopic(value.machine), name)] };
+  const awaiters = peerLinks(withTemplate(name).map(statesTopic), [value.machine]);
+  return { topics, links: [hostLink(machineTopic(value.machine), name), ...awaiters] };
 }
 
 /** A machine follows a unit until it has reported that the unit is gone. */

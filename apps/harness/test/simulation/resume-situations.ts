@@ -1,0 +1,20 @@
+// Fixed scenarios for the order in which services return.
+import type { Scenario } from "./scenario.js";
+import { server, situation, succeed } from "./situations.js";
+
+/** A member takes 10 s to start, so all three need 30 s if they start in turn. */
+const member = (fields: object) =>
+  server({ data: "plain", seconds: 10, startPeriod: "5m", restart: "always", ...fields });
+const members = {
+  first: member({ rejoins: "third" }),
+  second: member({ dependsOn: { first: "healthy" } }),
+  third: member({ dependsOn: { second: "healthy" } }),
+};
+
+export const RESUME_SITUATIONS: Record<string, Scenario> = {
+  "members that need each other lose power, and are restored": situation(members, [
+    { type: "reboot", machine: "all", seconds: 2 },
+    succeed("compose up --checkpoint"),
+    succeed("compose rollback --data --yes 1"),
+  ]),
+};
