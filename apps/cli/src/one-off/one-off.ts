@@ -14,6 +14,7 @@ import { inBase64, OwnInput, terminalOption } from "../exec/own-input.js";
 import { writeStandard } from "../local-process/standard-streams.js";
 import { printable } from "../output/printable.js";
 import { TransferProgress } from "../output/transfer-progress.js";
+import { cleanUp, removeVolumes } from "./clean-up.js";
 import type { CopiedPath } from "./run-mounts.js";
 
 /** How a one-off container is connected to this process. */
@@ -30,10 +31,11 @@ const POLL_MS = 100;
 
 /** Runs a container once. Its output and exit code become this command's. */
 export async function runOneOff(
-  { api, note }: Context,
+  context: Context,
   given: PostRun,
   { interactive = false, tty = false, quiet = false, copies }: Attachment,
 ): Promise<void> {
+  const { api, note } = context;
   const hasCopies = copies.length > 0;
   const body: PostRun = {
     ...given,
@@ -87,7 +89,7 @@ export async function runOneOff(
   };
   if (outcome.status === "fulfilled") {
     await copyBack?.().catch(notCopied);
-    if (given.remove) await removeOneOff(api, unit);
+    if (given.remove) await cleanUp(context, removeOneOff(api, unit));
     const { exitCode, reason } = outcome.value;
     if (reason !== undefined) note(`flotilla: ${printable(reason)}`);
     if (exitCode !== 0) throw new Exit(exitCode);
@@ -99,7 +101,7 @@ export async function runOneOff(
     await stopOneOff(api, unit).then(copyBack).catch(notCopied);
   }
   // The daemon does the same when the connection closes. This makes sure that it is done on return.
-  if (unit !== "" && given.remove) await removeOneOff(api, unit);
+  if (unit !== "" && given.remove) await cleanUp(context, removeOneOff(api, unit));
   else if (unit !== "") await api.put(unit, { desired: "loaded" }).catch(ignoreUnknown);
   if (typeof signal.reason !== "string") throw signal.reason;
   throw new Exit(128 + constants.signals[signal.reason as NodeJS.Signals]);
@@ -119,7 +121,12 @@ async function stopOneOff(api: Client, unit: string): Promise<void> {
 
 /** Destroys a one-off container with its anonymous volumes, as `docker run --rm` does. */
 async function removeOneOff(api: Client, unit: string): Promise<void> {
-  await api.destroy(unit).catch(ignoreUnknown);
+  try {
+    await api.destroy(unit).catch(ignoreUnknown);
+  } catch (cause) {
+    const hint = `flotilla destroy ${unit}`;
+    throw new CliError(`cannot remove the container: ${messageOf(cause)}`, { hint, cause });
+  }
   await removeAnonymousVolumes(api, [unit]);
 }
 
@@ -134,7 +141,7 @@ export async function removeAnonymousVolumes(api: Client, units: readonly string
     if (performance.now() > deadline) break;
     await sleep(POLL_MS);
   }
-  for (const name of new Set(volumes.map((one) => one.name))) await api.volumes.remove(name);
+  await removeVolumes(api, new Set(volumes.map((one) => one.name)));
 }
 
 function ignoreUnknown(error: unknown): void {

@@ -7,6 +7,7 @@ import { checkName, containersIn, getContainer, isExpired } from "../../containe
 import { CliError } from "../../errors.js";
 import { credentialsFor } from "../../images/credentials.js";
 import { transfer } from "../../images/manage.js";
+import { cleanUp, removeVolumes } from "../../one-off/clean-up.js";
 import { withRunExitCode } from "../../one-off/exit-code.js";
 import { runOneOff } from "../../one-off/one-off.js";
 import { printable } from "../../output/printable.js";
@@ -67,7 +68,7 @@ export const run: Verb<RunOptions> = async (invocation, [reference = "", ...comm
     const message = failure.message.replace(/^\S*run-\w{12}\.service/, "the container");
     throw Object.assign(failure, { message, details });
   } finally {
-    for (const name of copied) await context.api.volumes.remove(name, { force: true });
+    await cleanUp(context, removeVolumes(context.api, copied, { force: true }));
   }
 };
 

@@ -52,8 +52,9 @@ export async function volumesFrom(
         );
         const archive = await api.volumes.backup(source, { live: true, machine });
         [source, readOnly] = [`${copies.prefix}copy-${randomBytes(6).toString("hex")}`, true];
-        await api.volumes.restore(source, archive, { machine });
+        // A request that fails may still have created the volume.
         copies.names.push(source);
+        await api.volumes.restore(source, archive, { machine });
       }
       const flags = [
         readOnly || text.endsWith(":ro") ? "ro" : "rw",
