@@ -5,6 +5,7 @@ import type { UnitInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { BindPlan, ConvertedService } from "@flotilla/compose/convert";
 import { bindMountsOf } from "@flotilla/compose/internal";
+import { isWithin } from "@flotilla/internal";
 
 /** The sources of {@link readJobFiles}. */
 export interface JobSources {
@@ -23,6 +24,11 @@ export interface JobFiles {
   readonly haveChanged: boolean;
 }
 
+interface JobMount {
+  readonly source: string;
+  readonly readOnly: boolean;
+}
+
 /** Reads the local files of jobs, such as migrations, by service. */
 export async function readJobFiles(sources: JobSources): Promise<ReadonlyMap<string, JobFiles>> {
   const { project, services, binds, units } = sources;
@@ -30,15 +36,41 @@ export async function readJobFiles(sources: JobSources): Promise<ReadonlyMap<str
   for (const { service, mode, timer, instances } of services) {
     const roots = binds.flatMap((bind) => (bind.services.includes(service) ? bind.source : []));
     if (mode !== "job" || timer !== undefined || roots.length === 0) continue;
-    const { digest, touchedAt } = await scan(roots, pathsWrittenByOthers(project, service));
-    // The job's own output changes the digest too, but not after its end.
-    const haveChanged = units.some(
-      ({ name, run, finishedAt = Number.POSITIVE_INFINITY }) =>
-        instances.includes(name) && touchedAt > finishedAt && recordedDigest(run) !== digest,
-    );
+
+    const { digest, changeTimes } = await scan(roots, pathsWrittenByOthers(project, service));
+    const mounts = bindMountsOf(project).filter((mount) => mount.service === service);
+    const haveChanged = units
+      .filter(({ name, run }) => instances.includes(name) && recordedDigest(run) !== digest)
+      .some((job) => hasMissedChange(job, changeTimes, mounts));
     all.set(service, { digest, haveChanged });
   }
   return all;
+}
+
+/**
+ * Tells whether a file has changed too late for a completed job. The digest alone cannot say so,
+ * because it was taken before the job started. The job has seen all that changed before its start,
+ * and a change during its run may be its own output, but only where it can write.
+ */
+function hasMissedChange(
+  { finishedAt, startedAt = finishedAt }: UnitInfo,
+  changeTimes: ReadonlyMap<string, number>,
+  mounts: readonly JobMount[],
+): boolean {
+  if (finishedAt === undefined || startedAt === undefined) return false;
+  return changeTimes.entries().some(([path, changedAt]) => {
+    if (changedAt > finishedAt) return true;
+    return changedAt > startedAt && isReadOnly(path, mounts);
+  });
+}
+
+/** The innermost mount of a path decides. */
+function isReadOnly(path: string, mounts: readonly JobMount[]): boolean {
+  const around = mounts.filter(({ source }) => isWithin(path, resolve(source)));
+  const depthOf = ({ source }: JobMount): number => resolve(source).length;
+  const innermost = Math.max(...around.map(depthOf));
+  const deciding = around.filter((mount) => depthOf(mount) === innermost);
+  return deciding.length > 0 && deciding.every(({ readOnly }) => readOnly);
 }
 
 function recordedDigest(run: UnitInfo["run"]): string | undefined {
@@ -52,21 +84,21 @@ function pathsWrittenByOthers(project: JobSources["project"], job: string): stri
 }
 
 /**
- * Leaves out the `inner` paths below a root, which are another service's data. `touchedAt` is the last
- * change of any inode, which no copying program can set back.
+ * Leaves out the `inner` paths below a root, which are another service's data. `changeTimes` has
+ * the last change of each path's inode, which no copying program can set back.
  */
 export async function scan(
   roots: readonly string[],
   inner: readonly string[],
-): Promise<{ readonly digest: string; readonly touchedAt: number }> {
+): Promise<{ readonly digest: string; readonly changeTimes: ReadonlyMap<string, number> }> {
   const hash = createHash("sha256");
-  let touchedAt = 0;
+  const changeTimes = new Map<string, number>();
   const pending = [...roots].sort();
   for (let path = pending.pop(); path !== undefined; path = pending.pop()) {
     // A path may be missing, or belong to another user.
     const entry = await (roots.includes(path) ? stat(path) : lstat(path)).catch(() => undefined);
     if (entry === undefined) continue;
-    touchedAt = Math.max(touchedAt, Math.floor(entry.ctimeMs));
+    changeTimes.set(path, Math.floor(entry.ctimeMs));
     if (!entry.isDirectory()) {
       hash.update(`${path}\0${entry.size} ${Math.floor(entry.mtimeMs)}\0`);
       continue;
@@ -75,5 +107,5 @@ export async function scan(
       if (name !== ".git" && !inner.includes(join(path, name))) pending.push(join(path, name));
     }
   }
-  return { digest: hash.digest("hex"), touchedAt };
+  return { digest: hash.digest("hex"), changeTimes };
 }
