@@ -81,7 +81,7 @@ it.runIf(canRunLightServer)("moves edited projects as they run", LONG, async () 
   expect(plan).toMatch(/web moves as it runs.* command.*variable PASSWORD.*secret key/);
   expect(plan).toMatch(/orphan is in no Compose file/);
   expect(plan).toMatch(/photos comes from \/srv\/media\/photos.yml/);
-  expect(plan).toMatch(/old moves as it runs, and the next up will change its image/);
+  expect(plan).toMatch(/old moves as it runs, and its files differ in image/);
   expect(plan).not.toMatch(/hunter2|-key|same moves|docker compose up/);
   const running = ["before", "music", "new", "old", "orphan", "photos", "same"];
   expect(runningNotes(server)).toEqual(running);

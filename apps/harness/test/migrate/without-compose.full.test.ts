@@ -131,7 +131,7 @@ it.runIf(canRunLightServer)("keeps the daemon's defaults, and a lost image", LON
   expect(plan).toMatch(/daemon.json +the moved projects keep its defaults for dns_search/);
   expect(plan).toMatch(/daemon.json +Flotilla does not apply .*log-opts/);
   expect(plan).toMatch(/shop-logs-1 reads \/var\/lib\/docker\/containers/);
-  expect(plan).toMatch(/partial +web moves as it runs, and the next up will change its image\n/);
+  expect(plan).toMatch(/partial +web moves as it runs, and its files differ in image\n/);
   expect(plan).not.toMatch(/shop +\w+ moves as it runs/);
   expect(runningNotes(server)).toEqual(["logs", "old", "partial", "shop"]);
   const run = (project: string, command: string, service = "web") =>

@@ -61,17 +61,30 @@ it("prints warnings with their line", async () => {
   expect(text).toMatch(/^WARNING: .*0\.yaml:2: variable TAG is not set/);
 });
 
-it("fails for a mistake in x-flotilla, and warns of Docker's keys that up refuses", async () => {
+it("fails for a mistake in x-flotilla, and warns of Docker's keys that are not supported", async () => {
   const docker = "services:\n  db:\n    image: a\n    uts: host\n  web: {image: UPPER}\n";
   const warned = await compose("config -q", [docker]);
   expect(warned.code).toBe(0);
-  expect(warned.text).toMatch(
-    /^WARNING: .*0\.yaml:4: services\.db\.uts: .*up refuses it\n {2}hint/,
-  );
+  expect(warned.text).toMatch(/^WARNING: .*0\.yaml:4: services\.db\.uts: .*\n {2}hint/);
   expect(warned.text).toMatch(/0\.yaml:5: services\.web\.image: /);
   const own = "services:\n  db:\n    x-flotilla: {schedule: often, machin: m1}\n";
   const { code, text } = await compose("config -q", [docker, own]);
   expect(code).toBe(1);
   expect(text).toMatch(/1\.yaml:3: services\.db\.x-flotilla\.machin/);
   expect(text).toMatch(/1\.yaml:3: services\.db\.x-flotilla\.schedule/);
+});
+
+it("does not predict up's answer, which depends on what is deployed", async () => {
+  const file = `services:
+  db: {image: a}
+  migrate: {image: a, depends_on: [db]}
+  web:
+    image: a
+    network_mode: service:db
+    depends_on: {migrate: {condition: service_completed_successfully}}
+`;
+  const { code, text } = await compose("config -q", [file]);
+  expect(code).toBe(0);
+  expect(text).toContain("the job migrate cannot run between services");
+  expect(text).not.toMatch(/\bup\b/);
 });

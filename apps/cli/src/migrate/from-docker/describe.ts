@@ -68,13 +68,11 @@ function fileNotes({
     note(
       name,
       `its files do not load, so it moves as it runs: ${reason}`,
-      "fix that before the next up",
+      "fix the files before you deploy them",
     ),
   );
   if (filesProblem)
-    rows.push(
-      note(name, `it moves as it runs, but the next up will refuse its files: ${filesProblem}`),
-    );
+    rows.push(note(name, `its files were refused, so it moves as it runs: ${filesProblem}`));
   if (isGenerated) {
     const text = `it has no Compose file, and gets ${location.files[0]}`;
     rows.push(note(name, text, "use flotilla compose in that folder; its .env has the variables"));
@@ -86,7 +84,10 @@ function fileNotes({
   return rows;
 }
 
-/** Says what the next `up` will change. It names no value, which may be secret. */
+/**
+ * Says how the files differ from the containers. It names no value, which may be secret. The notes
+ * predict no later `up`, because the cluster cannot plan one before the project has moved.
+ */
 function driftNotes({ moved: { name }, definition }: Candidate): Row[] {
   const { running, written, isGenerated, sources } = definition;
   const rows: Row[] = [];
@@ -94,7 +95,7 @@ function driftNotes({ moved: { name }, definition }: Candidate): Row[] {
     const add = (text: string, hint?: string): void =>
       void rows.push(note(name, `${service} ${text}`, hint));
     if (files && changes.length > 0)
-      add(`moves as it runs, and the next up will change its ${changes.join(", ")}`);
+      add(`moves as it runs, and its files differ in ${changes.join(", ")}`);
     if (leader.lacksImage)
       add("gets an image of its container's files, because Docker cannot save its own");
     if (leader.limitedPorts?.length)
@@ -108,22 +109,22 @@ function driftNotes({ moved: { name }, definition }: Candidate): Row[] {
     if (isGenerated || written === undefined || files === written) continue;
     const own = sources.loaded.find(({ project }) => Object.hasOwn(project.services, service));
     const origin = own ? `comes from ${own.location.files.join(", ")}` : "is in no Compose file";
-    add(`${origin}; a plain up leaves it alone, but --remove-orphans would remove it`);
+    add(`${origin}, so it is an orphan`, "to keep it, do not use --remove-orphans");
   }
   return rows;
 }
 
-/** Says what the next `up` will do to the networks and volumes. */
+/** Says how the files differ from the networks and volumes. */
 function resourceNotes({ moved: { name }, definition }: Candidate): Row[] {
   const { changes, switched, unstated } = definition.running.resources;
   const edited = [...changes].map((resource) => {
     if (!switched.has(resource))
       return note(name, `the ${resource} moves as it is, and its definition in the files differs`);
-    const text = `the ${resource} moves as it is, but unlike in Docker, the next up switches it to the storage in its driver_opts, and leaves its data behind`;
+    const text = `the ${resource} moves as it is, but its driver_opts in the files name other storage, which lacks its data; unlike Docker, Flotilla does not ignore that`;
     return note(name, text, "first give it the options of docker volume inspect, or copy the data");
   });
   const unknown = [...unstated].map((volume) => {
-    const text = `the volume ${volume} moves as it is, but an up without its driver_opts would leave its data behind`;
+    const text = `the volume ${volume} moves as it is, but the files lack the driver_opts that lead to its data`;
     return note(name, text, `write the options of docker volume inspect ${volume} in the files`);
   });
   return [...edited, ...unknown];
@@ -166,14 +167,14 @@ function serviceNotes({ moved, read, pairs, definition: { written } }: Candidate
       void rows.push(note(moved.name, `${service} ${text}`, hint));
     const own = pairs.filter((pair) => pair.service === service);
     if (own.length === 0) {
-      if (replicasOf(definition) > 0) add("has no container, and gets one at its next up");
+      if (replicasOf(definition) > 0) add("has no container, and the move creates none");
       continue;
     }
 
     const isIdle = own.some(
       ({ unit }) => !moved.running.includes(unit) && !moved.completed.includes(unit),
     );
-    if (isIdle) add("stays stopped until its next up or start");
+    if (isIdle) add("stays stopped");
 
     const pullPolicy = read.services.find((converted) => converted.service === service)?.image
       .policy;

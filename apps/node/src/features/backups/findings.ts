@@ -117,7 +117,7 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
       where: name,
       key: machineName,
       what: `each backup stops ${writers.join(", ")}, which it could freeze instead`,
-      hint: "set x-flotilla: { backup: freeze } on its volume or mount, and run flotilla compose up; that restarts nothing, and backup: stop keeps the stop",
+      hint: "set x-flotilla: { backup: freeze } on its volume or mount, and run flotilla compose up; backup: stop keeps the stop",
     });
   }
   const [verified, pruned] = [resultOf(VERIFY)?.error, resultOf(PRUNE)?.error];

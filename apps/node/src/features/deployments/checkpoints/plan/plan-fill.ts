@@ -144,7 +144,7 @@ function listUncopied(
   // A one-off container creates its volumes, even if an earlier attempt has failed to fill them.
   const inTheWay = renames
     .filter(([, to]) => existing.has(to))
-    .map(([name, to]) => ({ name, reason: `${to} exists already; down -v deletes it` }));
+    .map(([name, to]) => ({ name, reason: `${to} exists already, and keeps its data` }));
 
   // These are uploads, and paths that are left out of other data.
   const hasNoVolume = ({ type }: Left): boolean => type === undefined || type === "upload";
