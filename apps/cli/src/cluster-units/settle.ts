@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { UnitInfo, UnitStateInfo, UnitStatusReport } from "@flotilla/client";
+import { runStatus } from "@flotilla/client/internal/status";
 import type { Context } from "../command-context.js";
 
 const LOOK_MS = 100;
@@ -32,8 +33,8 @@ export async function watchStarts(
 }
 
 /** Whether a unit failed or could not be started, for example because a dependency failed. */
-export function hasFailed({ active, notStarted }: UnitStateInfo): boolean {
-  return active === "failed" || (active === "inactive" && notStarted !== undefined);
+export function hasFailed(state: UnitStateInfo): boolean {
+  return runStatus(state) === "failed";
 }
 
 /** Returns each unit's state for its current file and machine, ignoring stale states. */

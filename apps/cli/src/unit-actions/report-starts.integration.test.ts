@@ -11,7 +11,7 @@ async function run(
   state: Partial<UnitStateInfo>,
   message = "Dependency failed: db.service (failed).",
 ): Promise<string[]> {
-  const own = { name: UNIT.name, hash: UNIT.hash, machine: UNIT.target, ...state };
+  const own = { name: UNIT.name, hash: UNIT.hash, machine: UNIT.target, sub: "", ...state };
   const { context, printed } = contextOf({
     states: async () => [own],
     unit: async () => ({ ...UNIT, run: { type: "succeeded" } }),

@@ -1,5 +1,6 @@
 import type { UnitInfo, UnitStateInfo, UnitStatusReport } from "@flotilla/client";
 import { consequence, harmless } from "@flotilla/client/internal";
+import { startObstacleOf } from "@flotilla/client/internal/status";
 import {
   attempt,
   placeOf,
@@ -103,11 +104,13 @@ async function reportOf(
 async function failure(
   context: UnitContext,
   outcome: UnitOutcome,
-  { active, notStarted, machine }: UnitStateInfo,
+  state: UnitStateInfo,
 ): Promise<CliError> {
+  const { active, notStarted, machine } = state;
   const { unit } = outcome;
   const report = await reportOf(context, unit, machine);
-  const how = report === undefined ? "its machine does not answer" : howItFailed(report);
+  const reported = report === undefined ? "its machine does not answer" : howItFailed(report);
+  const how = startObstacleOf(state) ?? reported;
   const where = await placeText(context, outcome);
   const [what, reason] =
     active === "failed" ? [`failed${where}`, how] : [`was not started${where}`, notStarted ?? how];

@@ -28,7 +28,8 @@ function clusterFor(count: number) {
     put: vi.fn(async (name) => ({ unit: info(name), warnings: [] })),
     units: vi.fn(async () => start.map(info)),
     machines: vi.fn(async () => []),
-    states: async () => start.map((name) => ({ name, machine: "m1", hash: "h", active: "active" })),
+    states: async () =>
+      start.map((name) => ({ name, machine: "m1", hash: "h", active: "active", sub: "running" })),
   };
   return { api, ...contextOf(api) };
 }

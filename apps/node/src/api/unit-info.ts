@@ -164,6 +164,7 @@ export class UnitReader {
       restarts: 0,
       changedAt: timer.elapsedAt ?? timer.activatedAt,
       launched: true,
+      readiness: "stable",
     };
   }
 

@@ -109,7 +109,7 @@ export interface UnitDetail extends UnitInfo {
 /**
  * How far a unit has come on its machine.
  *
- * - `starting`: it is launched, and takes no requests yet. That includes the pause after one crash.
+ * - `starting`: it is launched, and takes no requests yet. That includes pauses after a few crashes.
  * - `serving`: it runs, passes its health check, and listens on the ports of the run it replaces.
  * - `stable`: it has been serving for long enough to count as started, and longer after crashes.
  * - `completed`: it has ended successfully.
@@ -127,6 +127,10 @@ export interface UnitProblem {
   readonly cause: FailureCause;
   /** Describes the cause for people. */
   readonly reason?: string;
+  /** For a pod: the container that has the problem. */
+  readonly unit?: string;
+  /** It is between two crashes of a loop, and takes requests. */
+  readonly serves?: boolean;
 }
 
 /** A unit's state on one machine. */

@@ -4,7 +4,7 @@ import type { UnitInfo, UnitStateInfo } from "../api/units.js";
 import { composeServiceOf } from "../status/container-name.js";
 import { runStatus } from "../status/container-status.js";
 import { judgeContainer } from "../status/container-verdict.js";
-import { startObstacleOf } from "../status/readiness.js";
+import { failureCauseOf, startObstacleOf } from "../status/readiness.js";
 import { counted } from "./counted.js";
 import { isDiskFull } from "./machines.js";
 
@@ -86,6 +86,9 @@ function problemOf(
     const times = recentCrashes === 1 ? "once" : `${recentCrashes} times in a row`;
     const what = `failed ${times} on ${machine}, and has not yet stayed up for longer`;
     return { code: "unit-restarting", what };
+  }
+  if (failureCauseOf(state) === "crash-loop") {
+    return { code: "unit-restarting", what: `keeps crashing on ${machine}` };
   }
   if (status === "unhealthy") {
     return { code: "unit-unhealthy", what: `is unhealthy on ${machine}` };

@@ -66,7 +66,8 @@ export function runStatus(state: UnitStateInfo): ContainerStatus {
   }
   if (active === "activating") return "starting";
   if (cause === "unhealthy") return "unhealthy";
-  if (cause !== undefined || readinessOf(state) === "starting") return "starting";
+  const serves = cause === undefined ? readinessOf(state) !== "starting" : state.problem?.serves;
+  if (!serves) return "starting";
   return health === undefined ? "running" : "healthy";
 }
 

@@ -9,5 +9,5 @@ export {
 export { containerStatus, runStatus, statesOfUnit } from "./container-status.js";
 export type { ContainerVerdict } from "./container-verdict.js";
 export { PlainLog } from "./plain-log.js";
-export { failureCauseOf, readinessOf } from "./readiness.js";
+export { readinessOf, startObstacleOf } from "./readiness.js";
 export { judgeServices, type ServiceVerdict } from "./service-verdict.js";

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { diagnose } from "../doctor/diagnose.js";
-import { judgeServices, withComposeNames } from "./index.js";
+import { judgeServices, runStatus, withComposeNames } from "./index.js";
 
 const FAILED = { type: "failed", repeats: "never" };
 const exit = (exitCode, more) => ({ container: { startedAt: 1, exitCode, ...more } });
@@ -150,8 +150,15 @@ it("reports the problem that a container's machine has found", () => {
     return judgeServices(units, states)[0].reason;
   };
   expect(reasonOf("judgedCrashing")).toBe("shop-web-1 exited with code 1 and is restarting");
+  expect(findingsOf(service(["judgedCrashing"]))).toMatchObject([{ code: "unit-restarting" }]);
   expect(reasonOf("unloadable")).toBe("shop-web-1 cannot start: it is too long");
   expect(findingsOf(service(["unloadable"]))).toMatchObject([
     { code: "unit-not-started", what: expect.stringContaining("it is too long") },
   ]);
+});
+
+it("shows a container as up between the crashes of a loop only while it serves", () => {
+  const [state] = service(["judgedCrashing"]).states;
+  expect(runStatus(state)).toBe("starting");
+  expect(runStatus({ ...state, problem: { cause: "crash-loop", serves: true } })).toBe("running");
 });

@@ -51,7 +51,7 @@ const PREPARATIONS_MAX = 4;
 
 /** Returns the verdict on a unit other than a pod. */
 export function judgeReadiness(facts: UnitFacts, history: UnitHistory): Verdict {
-  const { status, loaded, health, awaitsPorts, obstacle } = facts;
+  const { status, loaded, health, obstacle } = facts;
   if (obstacle !== undefined && !isUp(status)) return { readiness: "failed", problem: obstacle };
   if (staysDown(status)) return judgeEnded(facts, history);
   if (status.active === "deactivating" && loaded.launch === undefined) {
@@ -59,12 +59,17 @@ export function judgeReadiness(facts: UnitFacts, history: UnitHistory): Verdict 
   }
   if (history.cannotRun) return failed("cannot-run");
 
-  const passesCheck = health === undefined || health === "healthy";
-  const isServing = isUp(status) && passesCheck && !awaitsPorts;
+  const isServing = isUp(status) && takesRequests(facts);
   if (isUp(status) && health === "unhealthy") return failed("unhealthy");
   if (history.isLooping) return crashLoop(isServing);
   if (!isServing) return { readiness: "starting" };
   return { readiness: history.hasLasted ? "stable" : "serving" };
+}
+
+/** Tells whether a unit that is up may get requests. DNS and service addresses follow this too. */
+export function takesRequests(facts: Pick<UnitFacts, "health" | "awaitsPorts">): boolean {
+  const passesCheck = facts.health === undefined || facts.health === "healthy";
+  return passesCheck && !facts.awaitsPorts;
 }
 
 /** Judges a unit that is down, and that Restart= is not going to start. */

@@ -4,6 +4,7 @@ import type { MachineEndpoints } from "../discovery/machine-endpoints.js";
 import { ServiceRegistrar } from "../discovery/service-registrar.js";
 import type { UnitHealth } from "../health/unit-health.js";
 import { unitStatus } from "../host/unit-status.js";
+import { takesRequests } from "../status/judge-readiness.js";
 import { publishedState, type UnitContext } from "../unit-context.js";
 import { LeavingUnits } from "./leaving-units.js";
 import { ServingUnits } from "./serving-units.js";
@@ -138,8 +139,8 @@ export class UnitTraffic {
   #isReady(name: string): boolean {
     const { health } = this.#options;
     const members = [name, ...health.pods.containersOf(name)];
-    const isListening = !members.some((unit) => this.awaitsPorts(unit));
-    return isListening && health.isHealthy(name) && !this.#isWithdrawn(name);
+    const awaitsPorts = members.some((unit) => this.awaitsPorts(unit));
+    return takesRequests({ health: health.stateOf(name), awaitsPorts }) && !this.#isWithdrawn(name);
   }
 }
 

@@ -25,7 +25,7 @@ it.each([0, 1])("counts a machine as idle once its container has exited with %i"
 });
 
 it.each([
-  ["serves", { readiness: "serving" }, false],
+  ["is stable", { readiness: "stable" }, false],
   ["does not serve yet", { readiness: "starting" }, true],
   ["does not listen yet, on a machine of 0.7.0", { awaitsPorts: true }, true],
 ])("decides whether a machine is needed while the other replica %s", async (_, state, isBusy) => {

@@ -4,7 +4,7 @@ import { claimsOn } from "../../state/data/claims.js";
 import { MachineData } from "../../state/data/machine-data.js";
 import { arrivalOf } from "../../state/placement/arrivals.js";
 import { isSticky, modelOf } from "../../state/placement/ties.js";
-import { isServing } from "../../state/readiness.js";
+import { readinessOf } from "../../state/readiness.js";
 import type { MachineRecord } from "../../state/records.js";
 import { isBatch, launchOf } from "../../state/runs/launch.js";
 import { runOf, staysFinished } from "../../state/runs/run.js";
@@ -174,7 +174,7 @@ class Usage {
       if (staysFinished(runOf(view, unit))) continue;
       if (!this.placed.get(value.machine)?.push(unit)) this.placed.set(value.machine, [unit]);
       const template = modelOf(unit, view, models)?.name.template;
-      if (template !== undefined && this.#isServing(unit, value.machine)) {
+      if (template !== undefined && this.#isStable(unit, value.machine)) {
         this.#instances.set(template, (this.#instances.get(template) ?? 0) + 1);
       }
     }
@@ -196,7 +196,7 @@ class Usage {
       if (view.desired.get(unit)?.value.state !== "launched") continue;
       const others =
         (this.#instances.get(model.name.template ?? "") ?? 0) -
-        Number(this.#isServing(unit, machine.id));
+        Number(this.#isStable(unit, machine.id));
       if (others <= 0) return `moving ${unit} would interrupt it: it has no other active instance`;
     }
     for (const resource of ["cpu", "memory"] as const) {
@@ -207,7 +207,7 @@ class Usage {
     return undefined;
   }
 
-  #isServing(unit: string, machine: string): boolean {
-    return isServing(this.#view.states.get(unit)?.get(machine)?.value);
+  #isStable(unit: string, machine: string): boolean {
+    return readinessOf(this.#view.states.get(unit)?.get(machine)?.value) === "stable";
   }
 }

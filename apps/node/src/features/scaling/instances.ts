@@ -1,5 +1,5 @@
 import type { ScalePlan } from "@flotilla/client";
-import { isServing } from "../../state/readiness.js";
+import { isServing, readinessOf } from "../../state/readiness.js";
 import type { UnitRecord } from "../../state/records.js";
 import { unitWithKeptVersion } from "../../state/rollouts/kept-version.js";
 import { isExtraInstance } from "../../state/rollouts/surge.js";
@@ -107,5 +107,6 @@ export function progressOf(name: string, view: ClusterView): 0 | 1 | 2 {
   const machine = view.schedule.get(name)?.value.machine;
   if (machine === undefined) return 0;
   const state = view.states.get(name)?.get(machine)?.value;
-  return isServing(state) && state?.leaving !== true ? 2 : 1;
+  const works = isServing(state) && readinessOf(state) !== "failed";
+  return works && state?.leaving !== true ? 2 : 1;
 }

@@ -69,6 +69,10 @@ it.each([
 it.each([
   ["has not passed its health check", { health: "starting" }],
   ["does not listen yet, on a machine of 0.7.0", { health: "healthy", awaitsPorts: true }],
+  [
+    "is between two crashes",
+    { readiness: "failed", problem: { cause: "crash-loop", serves: true } },
+  ],
   ["does not serve according to its machine", { health: "healthy", readiness: "starting" }],
 ])("waits while another replica %s", async (_, state) => {
   const { movedAfter, report } = await setUp(COMPOSE);

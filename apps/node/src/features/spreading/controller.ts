@@ -1,6 +1,6 @@
 import type { Controller, Engine } from "../../engine/engine.js";
 import { modelOf } from "../../state/placement/ties.js";
-import { isServing } from "../../state/readiness.js";
+import { readinessOf } from "../../state/readiness.js";
 import { launchOf } from "../../state/runs/launch.js";
 import { runOf, staysFinished } from "../../state/runs/run.js";
 import { instancesOf } from "../../state/units/instances.js";
@@ -24,7 +24,7 @@ const INTERVAL_MS = 5_000;
 const REST_MS = 600_000;
 
 /**
- * Moves one replica at a time, and only while all replicas of its template serve. A move
+ * Moves one replica at a time, and only while all replicas of its template are stable. A move
  * improves the spread only if there are two or more, so the others serve meanwhile. The agent takes
  * the replica out of discovery and ingress before it stops it.
  */
@@ -108,7 +108,7 @@ export class SpreadController implements Controller {
       if (state === undefined || launchOf(view, unit) === undefined) return false;
       if (!host?.schedulable || host.availability === "draining") return false;
       const isCurrent = state.hash === view.units.get(unit)?.value.hash;
-      return isServing(state) && !state.leaving && isCurrent;
+      return readinessOf(state) === "stable" && !state.leaving && isCurrent;
     });
   }
 }

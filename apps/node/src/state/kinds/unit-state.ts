@@ -1,24 +1,10 @@
-import type { RefusalCause } from "@flotilla/client";
+import type { FailureCause, Readiness, RefusalCause } from "@flotilla/client";
 import * as v from "valibot";
 import { stateFollowers } from "../view/topics.js";
 import { fields, openCode, WarningSchema } from "./kind.js";
 import { RunReportSchema } from "./runs.js";
 
-/**
- * How far a unit has come on its machine.
- *
- * - `starting`: it is launched, and takes no requests yet. That includes the pauses after a few crashes.
- * - `serving`: it runs, passes its health check, and listens on the ports of the run that it replaces.
- * - `stable`: it has been serving for long enough to count as started, and longer after crashes.
- * - `completed`: it has ended successfully.
- * - `failed`: it has failed, is unhealthy, keeps crashing, or cannot be loaded or prepared.
- * - `stopped`: it is only loaded, or was stopped.
- */
-export type Readiness = "starting" | "serving" | "stable" | "completed" | "failed" | "stopped";
-
-/** Why a unit's readiness is `failed`. */
-export type FailureCause =
-  "failed" | "unhealthy" | "crash-loop" | "cannot-run" | "unprepared" | "unloadable";
+export type { FailureCause, Readiness };
 
 const schemas = {
   state: fields({

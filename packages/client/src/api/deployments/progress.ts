@@ -1,6 +1,7 @@
 // The state of a deployment, and of its services and containers.
 
 import type { Consequence } from "../consequences.js";
+import type { Readiness } from "../units.js";
 import type { Warning } from "../warnings.js";
 import type { ImageUpdate } from "./images.js";
 import type { ServicePlan } from "./plan.js";
@@ -30,6 +31,8 @@ export interface ContainerProgress {
   readonly service: string;
   readonly unit: string;
   readonly status: ContainerStatus;
+  /** Its machine's verdict, once that reports it. A node of 0.7.0 sends none. */
+  readonly readiness?: Readiness;
   /** The hash of the file that its machine has. */
   readonly hash?: string;
   /** The ID and the name of its machine. */

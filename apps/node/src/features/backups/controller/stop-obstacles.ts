@@ -1,5 +1,5 @@
 import { modelOf } from "../../../state/placement/ties.js";
-import { failureCauseOf, readinessOf } from "../../../state/readiness.js";
+import { failureCauseOf, isServing, readinessOf } from "../../../state/readiness.js";
 import type { StateRecord } from "../../../state/records.js";
 import { isBatchOrOneOff, runningJobs } from "../../data/index.js";
 import { applicationsOf, mayStop } from "../groups.js";
@@ -80,6 +80,6 @@ function startingPeer(known: Known, items: readonly Item[]): Obstacle | undefine
 
 /** A member in a crash loop is missing from its cluster too. One that only waits has not joined yet. */
 function isTryingToStart(state: StateRecord): boolean {
-  if (state.active === "inactive") return false;
+  if (state.active === "inactive" || isServing(state)) return false;
   return readinessOf(state) === "starting" || failureCauseOf(state) === "crash-loop";
 }

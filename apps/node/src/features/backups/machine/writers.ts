@@ -1,7 +1,7 @@
 import { harmless } from "@flotilla/client/internal";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { unitStatus } from "../../../agent/host/unit-status.js";
-import { readinessOf } from "../../../state/readiness.js";
+import { isServing, readinessOf } from "../../../state/readiness.js";
 import { DataMap, type StoppedWriters } from "../../data/index.js";
 import { waitUntil } from "../../volumes/index.js";
 import type { BackupContext, Job } from "../context.js";
@@ -56,7 +56,6 @@ export function conditionOf(
   if (active === "inactive" || active === "failed") return "down";
   const state = view.states.get(unit)?.get(machineId)?.value;
   if (active !== "active" || state?.active !== active || state.mainPid !== mainPid) return "coming";
-  const readiness = readinessOf(state);
-  if (readiness === "starting") return "coming";
-  return readiness === "failed" ? "down" : "serving";
+  if (isServing(state)) return "serving";
+  return readinessOf(state) === "starting" ? "coming" : "down";
 }

@@ -2,6 +2,7 @@ import type { ContainerProgress, DeploymentInfo, ServiceProgress } from "@flotil
 import { isActiveDeployment } from "@flotilla/client/internal";
 import { isOneOf } from "@flotilla/internal";
 import { downMachines } from "../../../state/membership/roster.js";
+import { readinessOf } from "../../../state/readiness.js";
 import type { FeatureContext } from "../../feature.js";
 import { waitingFor } from "../accept/claims.js";
 import { templateOf } from "../plan/names.js";
@@ -161,6 +162,7 @@ function describeContainers(
       service,
       unit,
       status,
+      ...(state && { readiness: readinessOf(state) }),
       restarts: state?.restarts ?? 0,
       ...(state && machine && machineName && { hash: state.hash, machine, machineName }),
       ...(detail && { detail }),
