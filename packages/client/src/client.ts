@@ -4,7 +4,8 @@ import type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 import type { Acceptance } from "./api/consequences.js";
 import type { Diagnosis } from "./api/doctor.js";
 import type { ClusterEvent, EventsQuery } from "./api/events.js";
-import { EXEC_SILENCE_MS, type ExecInput, type ExecOutput, type PostExec } from "./api/exec.js";
+import type { ExecInput, ExecOutput, PostExec } from "./api/exec.js";
+import { SILENCE_MS } from "./api/heartbeat.js";
 import type { History, HistoryQuery } from "./api/history.js";
 import type {
   DownMachine,
@@ -264,7 +265,7 @@ export class Client {
     const path = pathOf("POST /flotilla/v1/units/:name/exec", { name });
     const request = { method: "POST", path, body, following: input, signal };
     const response = await this.#connection.open(request);
-    for await (const line of readLines(response, input && { silenceMs: EXEC_SILENCE_MS })) {
+    for await (const line of readLines(response, input && { silenceMs: SILENCE_MS })) {
       if (line === "") continue;
       const output = JSON.parse(line) as ExecOutput;
       yield output;

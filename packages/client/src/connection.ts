@@ -5,8 +5,10 @@ import { pipeline } from "node:stream/promises";
 import { setImmediate } from "node:timers/promises";
 import type { SecureContextOptions } from "node:tls";
 import { CA_HEADER } from "./api/ca-rotation.js";
+import { HEARTBEAT_OPTION, SILENCE_MS } from "./api/heartbeat.js";
 import { type Endpoint, parseEndpoints } from "./endpoint.js";
 import { ClientError } from "./errors.js";
+import { watchConnection } from "./heartbeat.js";
 import { reasonOf, unreachableHint } from "./unreachable-hint.js";
 
 /**
@@ -77,6 +79,9 @@ class NoStore extends Error {}
 /** A kept connection was closed by the node, or by a proxy, before it answered. */
 class Closed extends Error {}
 
+/** A working connection has died, as opposed to one that the node has turned away. */
+class Lost extends Error {}
+
 /** A timer with a longer delay fires at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 /** More than a socket usually holds. */
@@ -88,7 +93,7 @@ const ONE_WRITE_CHARS = 65_536;
 /** The time limit of a health check. After it, the next endpoint is tried. */
 const HEALTH_MS = 2_000;
 /** How long a read may go unanswered before the node's health is checked. */
-const SILENCE_MS = 1_000;
+const PROBE_AFTER_MS = 1_000;
 /** After no endpoint had the store, the search is not repeated for this long, in milliseconds. */
 const SEARCH_PAUSE_MS = 10_000;
 
@@ -128,6 +133,7 @@ export class Connection {
     const count = endpoints.length;
     const searches = performance.now() >= this.#searchAt;
     let lastRefusal: ClientError | undefined;
+    let reason: "connection-lost" | undefined;
     for (const [i, endpoint] of endpoints.entries()) {
       const near = reach === undefined ? endpoint : await reach(endpoint);
       const isLast = i === endpoints.length - 1;
@@ -146,10 +152,12 @@ export class Connection {
           continue;
         }
         failures.push(`${endpoint.text}: ${reasonOf(error as Error)}`);
+        if (error instanceof Lost) reason = "connection-lost";
         if (isRead(request) || error instanceof NotSent) continue;
         const what =
           "the node received the request but did not answer; it may have been carried out";
         throw new ClientError("uncertain", what, {
+          reason,
           details: failures,
           hint: "check the current state before you repeat it",
         });
@@ -179,6 +187,7 @@ export class Connection {
       throw new ClientError(code, message, { status, hint, details: failures });
     }
     throw new ClientError("unreachable", "cannot reach any node of the cluster", {
+      reason,
       details: failures,
       hint: unreachableHint(failures, this.#options.tls?.cert),
     });
@@ -219,7 +228,7 @@ export class Connection {
       this.#checkHealth(endpoint, answered, wantsStore).catch((error) => {
         if (!answered.aborted) dead.abort(error);
       });
-    }, SILENCE_MS);
+    }, PROBE_AFTER_MS);
     const { signal: given } = request;
     const signal = given ? AbortSignal.any([given, dead.signal]) : dead.signal;
     try {
@@ -282,6 +291,11 @@ export class Connection {
         ? { "content-type": "application/json", "content-length": Buffer.byteLength(payload) }
         : { "content-type": upload ? "application/octet-stream" : "application/x-ndjson" };
     const secure = endpoint.type === "tcp" ? endpoint.tls : endpoint.tlsHost !== undefined;
+    // Node follows a body that took several writes with an empty write. If the node has answered and
+    // closed by then, that fails with EPIPE, and the answer is lost. So this side closes instead.
+    const isLarge = payload.length > ONE_WRITE_CHARS && !following && !upload;
+    const persistence = isLarge || mayShare ? "keep-alive" : "close";
+    const isLong = timeoutMs > SILENCE_MS;
     const options: RequestOptions = {
       ...(endpoint.type === "unix"
         ? { socketPath: endpoint.path, host: endpoint.tlsHost }
@@ -294,11 +308,7 @@ export class Connection {
       ...(request.isBulk && { onread: reusedBuffer() }),
       headers: {
         ...content,
-        // Node follows a body that took several writes with an empty write. If the node has answered and
-        // closed by then, that fails with EPIPE, and the answer is lost. So this side closes instead.
-        ...(payload.length > ONE_WRITE_CHARS &&
-          !following &&
-          !upload && { connection: "keep-alive" }),
+        connection: isLong ? `${persistence}, ${HEARTBEAT_OPTION}` : persistence,
         ...(typeof token !== "string" ? {} : { authorization: `Bearer ${token.trim()}` }),
         ...this.#options.headers,
         ...request.headers,
@@ -317,6 +327,11 @@ export class Connection {
         else if (upload) void sendBytes(call, response, upload);
         resolve(response);
       });
+      watchConnection(call);
+      let hadHeartbeat = false;
+      call.once("information", () => {
+        hadHeartbeat = true;
+      });
       let connected = false;
       call.once("socket", (socket) => {
         if (call.reusedSocket) return;
@@ -332,7 +347,9 @@ export class Connection {
         if (call.reusedSocket && ["ECONNRESET", "EPIPE"].includes(error.code ?? "")) {
           return reject(new Closed());
         }
-        reject(connected && timer ? error : new NotSent(reasonOf(error), { cause: error }));
+        if (!connected || !timer) return reject(new NotSent(reasonOf(error), { cause: error }));
+        const isLost = error !== late && (hadHeartbeat || error.syscall === "read");
+        reject(isLost ? new Lost(reasonOf(error), { cause: error }) : error);
       });
       function write(): void {
         if (call.destroyed) return;

@@ -16,13 +16,15 @@ import type {
   SubmittedDeployment,
   Turn,
 } from "./api/deployments/routes.js";
+import { SILENCE_MS } from "./api/heartbeat.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
 import { unaccepted } from "./consequences.js";
 import { ClientError } from "./errors.js";
 import { readLines } from "./lines.js";
+import { repeatIfInterrupted } from "./outages.js";
 import { pathOf } from "./path.js";
-import { resumed, SILENCE_MS } from "./resumed.js";
+import { resumed } from "./resumed.js";
 import { describeUndone } from "./undone.js";
 
 /** A submission checks the images of all services before it responds, in milliseconds. */
@@ -145,7 +147,9 @@ export class DeploymentClient {
   /** Starts a deployment that was submitted with `hold`. */
   start(name: string, id: string, options: CallOptions = {}): Promise<DeploymentInfo> {
     const input = { ...options, parameters: { name, id } };
-    return call(this.#connection, "POST /flotilla/v1/deployments/:name/:id/start", input);
+    const attempt = (): Promise<DeploymentInfo> =>
+      call(this.#connection, "POST /flotilla/v1/deployments/:name/:id/start", input);
+    return repeatIfInterrupted(attempt, options);
   }
 
   /** Cancels a deployment, unless it has ended. */

@@ -1,9 +1,10 @@
 import type { IncomingMessage } from "node:http";
 import type { ClusterEvent, EventsQuery } from "./api/events.js";
+import { SILENCE_MS } from "./api/heartbeat.js";
 import type { Connection } from "./connection.js";
 import { readLines } from "./lines.js";
 import { pathOf } from "./path.js";
-import { resumed, SILENCE_MS } from "./resumed.js";
+import { resumed } from "./resumed.js";
 
 /**
  * Streams the cluster's events. After a lost connection, it resumes after the last event on any

@@ -1,7 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import { setImmediate } from "node:timers/promises";
 import { chunksOf } from "@flotilla/internal/node";
-import { EXEC_SILENCE_MS, type ExecOutput } from "./api/exec.js";
+import type { ExecOutput } from "./api/exec.js";
+import { SILENCE_MS } from "./api/heartbeat.js";
 import type { Request } from "./connection.js";
 import {
   decodeExecFrames,
@@ -44,7 +45,7 @@ export async function openExec(
     isBulk: true,
     upload: input && upload(input),
   });
-  return outputOf(await opened, input && { silenceMs: EXEC_SILENCE_MS });
+  return outputOf(await opened, input && { silenceMs: SILENCE_MS });
 }
 
 function formOf({ headers }: IncomingMessage): "frames" | "lines" {

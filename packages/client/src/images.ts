@@ -1,35 +1,36 @@
 import type { IncomingMessage } from "node:http";
 import type { AutoUpdateSettings } from "./api/auto-update.js";
-import {
-  type BuildSettings,
-  type ContainerChange,
-  type DiffQuery,
-  IMAGE_SILENCE_MS,
-  type ImageDetail,
-  type ImageFailure,
-  type ImageHistoryEntry,
-  type ImageInfo,
-  type ImageProgress,
-  type ImageRemoval,
-  type PostAci,
-  type PostBuild,
-  type PostCommit,
-  type PostPrune,
-  type PostPull,
-  type PostPush,
-  type PostRun,
-  type PostTag,
-  type ProjectImageQuery,
-  type RegistryCa,
-  type RegistryCredentials,
-  type RunProgress,
-  type RunResult,
+import { SILENCE_MS } from "./api/heartbeat.js";
+import type {
+  BuildSettings,
+  ContainerChange,
+  DiffQuery,
+  ImageDetail,
+  ImageFailure,
+  ImageHistoryEntry,
+  ImageInfo,
+  ImageProgress,
+  ImageRemoval,
+  PostAci,
+  PostBuild,
+  PostCommit,
+  PostPrune,
+  PostPull,
+  PostPush,
+  PostRun,
+  PostTag,
+  ProjectImageQuery,
+  RegistryCa,
+  RegistryCredentials,
+  RunProgress,
+  RunResult,
 } from "./api/images.js";
 import type { Route } from "./api/routes.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection, Request } from "./connection.js";
 import { ClientError } from "./errors.js";
 import { readLines } from "./lines.js";
+import { repeatIfInterrupted } from "./outages.js";
 import { pathOf } from "./path.js";
 
 /** Options of calls that report progress. */
@@ -87,7 +88,9 @@ export class ImageClient {
 
   /** Copies an image from a registry to the cluster. */
   pull(body: PostPull, options?: ProgressOptions & ProjectImageQuery): Promise<ImageInfo[]> {
-    return this.#follow("POST /flotilla/v1/images/pull", { body }, options);
+    const attempt = (): Promise<ImageInfo[]> =>
+      this.#follow("POST /flotilla/v1/images/pull", { body }, options);
+    return repeatIfInterrupted(attempt, options);
   }
 
   /** Copies an image to a registry. The result has the digest that the registry knows it by. */
@@ -217,7 +220,7 @@ export async function readOutcome<T, E = ImageProgress>(
   response: IncomingMessage,
   onProgress?: ProgressOptions<E>["onProgress"],
 ): Promise<T> {
-  for await (const line of readLines(response, { silenceMs: IMAGE_SILENCE_MS })) {
+  for await (const line of readLines(response, { silenceMs: SILENCE_MS })) {
     if (line === "") continue;
     const event = JSON.parse(line) as ImageProgress | ImageFailure | { type: "done"; result: T };
     if (event.type === "done") return event.result;

@@ -1,6 +1,7 @@
 // What Flotilla's own packages share. It is no public API: any release may change it.
 
 export { CA_HEADER, caGeneration, RENEWAL_STATEMENT } from "./api/ca-rotation.js";
+export { HEARTBEAT_MS, HEARTBEAT_OPTION, SILENCE_MS } from "./api/heartbeat.js";
 export { INGRESS_UNIT } from "./api/ingress.js";
 export { POOL_MACHINES_MAX } from "./api/pools.js";
 export { PROJECT_RESOURCE_KINDS } from "./api/projects.js";
@@ -25,6 +26,7 @@ export { FINDING_CODES } from "./doctor/codes.js";
 export { type DiagnosisInput, diagnose } from "./doctor/diagnose.js";
 export { decodeExecFrames, EXEC_FRAMES, encodeExecMessage } from "./exec-frames.js";
 export { openExec } from "./exec-stream.js";
+export { watchConnection } from "./heartbeat.js";
 export { HIDDEN, HIDDEN_SECTION, hasHiddenValues } from "./hidden-values.js";
 export { readOutcome } from "./images.js";
 export { batchesInOrder } from "./in-order.js";

@@ -1,10 +1,11 @@
+import { SILENCE_MS } from "./api/heartbeat.js";
 import type { JournalQuery, JournalSearchQuery } from "./api/routes.js";
 import type { JournalLine } from "./api/units.js";
 import type { Connection } from "./connection.js";
 import { ClientError } from "./errors.js";
 import { readLineBatches, readLines } from "./lines.js";
 import { pathOf } from "./path.js";
-import { resumed, SILENCE_MS } from "./resumed.js";
+import { resumed } from "./resumed.js";
 
 /**
  * The tolerated clock skew between machines. A resumed stream starts this much before its last

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { ClientError } from "./errors.js";
+import { limitSilence } from "./heartbeat.js";
 import { reasonOf } from "./unreachable-hint.js";
 
 /**
@@ -40,24 +41,21 @@ export async function* readChunks<Chunk>(
   chunks: AsyncIterable<Chunk>,
   silenceMs: number | undefined,
 ): AsyncGenerator<Chunk> {
-  const startWaiting = (): NodeJS.Timeout | undefined => {
-    if (silenceMs === undefined) return undefined;
-    const silent = new Error(`no data received for ${silenceMs / 1_000} s`);
-    return setTimeout(() => response.destroy(silent), silenceMs);
-  };
-  let idleTimer = startWaiting();
+  const startWaiting = (): Disposable | undefined =>
+    silenceMs === undefined ? undefined : limitSilence(response, silenceMs);
+  let limit = startWaiting();
   try {
     for await (const chunk of chunks) {
-      clearTimeout(idleTimer);
+      limit?.[Symbol.dispose]();
       yield chunk;
       // Restart the timer only after yielding, so that a slow consumer does not cause a timeout.
-      idleTimer = startWaiting();
+      limit = startWaiting();
     }
   } catch (error) {
     const message = `the connection was lost: ${reasonOf(error as Error)}`;
-    throw new ClientError("unreachable", message, { cause: error });
+    throw new ClientError("unreachable", message, { reason: "connection-lost", cause: error });
   } finally {
-    clearTimeout(idleTimer);
+    limit?.[Symbol.dispose]();
     response.destroy();
   }
 }

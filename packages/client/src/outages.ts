@@ -12,22 +12,53 @@ export interface RetryOptions extends CallOptions {
   readonly isIdempotent?: boolean;
 }
 
-/** Repeats a call while the cluster is unavailable, for at most a minute. */
+/**
+ * Repeats a call while the cluster is unavailable, for at most a minute after its first failure. If a
+ * change may have been carried out and the cluster does not return, it rejects with `uncertain`.
+ */
 export async function withRetries<T>(
   attempt: () => Promise<T>,
   { isIdempotent = false, signal }: RetryOptions = {},
 ): Promise<T> {
-  const deadline = performance.now() + OUTAGE_MS;
+  let deadline: number | undefined;
+  let unanswered: ClientError | undefined;
   for (;;) {
     try {
       return await attempt();
     } catch (error) {
       signal?.throwIfAborted();
-      if (!ClientError.is(error) || performance.now() > deadline) throw error;
+      if (!ClientError.is(error)) throw error;
+      const isUncertain = hasUnknownOutcome(error);
       const isOutage = error.code === "unreachable" || error.status === 503;
-      const isRepeatable = isIdempotent && error.code === "uncertain";
-      if (!isOutage && !isRepeatable) throw error;
+      const mayRepeat = isUncertain ? isIdempotent : isOutage;
+      if (!mayRepeat) throw error;
+
+      if (isUncertain) unanswered = error;
+      deadline ??= performance.now() + OUTAGE_MS;
+      if (performance.now() > deadline) throw unanswered ?? error;
     }
     await sleep(PAUSE_MS);
   }
+}
+
+/**
+ * Makes a call that is safe to repeat, and repeats it through the outage if its connection dies. If
+ * the cluster cannot be reached in the first place, it fails at once.
+ */
+export async function repeatIfInterrupted<T>(
+  attempt: () => Promise<T>,
+  options: CallOptions = {},
+): Promise<T> {
+  try {
+    return await attempt();
+  } catch (error) {
+    options.signal?.throwIfAborted();
+    if (!ClientError.is(error) || error.reason !== "connection-lost") throw error;
+  }
+  return withRetries(attempt, { ...options, isIdempotent: true });
+}
+
+/** A worker that loses its connection to the manager knows as little as a client does. */
+function hasUnknownOutcome({ code, reason }: ClientError): boolean {
+  return code === "uncertain" || (code === "machine-unreachable" && reason === "connection-lost");
 }

@@ -115,6 +115,6 @@ it("takes a connection for broken on which nothing comes", async () => {
   expect(await read.next()).toEqual({ done: false, value: "a sign of life" });
   await expect(read.next()).rejects.toMatchObject({
     code: "unreachable",
-    message: "the connection was lost: no data received for 0.05 s",
+    message: "the connection was lost: no answer in 0.05 s",
   });
 });

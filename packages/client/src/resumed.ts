@@ -1,8 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { ClientError } from "./errors.js";
 
-/** Nodes send a heartbeat every 15 s, so a connection that is silent for this long is dead. */
-export const SILENCE_MS = 45_000;
 /** The delay between reconnection attempts. */
 const PAUSE_MS = 500;
 /** The number of consecutive failed attempts after which the stream fails: about half a minute. */

@@ -17,6 +17,7 @@ import { LOCAL_CALLER } from "./auth/caller.js";
 import { bearerToken } from "./auth/tokens.js";
 import { BrowserShells, ShellAwareRequest } from "./browser-shells.js";
 import { limitConnections } from "./connection-limit.js";
+import { beatUntilResponse } from "./heartbeat.js";
 import { sendError } from "./http-errors.js";
 import type { Allow, Router } from "./router.js";
 
@@ -91,6 +92,7 @@ export class ApiServer implements AsyncDisposable {
         this.#changes.add(response);
         response.once("close", () => this.#changes.delete(response));
       }
+      beatUntilResponse(response);
       try {
         await options.router.handle(request, response, allow);
       } catch (error) {

@@ -3,6 +3,7 @@ import type { IncomingMessage } from "node:http";
 import type { RunProgress } from "@flotilla/client";
 import { NodeError } from "../errors.js";
 import { JobError, toJobError } from "../job-error.js";
+import { keepAlive } from "./heartbeat.js";
 import { discardBody, letClientClose } from "./lingering-close.js";
 import { noteOutcome } from "./observed-request.js";
 import { filteredError, filteredValue } from "./response-filter.js";
@@ -10,7 +11,6 @@ import type { JobResponse } from "./responses.js";
 
 /** The longest first line of an upload, in bytes. */
 const HEAD_LIMIT = 16 * 1024 * 1024;
-const KEEPALIVE_MS = 5_000;
 /** Progress is dropped and counted while this many bytes wait for a slow reader. */
 const BACKLOG_LIMIT = 8 * 1024 * 1024;
 
@@ -80,7 +80,7 @@ export async function streamJob<T>(
   response.once("close", () => closed.abort());
   letClientClose(response);
   response.writeHead(200, { "content-type": "application/x-ndjson" }).flushHeaders();
-  const keepalive = setInterval(() => response.write("\n"), KEEPALIVE_MS);
+  const heartbeats = keepAlive(response);
   let isOver = false;
   let drained: Promise<unknown> | undefined;
   let dropped = 0;
@@ -115,7 +115,7 @@ export async function streamJob<T>(
     },
   );
   isOver = true;
-  clearInterval(keepalive);
+  heartbeats[Symbol.dispose]();
   reportDropped();
   response.write(`${JSON.stringify(last)}\n`);
   // A relay that closes while the client still sends would reset the connection before that line.

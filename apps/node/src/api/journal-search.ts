@@ -1,27 +1,18 @@
 import type { JournalLine } from "@flotilla/client";
-import { readLineBatches } from "@flotilla/client/internal";
+import { readLineBatches, SILENCE_MS } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import type { Supervisor } from "@flotilla/supervisor";
 import { nameOfMachine } from "../state/membership/roster.js";
 import { unknownUnit } from "../state/writes/registry.js";
 import { earlierMachines } from "./earlier-journal.js";
+import { keepAlive } from "./heartbeat.js";
 import { lastMatches, type Search, searchOf } from "./journal-matches.js";
-import {
-  beginJournal,
-  gapLine,
-  keepAlive,
-  lineOf,
-  localBatches,
-  sendLines,
-} from "./journal-streams.js";
+import { beginJournal, gapLine, lineOf, localBatches, sendLines } from "./journal-streams.js";
 import type { MachinesOfUnit } from "./machines-of.js";
 import type { Peers } from "./peers.js";
 import { numberOption } from "./query.js";
 import type { Call } from "./router.js";
 import { unitName } from "./unit-routes.js";
-
-/** A machine sends a keepalive every 15 s while it searches. */
-const SILENCE_MS = 45_000;
 
 /** The dependencies of {@link searchJournal}. */
 export interface JournalSearchOptions extends MachinesOfUnit {

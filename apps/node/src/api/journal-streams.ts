@@ -10,20 +10,12 @@ type Target = Pick<Call, "response" | "signal">;
 
 /** syslog's priority. */
 const WARNING = 4;
-/** The keepalive interval of a journal stream, in milliseconds. */
-const KEEPALIVE_MS = 15_000;
 
 /** Sends the headers of a journal stream, unless they are sent. */
 export function beginJournal(response: ServerResponse): void {
   if (response.headersSent) return;
   response.writeHead(200, { "content-type": "application/x-ndjson" });
   response.flushHeaders();
-}
-
-/** Writes empty lines until it is disposed, so that an idle stream is not dropped as dead in transit. */
-export function keepAlive(response: ServerResponse): Disposable {
-  const timer = setInterval(() => response.write("\n"), KEEPALIVE_MS);
-  return { [Symbol.dispose]: () => clearInterval(timer) };
 }
 
 /** Reads a unit's journal on this machine, in batches. The journal is chosen before this returns. */

@@ -14,12 +14,12 @@ import { isActivated } from "./activated-units.js";
 import { clusterTimerStatus, refuseClusterTimer } from "./cluster-timer.js";
 import { earlierMachines, lastLines } from "./earlier-journal.js";
 import { awaitedBy } from "./explain-state.js";
+import { keepAlive } from "./heartbeat.js";
 import { sendJson } from "./http-errors.js";
 import { lastMatches, searchOf } from "./journal-matches.js";
 import { searchJournal } from "./journal-search.js";
 import {
   beginJournal,
-  keepAlive,
   lineOf,
   localBatches,
   passLines,

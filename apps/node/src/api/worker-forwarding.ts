@@ -3,7 +3,7 @@ import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from "node:h
 import { request as httpsRequest } from "node:https";
 import type { Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
-import { STALE_HEADER } from "@flotilla/client/internal";
+import { HEARTBEAT_OPTION, STALE_HEADER, watchConnection } from "@flotilla/client/internal";
 import { messageOf } from "@flotilla/internal";
 import type { ApiTls } from "../config/api-access.js";
 import { NodeError } from "../errors.js";
@@ -11,6 +11,7 @@ import { limited } from "../limited.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
 import { expectMachine, liveManagers, type Manager, managerHint } from "./auth/managers.js";
 import { isWorkerRead, READ_AS_HEADER } from "./auth/worker-reads.js";
+import { wantsHeartbeats } from "./heartbeat.js";
 import { letClientClose } from "./lingering-close.js";
 import type { Call, Interceptor } from "./router.js";
 import { unitName } from "./unit-routes.js";
@@ -87,6 +88,7 @@ async function forward(
   request.pipe(upstream);
   const [answer] = (await once(upstream, "response", { signal }).catch((error: unknown) => {
     throw new NodeError("machine-unreachable", `the manager did not answer: ${messageOf(error)}`, {
+      reason: "connection-lost",
       hint: "the request may have been carried out: check before you repeat it",
     });
   })) as [IncomingMessage];
@@ -121,15 +123,19 @@ function openRequest(
   { tls, headers }: Forwarding,
 ): ClientRequest {
   const { pathname, search } = new URL(request.url ?? "/", "http://node");
-  return httpsRequest(manager.api, {
+  const connection = wantsHeartbeats(request) ? `close, ${HEARTBEAT_OPTION}` : "close";
+  const upstream = httpsRequest(manager.api, {
     method: request.method,
     path: pathname + search,
-    headers: { ...endToEnd(request.headers), ...headers },
+    headers: { ...endToEnd(request.headers), ...headers, connection },
     agent: false,
     ...tls,
     checkServerIdentity: expectMachine(manager.id),
     signal,
   }).on("error", () => {});
+  // The client gets this worker's heartbeats, so it would not notice a dead manager.
+  watchConnection(upstream);
+  return upstream;
 }
 
 function endToEnd(headers: IncomingHttpHeaders): IncomingHttpHeaders {

@@ -7,9 +7,10 @@ import type { Consequence } from "./consequences.js";
  * - `subnet-has-route`: a machine has a route to exactly this subnet, as while Docker has that network.
  * - `restart-in-progress` (`unit-differs`): the unit has another rolling restart.
  * - `contention` (`unit-differs`): concurrent changes came first. The request may be repeated.
+ * - `connection-lost` (`unreachable`, `uncertain`, `machine-unreachable`): the connection died during the request.
  */
 export type ErrorReason =
-  "no-such-route" | "subnet-has-route" | "restart-in-progress" | "contention";
+  "no-such-route" | "subnet-has-route" | "restart-in-progress" | "contention" | "connection-lost";
 
 /** The body of every error response. */
 export interface ErrorBody {

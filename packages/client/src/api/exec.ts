@@ -1,9 +1,3 @@
-/**
- * The time without data after which an exec connection counts as lost. For a command with input,
- * the node sends a keepalive line every 5 s.
- */
-export const EXEC_SILENCE_MS = 20_000;
-
 /** The size of a terminal, in characters. */
 export interface TerminalSize {
   readonly rows: number;

@@ -1,9 +1,6 @@
 import type { ErrorBody } from "./errors.js";
 import type { PostExec } from "./exec.js";
 
-/** A transfer's response has a line every 5 s. After this many milliseconds without one, the connection is dead. */
-export const IMAGE_SILENCE_MS = 60_000;
-
 /** An image of the cluster. */
 export interface ImageInfo {
   /** Digest of the manifest, or of the index for a multi-platform image. Units pin it. */

@@ -221,7 +221,7 @@ export interface Routes
   };
   /** Returns the unit's status from each machine that has it. */
   "GET /flotilla/v1/units/:name/status": { role: "read"; gives: UnitStatusReport[] };
-  /** Streams a unit's journal from its current and earlier machines. An empty line every 15 s is a keepalive. */
+  /** Streams a unit's journal from its current and earlier machines. An empty line every 5 s is a keepalive. */
   "GET /flotilla/v1/units/:name/journal": {
     role: "read";
     query: JournalQuery;
@@ -244,7 +244,7 @@ export interface Routes
   "GET /flotilla/v1/states": { role: "read"; gives: UnitStateInfo[] };
   /**
    * Streams cluster changes as server-sent events. An event's ID is a store revision, after which
-   * any node can resume (`Last-Event-ID`). A keepalive is sent every 15 s.
+   * any node can resume (`Last-Event-ID`). A keepalive is sent every 5 s.
    */
   "GET /flotilla/v1/events": {
     role: "read";

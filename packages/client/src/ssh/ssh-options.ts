@@ -118,7 +118,8 @@ function unattendedSettings(config: SshConfig): object {
     ...Object.fromEntries(Object.entries(UNATTENDED).filter(differs)),
     // Errors are read from ssh's messages.
     ...(/^(SILENT|QUIET|FATAL|DEBUG)/.test(config.get("loglevel") ?? "") && { LogLevel: "ERROR" }),
-    ...(config.get("serveraliveinterval") === "0" && { ServerAliveInterval: 15 }),
+    // ssh gives up after four intervals, which is soon after the client has.
+    ...(config.get("serveraliveinterval") === "0" && { ServerAliveInterval: 10 }),
     ClearAllForwardings: "yes",
     ...(ownSession !== "default" && { SessionType: "default" }),
   };

@@ -10,6 +10,8 @@ import { type SshOptions, sshHost } from "./ssh-options.js";
 
 /** The time for a request to a master, which needs no network. */
 const CONTROL_MS = 10_000;
+/** The pause after a failed login. `ufw limit ssh` refuses the sixth within 30 seconds. */
+const LOGIN_PAUSE_MS = 7_000;
 
 /** The local end of a tunnel. */
 interface Tunnel {
@@ -20,7 +22,8 @@ interface Tunnel {
 /**
  * Routes every endpoint through `ssh.tunnel`, if it is set. Each gets its own tunnel in a shared
  * connection, opened on first use and after its loss. If that host cannot be reached, the
- * `alternatives` are tried in turn.
+ * `alternatives` are tried in turn. If a lost tunnel cannot be opened again, that is an outage of the
+ * cluster, with the code `unreachable`.
  */
 export function throughTunnel(
   ssh: SshOptions,
@@ -36,6 +39,7 @@ export function throughTunnel(
   }
   const ways = new Map<string, Promise<Endpoint>>();
   let gates: readonly SshOptions[] | undefined;
+  let hasConnected = false;
   async function open(endpoint: Endpoint): Promise<Endpoint> {
     gates ??= [ssh, ...alternatives()];
     let failure: unknown;
@@ -44,12 +48,16 @@ export function throughTunnel(
         const { near, closed } = await openTunnel(gate, endpoint);
         void closed.then(() => ways.delete(endpoint.text));
         gates = [gate, ...gates.filter((other) => other !== gate)];
+        hasConnected = true;
         return near;
       } catch (error) {
         failure ??= error;
       }
     }
-    throw failure;
+    setTimeout(() => ways.delete(endpoint.text), LOGIN_PAUSE_MS).unref();
+    if (!hasConnected || !ClientError.is(failure)) throw failure;
+    const { message, details, hint } = failure;
+    throw new ClientError("unreachable", message, { details, hint, cause: failure });
   }
   return {
     reach(endpoint) {

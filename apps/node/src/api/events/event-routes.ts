@@ -5,6 +5,7 @@ import { type KeyValue, KvError, type WatchBatch } from "@flotilla/kv";
 import { NodeError } from "../../errors.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
+import { keepAlive } from "../heartbeat.js";
 import { numberOption } from "../query.js";
 import { filteredValue } from "../response-filter.js";
 import type { Call, Router } from "../router.js";
@@ -17,7 +18,7 @@ export interface EventRoutesOptions {
   readonly view: ClusterView;
   readonly times: Pick<EventTimes, "after">;
   readonly events?: EventSources;
-  /** The keepalive interval in milliseconds. Default: 15,000. */
+  /** The keepalive interval in milliseconds. Default: 5,000. */
   readonly heartbeatMs?: number;
 }
 
@@ -65,15 +66,11 @@ class EventStream {
       "cache-control": "no-store",
     });
     this.#response.flushHeaders();
-    const heartbeat = setInterval(() => {
-      // Skip the keepalive while the reader has unread data.
-      if (!this.#response.writableNeedDrain) this.#response.write(`id: ${this.#sent}\n\n`);
-    }, this.#options.heartbeatMs ?? 15_000);
-    try {
-      await this.#stream(query.get("follow") !== "false", signal);
-    } finally {
-      clearInterval(heartbeat);
-    }
+    using _alive = keepAlive(this.#response, {
+      beat: () => this.#response.write(`id: ${this.#sent}\n\n`),
+      intervalMs: this.#options.heartbeatMs,
+    });
+    await this.#stream(query.get("follow") !== "false", signal);
     this.#response.end();
   }
 

@@ -2,14 +2,9 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { RawExecOutput } from "@flotilla/client";
 import { EXEC_FRAMES, encodeExecMessage } from "@flotilla/client/internal";
 import { writeChunk } from "@flotilla/internal/node";
+import { keepAlive } from "../heartbeat.js";
 import { letClientClose } from "../lingering-close.js";
 import type { Call } from "../router.js";
-
-/**
- * Interval of the keepalive, in milliseconds. It detects a disconnected client even while its input
- * is blocked.
- */
-const KEEPALIVE_MS = 5_000;
 
 /** Returns the form of a command's input and output: binary frames if the client accepts them. */
 export function formOf({ headers }: IncomingMessage): "frames" | "lines" {
@@ -20,13 +15,14 @@ export function formOf({ headers }: IncomingMessage): "frames" | "lines" {
 export class ExecResponse implements Disposable {
   readonly #response: ServerResponse;
   readonly #form: "frames" | "lines";
-  readonly #keepalive: NodeJS.Timeout | undefined;
+  readonly #heartbeats: Disposable | undefined;
   #sentBytes = 0;
 
   constructor({ request, response }: Call, { hasInput }: { readonly hasInput: boolean }) {
     this.#response = response;
     this.#form = formOf(request);
-    if (hasInput) this.#keepalive = setInterval(() => this.#keepAlive(), KEEPALIVE_MS);
+    // They detect a disconnected client even while its input is blocked.
+    if (hasInput) this.#heartbeats = keepAlive(response, { beat: () => this.#write(undefined) });
   }
 
   /** The bytes of output sent so far. */
@@ -64,16 +60,11 @@ export class ExecResponse implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    clearInterval(this.#keepalive);
+    this.#heartbeats?.[Symbol.dispose]();
   }
 
   #write(message: RawExecOutput | undefined): void {
     this.begin();
     for (const piece of encodeExecMessage(message, this.#form)) this.#response.write(piece);
-  }
-
-  #keepAlive(): void {
-    const { headersSent, writableEnded } = this.#response;
-    if (headersSent && !writableEnded && !this.isBlocked) this.#write(undefined);
   }
 }

@@ -6,6 +6,7 @@ import type { Caller } from "../../../api/auth/caller.js";
 import { describeError } from "../../../api/http-errors.js";
 import { NodeError } from "../../../errors.js";
 import type { TagDigests } from "../../images/index.js";
+import { waitUntil } from "../../volumes/index.js";
 import { findOffers } from "../checkpoints/offers.js";
 import { planCopy, saveCopy } from "../copies/plan-copy.js";
 import { reserveAsCopy } from "../copies/reserve-name.js";
@@ -28,7 +29,10 @@ import { withTagsLookedUp } from "./look-up-tags.js";
 import type { DeployerOptions, Parts } from "./parts.js";
 import { isOfFolder, refuseComposeCommand } from "./project-kind.js";
 import { stagedDigests } from "./staged-images.js";
-import { handOver, refuseEnded } from "./steps.js";
+import { handOver, refuseEnded, SubmittedTwice } from "./steps.js";
+
+/** Longer than the leader needs to end a deployment that nobody submits, in milliseconds. */
+const FIRST_SUBMISSION_MS = 45_000;
 
 /** A deployment that has its program. */
 export interface Submitted {
@@ -182,6 +186,7 @@ export class Deployer {
     }
     const recorded = request.action === "update" ? { ...request, action: "up" as const } : request;
     const stored = await this.#reserve(project, id, recorded, caller, { after, cancels });
+    if (stored.record.tasks !== undefined) return this.#submitted(stored);
     refuseEnded(stored);
     try {
       if (cancels !== undefined) await this.#parts.revisions.catchUp(project, "cancelled");
@@ -192,6 +197,7 @@ export class Deployer {
       const started = await handOver(accepted, body.hold === true, this.#parts);
       return { stored: started, program: accepted.program };
     } catch (error) {
+      if (error instanceof SubmittedTwice) return this.#awaitFirstSubmission(project, id, error);
       // A client that has reserved the project decides itself whether to try again.
       if (known !== undefined) throw error;
       const [, response] = describeError(error);
@@ -320,6 +326,22 @@ export class Deployer {
     requireExternalNetworks(planned, this.#parts);
     const namesLosses = given.action === "rollback" && given.revertProtection === true;
     return reviewData(reviewReplicas(planned, this.#parts.view), this.#parts, { namesLosses });
+  }
+
+  /** Returns the result of a submission whose client has lost its connection, and has repeated it. */
+  async #awaitFirstSubmission(project: string, id: string, refusal: Error): Promise<Submitted> {
+    const { view, deployments } = this.#parts;
+    const isDecided = (): boolean => {
+      const record = deployments.find(project, id)?.record;
+      return record?.phase !== "preparing" || record.tasks !== undefined;
+    };
+    const signal = AbortSignal.timeout(FIRST_SUBMISSION_MS);
+    await waitUntil(view, signal, isDecided).catch(() => undefined);
+
+    const stored = deployments.get(project, id);
+    if (stored.record.tasks !== undefined) return this.#submitted(stored);
+    refuseEnded(stored);
+    throw refusal;
   }
 
   async #submitted(stored: StoredDeployment): Promise<Submitted> {

@@ -59,13 +59,17 @@ export function chooseTags(admitted: Admitted, { view }: Pick<Parts, "view">): T
   return committing ? { ...admitted, program: committing, tags: {} } : { ...admitted, tags };
 }
 
+/** Another request with the same deployment ID has stored its program first. */
+export class SubmittedTwice extends NodeError {}
+
 /** Stores the program. If a submission is sent twice at once, only one gets beyond this step. */
 export async function storeProgram(
   { stored, program }: Admitted,
   { deployments }: Pick<Parts, "deployments">,
 ): Promise<void> {
   if (await deployments.saveProgram(stored, program)) return;
-  throw new NodeError("project-conflict", `deployment ${stored.id} is being submitted already`);
+  const message = `deployment ${stored.id} is being submitted already`;
+  throw new SubmittedTwice("project-conflict", message);
 }
 
 /** Tells whether an `up` or a rollback with this program ends the project's present revision. */

@@ -1,4 +1,5 @@
 import { isActiveDeployment } from "@flotilla/client/internal";
+import { keepAlive } from "../../../api/heartbeat.js";
 import { filteredValue } from "../../../api/response-filter.js";
 import type { Call } from "../../../api/router.js";
 import { limited } from "../../../limited.js";
@@ -13,8 +14,8 @@ const PAUSE_MS = 20;
 const PAUSE_MS_PER_CONTAINER = 3;
 const SIZE_PAUSE_MS_MAX = 500;
 
-/** The time without a change after which an empty line is sent. */
-const KEEPALIVE_MS = 5_000;
+/** The time after which the state is read again, although the view has not changed. */
+const RECHECK_MS = 5_000;
 
 /**
  * Writes a deployment's progress as lines of JSON until it ends. Each line has the whole state, so
@@ -28,9 +29,9 @@ export async function streamProgress(
   const { response, signal } = call;
   const { view, deployments } = options;
   response.writeHead(200, { "content-type": "application/x-ndjson" });
+  using _alive = keepAlive(response);
 
   let last = "";
-  let sentMs = 0;
   while (!signal.aborted) {
     const { revision } = view;
     const beganMs = performance.now();
@@ -41,21 +42,16 @@ export async function streamProgress(
     // Without its store this manager learns nothing, so the client must try another.
     if (!view.connected) return void response.end();
 
-    if (!response.writableNeedDrain && (line !== last || beganMs - sentMs >= KEEPALIVE_MS)) {
-      response.write(line === last ? "\n" : line);
+    if (!response.writableNeedDrain && line !== last) {
+      response.write(line);
       last = line;
-      sentMs = beganMs;
     }
 
     // Use at most a fifth of the daemon's time, and then wait for the next change.
     const sizeMs = Math.min(info.containers.length * PAUSE_MS_PER_CONTAINER, SIZE_PAUSE_MS_MAX);
     const pauseMs = Math.max(PAUSE_MS, sizeMs, 4 * (performance.now() - beganMs));
     await pauseUnlessEnded(pauseMs, { project, id }, options);
-    const changed = waitUntil(
-      view,
-      limited(signal, KEEPALIVE_MS),
-      () => view.revision !== revision,
-    );
+    const changed = waitUntil(view, limited(signal, RECHECK_MS), () => view.revision !== revision);
     await changed.catch(() => undefined);
   }
 }
