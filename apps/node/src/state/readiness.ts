@@ -8,6 +8,9 @@ export type { FailureCause, Readiness };
 /** Why a unit has failed. */
 export type Problem = NonNullable<StateRecord["problem"]>;
 
+/** The exit codes for a program that cannot be executed, and a missing mount or device. */
+export const SET_UP_FAILED: readonly number[] = [203, 226];
+
 /** Returns a machine's verdict on a unit. A unit that no machine has reported yet is `starting`. */
 export function readinessOf(state: StateRecord | undefined): Readiness {
   if (state === undefined) return "starting";
@@ -56,7 +59,7 @@ function derivedCause(state: StateRecord): FailureCause | undefined {
   const { active, health, notStarted, crashes, container } = state;
   const isDown = active === "failed" || isRestarting(state);
   if (isDown && state.unprepared) return "unprepared";
-  if (isDown && [203, 226].includes(container?.exitCode ?? 0)) return "cannot-run";
+  if (isDown && SET_UP_FAILED.includes(container?.exitCode ?? 0)) return "cannot-run";
   if (active === "failed" || (active === "inactive" && notStarted !== undefined)) return "failed";
   if (isDown) return (crashes?.count ?? 0) >= LOOP_CRASHES ? "crash-loop" : undefined;
   return health === "unhealthy" && active !== "inactive" ? "unhealthy" : undefined;

@@ -34,7 +34,8 @@ const TICK_MS = 1_000;
 
 /**
  * A service of the project `shop`. `Environment=ACT=…` tells the simulated machine what its container
- * does: `fail`, `exit` with 0, `crash` and restart, or `migrate`, which is unhealthy for a minute.
+ * does: `fail`, `exit` with 0, `crash` and restart, the same for a `typo` in its command, or `migrate`, which
+ * is unhealthy for a minute.
  */
 export function service(name: string, { version = 1, replicas = 1, lines = "", ...more } = {}) {
   const { needs = {}, job, act = "serve", ...rest } = more;
@@ -125,7 +126,6 @@ export async function startWorld() {
     areRoutesLoading: () => false,
     outdatedProxies: () => [],
     hasPulled: () => true,
-    exitCode: async () => 1,
     setStopTimeout: async (unit, _, ms) => void events.push(`timeout ${short(unit)} ${ms}`),
     cleanUp: async (_, step) => void cleanups.push(step),
   };
@@ -191,9 +191,14 @@ export async function startWorld() {
     if (ageMs === 0) return { ...up, health: "starting" };
     const isBroken = brokenImages.some((digest) => content.includes(digest));
     if (kind === "fail" || isBroken) return { ...base, ...down, active: "failed", ended: launch };
-    if (kind === "crash") {
+    if (kind === "crash" || kind === "typo") {
       const restarts = ageMs / TICK_MS;
-      return { ...base, ...down, active: "activating", sub: "auto-restart", restarts };
+      const paused = { active: "activating", sub: "auto-restart", restarts, startedAt: clock.ms };
+      const cause = kind === "typo" ? "cannot-run" : ageMs >= 45_000 && "crash-loop";
+      const verdict = cause
+        ? { readiness: "failed", problem: { cause } }
+        : { readiness: "starting" };
+      return { ...base, ...down, ...paused, ...verdict };
     }
     if (kind === "exit") {
       return { ...base, ...down, ended: launch, run: { launch, exit: { code: 0, failed: false } } };

@@ -1,7 +1,12 @@
 // The rules that decide whether a unit works. They have no clock: `ReadinessTracker` measures the times.
 
 import type { UnitStatus } from "@flotilla/supervisor";
-import type { FailureCause, Problem, Readiness } from "../../state/readiness.js";
+import {
+  type FailureCause,
+  type Problem,
+  type Readiness,
+  SET_UP_FAILED,
+} from "../../state/readiness.js";
 import type { HealthState } from "../health/health-monitor.js";
 import { staysDown, wasStopped } from "../host/unit-status.js";
 import type { LoadedUnit } from "../reconcile/unit-worker.js";
@@ -42,8 +47,6 @@ export interface UnitHistory {
   readonly cannotRun: boolean;
 }
 
-/** The exit codes for a program that could not be executed, and a missing mount or device (systemd.exec(5)). */
-const SET_UP_FAILED = [203, 226];
 /** The range of all exit codes that the supervisor uses for steps before the program. */
 const BEFORE_PROGRAM = { first: 200, last: 245 };
 /** A preparation may fail for a passing reason, so it gets this many further attempts. */
@@ -86,7 +89,10 @@ function judgeEnded({ status, loaded, gaveUp }: UnitFacts, history: UnitHistory)
   if (loaded.started === undefined) {
     return history.isLooping ? crashLoop(false) : { readiness: "starting" };
   }
-  return { readiness: wasStopped(status) ? "stopped" : "completed" };
+
+  // A stop during the pause after a failed preparation leaves no exit status.
+  const wasInterrupted = wasStopped(status) || (status.restarts > 0 && !status.hasFinished);
+  return { readiness: wasInterrupted ? "stopped" : "completed" };
 }
 
 /** Tells whether a unit has started, which includes its `post_start`, and has not begun to stop. */

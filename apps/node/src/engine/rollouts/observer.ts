@@ -1,4 +1,6 @@
+import { isOneOf } from "@flotilla/internal";
 import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import { failureCauseOf, isRestarting, isServing, readinessOf } from "../../state/readiness.js";
 import type { RolloutRecord, StateRecord, UnitRecord } from "../../state/records.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
 import { isClusterTimer, launchOf, timedRunOf } from "../../state/runs/launch.js";
@@ -12,7 +14,6 @@ import {
 import { hasStoppedContainers } from "../../state/units/pods.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import { hasCrashedPod } from "./crashed-pod.js";
 import { failedRequirementOf } from "./failed-requirement.js";
 import { fitsNowhere } from "./fits-nowhere.js";
 import { mustRecover, type UnitLook } from "./next-step.js";
@@ -51,8 +52,8 @@ export interface ObserverOptions {
 }
 
 /**
- * Observes units during rollouts. It uses only this process's clock, because other machines' clocks
- * may be wrong. A new leader restarts the timers, which only makes it wait longer.
+ * Follows the machines' verdicts on units during rollouts, and times the strategy's delay and deadline
+ * by this process's clock. A new leader restarts the timers, which only makes it wait longer.
  */
 export class Observer {
   readonly #options: ObserverOptions;
@@ -141,7 +142,7 @@ export class Observer {
     const state = this.#stateOf(unit, file, place);
     const current = typeof state === "object" && state.hash === hash ? state : undefined;
     const entry = this.#observe(unit, place, hash, state === "nowhere" ? state : current, now);
-    const serving = current?.launched === true && this.#isHealthy(unit, file, current);
+    const serving = current?.launched === true && this.#isInService(unit, file, current);
     const machine = place || view.schedule.get(unit)?.value.machine;
     const bad = (cause: string, reason: string, container?: string): UnitLook => {
       const failure = { cause, unit, ...(machine && { machine }), ...(container && { container }) };
@@ -159,11 +160,10 @@ export class Observer {
     }
     // Stopping a container that migrates its data could leave data that neither version can read.
     const isAwaited = problem === "unhealthy" && strategy.patient && !entry.wasHealthy;
-    const mayMigrate = isAwaited && !hasCrashedPod(models.get(unit, file).model, view);
+    const mayMigrate = isAwaited && failureCauseOf(current) !== "failed";
     if (problem && !mayMigrate) {
-      const culprit = this.#culprit(unit, file);
-      const detail = culprit ? `: ${culprit.name} ${PROBLEMS[culprit.problem]}` : "";
-      return bad(problem, PROBLEMS[problem] + detail, culprit?.name);
+      const detail = this.#detailOf(current, machine);
+      return bad(problem, PROBLEMS[problem] + detail, current?.problem?.unit);
     }
     if (machine && current?.notStarted === "dependency" && now - entry.sinceMs > REQUIREMENT_MS) {
       const failed = failedRequirementOf(unit, machine, view, models);
@@ -191,16 +191,14 @@ export class Observer {
     return bad("timeout", reason);
   }
 
-  /** Names the container that makes a pod unhealthy. */
-  #culprit(unit: string, file: UnitRecord): { name: string; problem: Problem } | undefined {
-    const { view, models } = this.#options;
-    for (const { model } of models.get(unit, file).model?.pod?.containers ?? []) {
-      const { name } = model.name;
-      const [state] = view.states.get(name)?.values() ?? [];
-      const problem = state && problemOf(state.value, 0);
-      if (problem !== undefined) return { name, problem };
-    }
-    return undefined;
+  /** Returns the words that follow a problem: the machine's reason, or the container that breaks a pod. */
+  #detailOf(state: StateRecord | undefined, machine = ""): string {
+    const { unit: container, reason } = state?.problem ?? {};
+    if (container === undefined) return reason === undefined ? "" : `: ${reason}`;
+
+    const own = this.#options.view.states.get(container)?.get(machine)?.value;
+    const problem = (own && problemOf(own, 0)) ?? "failed";
+    return `: ${container} ${PROBLEMS[problem]}${this.#detailOf(own, machine)}`;
   }
 
   #stateOf(unit: string, file: UnitRecord, place: string): StateRecord | "nowhere" | undefined {
@@ -216,13 +214,11 @@ export class Observer {
     return machine === undefined ? "nowhere" : view.states.get(unit)?.get(machine)?.value;
   }
 
-  #isHealthy(unit: string, file: UnitRecord, state: StateRecord): boolean {
-    const { active, health = "healthy", notStarted } = state;
-    if (state.awaitsPorts) return false;
-    if (active !== "inactive") return active === "active" && health === "healthy";
-    if (notStarted !== undefined) return false;
-    // An inactive oneshot unit has completed. Any other unit has yet to start.
-    return this.#options.models.get(unit, file).model?.service?.type === "oneshot";
+  /** A oneshot unit has done its service once it has ended without a failure. */
+  #isInService(unit: string, file: UnitRecord, state: StateRecord): boolean {
+    if (isServing(state)) return true;
+    const isOneshot = this.#options.models.get(unit, file).model?.service?.type === "oneshot";
+    return isOneshot && isOneOf(readinessOf(state), ["completed", "stopped"]);
   }
 
   #observe(
@@ -237,7 +233,7 @@ export class Observer {
     const known = seen?.hash === hash ? seen : undefined;
     const record = typeof state === "object" ? state : undefined;
     const words = record
-      ? [record.active, record.sub, record.mainPid, record.health, record.awaitsPorts].join()
+      ? [record.active, record.sub, record.mainPid, isServing(record)].join()
       : `${state}`;
     const entry: Observation = {
       hash,
@@ -245,7 +241,7 @@ export class Observer {
       state: words,
       sinceMs: known !== undefined && known.state === words ? known.sinceMs : now,
       restarts: known?.restarts ?? record?.restarts,
-      wasHealthy: known?.wasHealthy === true || record?.health === "healthy",
+      wasHealthy: known?.wasHealthy === true || isServing(record),
     };
     places.set(place, entry);
     return entry;
@@ -254,7 +250,7 @@ export class Observer {
 
 function timerState(hash: string): StateRecord {
   const state = { load: "loaded", active: "active", sub: "waiting", mainPid: 0, restarts: 0 };
-  return { ...state, hash, launched: true, changedAt: 0 };
+  return { ...state, hash, launched: true, changedAt: 0, readiness: "stable" };
 }
 
 /** Tells whether this launch ran and has exited with no restart to come. */
@@ -271,11 +267,13 @@ function isSuccess(
   return holdsNothing(run) || (state?.run?.exit?.failed === false && state.run.launch === launch);
 }
 
-function problemOf(
-  { active, sub, restarts, health }: StateRecord,
-  before: number | undefined,
-): Problem | undefined {
-  if (active === "failed") return "failed";
-  if (sub === "auto-restart" || (before !== undefined && restarts > before)) return "restarted";
-  return health === "unhealthy" ? "unhealthy" : undefined;
+/** Returns the reason to stop a rollout. Even a single exit is one. `before` is the earlier count of restarts. */
+function problemOf(state: StateRecord, before: number | undefined): Problem | undefined {
+  const cause = failureCauseOf(state);
+  const isBrokenPod = state.problem?.unit !== undefined && !isServing(state);
+  if (cause === "unhealthy" || isBrokenPod) return "unhealthy";
+  if (isOneOf(cause, ["unprepared", "unloadable"]) || state.active === "failed") return "failed";
+
+  const hasRestarted = before !== undefined && state.restarts > before;
+  return isRestarting(state) || hasRestarted ? "restarted" : undefined;
 }

@@ -51,13 +51,28 @@ describe("the queue", () => {
     expect((await world.finish("fixed")).phase).toBe("done");
   });
 
-  it("gives a crashing container the whole time limit while it is empty", async () => {
+  it("gives a container that has begun to crash the whole time limit while it is empty", async () => {
     const world = await startWorld();
     const { failure } = await world.up([web(1, { act: "crash" })], { deadlineMs: 20_000 });
     expect(failure).toMatchObject({
       code: "service-failed",
       message: "cannot start web: shop-web-1 keeps exiting",
     });
+  });
+
+  it("fails an up soon after the verdict of a crash loop", async () => {
+    const world = await startWorld();
+    const { failure } = await world.up([web(1, { act: "crash" })]);
+    expect(failure.message).toBe("cannot start web: shop-web-1 keeps exiting");
+    expect(world.clock.ms).toBeLessThan(55_000);
+  });
+
+  it("tolerates a crash loop while another service starts, but not for another loop", async () => {
+    const world = await startWorld();
+    const slow = service("db", { act: "migrate", lines: "Volume=shop_data:/data" });
+    await world.up([slow, web(1, { act: "crash" }), service("api", { act: "crash" })]);
+    expect(world.clock.ms).toBeGreaterThan(80_000);
+    expect(world.clock.ms).toBeLessThan(95_000);
   });
 
   it("drops a place that was given up, or is no longer renewed", async () => {
@@ -179,12 +194,20 @@ it("fails an up if a container that was ready has failed by its end", async () =
   expect(services.map(({ state }) => state)).toEqual(["done", "failed"]);
 });
 
-/** Reports the worker as healthy, but with a new process every 5 s. */
+/** Reports the worker in a crash loop, with a new process every 5 s. */
 async function crashSlowly(world) {
   const restarts = Math.floor(world.clock.ms / 5_000) + 2;
   const state = world.view.states.get("shop-worker@1.service").get("m1").value;
   const crashes = { count: restarts, settleMs: 20_000 };
-  const changed = { ...state, restarts, mainPid: restarts, crashes, changedAt: Date.now() };
+  const verdict = { readiness: "failed", problem: { cause: "crash-loop", serves: true } };
+  const changed = {
+    ...state,
+    ...verdict,
+    restarts,
+    mainPid: restarts,
+    startedAt: restarts,
+    crashes,
+  };
   await world.put("state", "shop-worker@1.service/m1", changed);
 }
 

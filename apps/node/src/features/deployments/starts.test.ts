@@ -56,15 +56,13 @@ describe("an up that does not wait", () => {
 
 describe("a failed up", () => {
   it.each([
-    ["stops a container whose program cannot be executed", 203, "loaded"],
-    ["leaves a program that crashes to its restart policy", 1, "launched"],
-  ])("%s", async (_title, exitCode, state) => {
+    ["stops a container whose program cannot be executed", "typo", "loaded"],
+    ["leaves a program that crashes to its restart policy", "crash", "launched"],
+  ])("%s", async (_title, act, state) => {
     const world = await startWorld();
-    world.effects.exitCode = async () => exitCode;
-    const services = [service("db"), service("web", { act: "crash" })];
+    const services = [service("db"), service("web", { act })];
     const { id } = await world.submit({ action: "up", services, deadlineMs: 8_000 });
-    // The machine's answer is for one restart, so the leader must look twice at each.
-    const { phase } = await world.finish(id, () => world.controller().run(world.leadership()));
+    const { phase } = await world.finish(id);
 
     expect(phase).toBe("failed");
     expect([desired(world, "db"), desired(world, "web")]).toEqual(["launched", state]);

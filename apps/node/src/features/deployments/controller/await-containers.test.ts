@@ -1,29 +1,27 @@
-import { setImmediate } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { awaitContainers } from "./await-containers.js";
 import { StepMemory } from "./step-run.js";
 
-/** Returns the state of a restarting container, and a function that judges it. */
-function restarting(until: string, exitCode: () => number | undefined, between = "restarting") {
-  const name = "shop-typo@1.service";
-  const state = { restarts: 0, mainPid: 0, changedAt: 0 };
-  const containers = [
-    {
-      get status() {
-        return state.restarts === 1 ? between : "restarting";
-      },
-      machine: "m1",
-      state,
-    },
-  ];
-  const unit = { name, service: "typo", shown: "typo-1", containers };
+const STARTING = { readiness: "starting" };
+const failed = (cause: string, more = {}) => ({ readiness: "failed", problem: { cause, ...more } });
+const paused = (run: number, verdict: object) => ({
+  status: "restarting",
+  state: { sub: "auto-restart", mainPid: 0, restarts: run, startedAt: run, ...verdict },
+});
+const running = (run: number, verdict: object) => ({
+  status: "running",
+  state: { active: "active", mainPid: run + 1, restarts: run, startedAt: run, ...verdict },
+});
+
+/** A step that waits for one container. `look` shows it a report at a time, and returns the outcome. */
+function waiting(until: string, more = {}) {
+  const name = "shop-web@1.service";
+  const unit = { name, service: "web", shown: "web-1", model: { service: {}, unit: {} }, containers: [] };
   const run = {
     project: "shop",
     task: { deadlineMs: 300_000 },
     memory: new StepMemory(0),
-    nowMs: 0,
     reader: { unit: () => unit },
-    effects: { exitCode: async () => exitCode() },
     origin: { deployment: "shop/1" },
     view: {
       units: new Map(),
@@ -33,55 +31,63 @@ function restarting(until: string, exitCode: () => number | undefined, between =
       records: { deployment: new Map() },
     },
   };
-  const look = () => awaitContainers({ type: "await", until, units: [name] }, run);
-  return { state, unit, run, look };
+  const look = (report: object, nowMs = 0) => {
+    unit.containers = [{ machine: "m1", ...report }];
+    return awaitContainers({ type: "await", until, units: [name], ...more }, { ...run, nowMs });
+  };
+  const words = (report: object, nowMs = 0) => {
+    const { type, failure } = look(report, nowMs);
+    return failure?.message.replace("cannot start web: web-1 ", "") ?? type;
+  };
+  return { unit, run, look, words };
 }
 
-/** Awaits a container that keeps restarting. Its machine gives these exit codes, and then none. */
-async function outcome(until: string, answers: (number | undefined)[], between?: string) {
-  const { state, look } = restarting(until, () => answers.shift(), between);
-  for (state.restarts = 0; look().type === "wait" && state.restarts < 10; state.restarts++) {
-    await setImmediate();
-    if (look().type !== "wait") break;
-  }
-  const { type, failure } = look();
-  return failure?.message ?? type;
-}
-
-const CANNOT_RUN = "cannot start typo: typo-1 cannot run its command";
-
-// A container has no exit code while it starts again.
-it.each([
-  ["ready", [undefined, 203], CANNOT_RUN],
-  ["ready", [226], CANNOT_RUN],
-  ["ready", [1, 255], "wait"],
-  ["started", [undefined, 5], "next"],
-  ["started", [], CANNOT_RUN],
-])("waits until %s for a container with the exit codes %j", async (until, answers, expected) => {
-  expect(await outcome(until, answers)).toBe(expected);
-});
-
-it("does not take the stop between two failed preparations for a start", async () => {
-  expect(await outcome("started", [], "exited")).toBe(CANNOT_RUN);
+it("is ready as soon as the machine says so, whatever its clock", () => {
+  const { words } = waiting("ready");
+  expect(words(running(3, { readiness: "serving", changedAt: 0 }), 100_000)).toBe("wait");
+  expect(words(running(3, { readiness: "stable", changedAt: 1e15 }), 100_000)).toBe("next");
 });
 
 it.each([
-  ["ready", 226, "fail"],
-  ["started", 5, "next"],
-])("waits until %s for the exit code %i of a restart that had begun", async (until, code, type) => {
-  const answers = [undefined, code];
-  const { state, look } = restarting(until, () => answers.shift());
-  if (until === "ready") look();
+  ["cannot-run", "cannot run its command"],
+  ["crash-loop", "keeps exiting"],
+])("gives a container with the problem %s one more run", (cause, reason) => {
+  const { words } = waiting("ready");
+  expect(words(paused(5, failed(cause)))).toBe("wait");
+  expect(words(running(6, failed(cause)))).toBe("wait");
+  expect(words(paused(6, failed(cause)))).toBe(reason);
+});
 
-  state.restarts = 1;
-  look();
-  await setImmediate();
-  expect(look().type).toBe("wait");
+it("gives a crash loop a minute to settle", () => {
+  const looping = running(5, failed("crash-loop", { serves: true }));
+  const { words } = waiting("ready");
+  expect([0, 60_000, 60_001].map((ms) => words(looping, ms))).toEqual([
+    "wait",
+    "wait",
+    "keeps exiting",
+  ]);
+});
 
-  state.changedAt++;
-  look();
-  await setImmediate();
-  expect(look().type).toBe(type);
+it("fails if the machine cannot load the file", () => {
+  const report = { status: "pending", state: failed("unloadable", { reason: "it is too large" }) };
+  expect(waiting("ready").words(report)).toBe("cannot be loaded: it is too large");
+});
+
+it.each([
+  [STARTING, "next"],
+  [{ ...STARTING, notExecuted: true }, "wait"],
+  [failed("cannot-run"), "cannot run its command"],
+])("takes a restart with %j for a start only if the program ran", (verdict, expected) => {
+  expect(waiting("started").words(paused(0, verdict))).toBe(expected);
+});
+
+it.each([
+  ["the step's delay", { monitorMs: 5_000 }, running(0, { readiness: "stable" }), 5_000],
+  ["a start on 0.7.0", {}, running(0, {}), 1_000],
+  ["a restart on 0.7.0", {}, running(1, {}), 10_000],
+])("times %s itself", (_what, more, report, ms) => {
+  const { words } = waiting("ready", more);
+  expect([0, ms - 1, ms].map((nowMs) => words(report, nowMs))).toEqual(["wait", "wait", "next"]);
 });
 
 it.each([
@@ -92,12 +98,11 @@ it.each([
   [{ action: "restart" }, undefined, ""],
   [{ action: "rollback" }, true, ""],
 ])("advises a longer time limit only for an up: %j", (value, folder, advice) => {
-  const { unit, run, look } = restarting("ready", () => undefined);
+  const { unit, run, look } = waiting("ready");
   unit.folder = folder;
   run.view.records.deployment.set("shop/1", { value });
-  run.nowMs = 300_001;
 
-  expect(look().failure).toMatchObject({
+  expect(look(paused(0, STARTING), 300_001).failure).toMatchObject({
     code: "timeout",
     hint: `the cluster keeps trying; see flotilla compose -p shop ps${advice}`,
   });

@@ -4,9 +4,9 @@ import { awaitedBy } from "../../../api/explain-state.js";
 import { containerChanges } from "../../pods/index.js";
 import type { AwaitStep, Step } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
-import { isInCrashLoop, keepsCrashing } from "../plan/readiness.js";
+import { CANNOT_RUN, keepsCrashing } from "./container-watch.js";
 import { blockedStart } from "./dependencies.js";
-import { CANNOT_RUN, isUnprepared, judgeContainer } from "./judge-container.js";
+import { isUnprepared, judgeContainer } from "./judge-container.js";
 import { restartsOf } from "./late-restarts.js";
 import { recordInputs } from "./record-inputs.js";
 import type { Outcome, StepRun } from "./step-run.js";
@@ -22,7 +22,7 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
   if (behind !== undefined) return inTime(run, `the containers of ${behind}`, {});
 
   // Any failure ends the step. Otherwise note the first unit that is not ready, and the earliest
-  // time at which a verdict can change.
+  // time at which a decision can change.
   let waiting: ProjectUnit | undefined;
   let ms: number | undefined;
   let ifSuperseded: DeploymentFailure | undefined;
@@ -39,19 +39,19 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
     if (failure !== undefined) return { type: "fail", failure };
 
     for (const container of unit.containers) {
-      const verdict = judgeContainer(until, unit, container, step, run);
-      if (verdict.type === "failed") {
-        const outcome = failed(unit, container, verdict.reason, step, run);
-        return { ...outcome, notExecuted: verdict === CANNOT_RUN };
+      const decision = judgeContainer(until, unit, container, step, run);
+      if (decision.type === "failed") {
+        const outcome = failed(unit, container, decision.reason, step, run);
+        return { ...outcome, notExecuted: decision === CANNOT_RUN };
       }
-      if (verdict.type !== "ready") waiting ??= unit;
-      const ageMs = Date.now() - (container.state?.changedAt ?? 0);
-      if (verdict.type !== "ready" && isInCrashLoop(container, ageMs)) {
+      if (decision.type !== "ready") waiting ??= unit;
+      const hasCrashes = keepsCrashing(container) || container.state?.crashes !== undefined;
+      if (decision.type !== "ready" && hasCrashes) {
         ifLate ??= failed(unit, container, "keeps exiting", step, run);
       }
       if (keepsCrashing(container)) ifSuperseded ??= superseded(unit);
-      if (verdict.type === "waiting" && verdict.leftMs)
-        ms = Math.min(ms ?? Infinity, verdict.leftMs);
+      if (decision.type === "waiting" && decision.leftMs)
+        ms = Math.min(ms ?? Infinity, decision.leftMs);
     }
   }
   if (waiting === undefined) return succeeded(step, run);
@@ -61,7 +61,7 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
     hint: timeoutHint(waiting, run),
     ...(awaits ? { details: [awaits] } : { unit: waiting.name }),
   });
-  // A program may crash only until its database is up, so a loop is certain only at the time limit.
+  // The time limit may pass before the crashes are a loop.
   if (outcome.type !== "wait") return ifLate ?? outcome;
   return { type: "wait", ...(ms !== undefined && { ms }), ...(ifSuperseded && { ifSuperseded }) };
 }

@@ -1,5 +1,3 @@
-import type { UnitStatusReport } from "@flotilla/client";
-import { readText } from "@flotilla/client/internal";
 import { backgroundTask } from "../../../background-task.js";
 import type { PullAhead } from "../../../engine/pull-ahead.js";
 import { NodeError } from "../../../errors.js";
@@ -31,15 +29,6 @@ export function clusterEffects(context: FeatureContext, options: EffectsOptions)
     outdatedProxies: () => outdatedProxies(view, routes),
     hasPulled: (machine, content) => options.pullAhead.isDone(machine, content),
     prepareData: (...request) => options.coordinator.prepare(...request),
-
-    async exitCode(unit, machine) {
-      const response = await peers
-        .open(machine, { route: `GET ${path(unit)}/status` })
-        .catch(ignoreRefusal);
-      if (response === undefined) return undefined;
-      const { exitCode, exitSignal } = JSON.parse(await readText(response)) as UnitStatusReport;
-      return exitSignal === undefined ? exitCode : 128;
-    },
 
     // A container that has just exited, or whose machine is down, needs no timeout.
     async setStopTimeout(unit, machine, timeoutMs) {

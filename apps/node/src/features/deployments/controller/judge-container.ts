@@ -1,31 +1,14 @@
 import { isOneOf } from "@flotilla/internal";
 import { modelOf } from "../../../state/placement/ties.js";
 import { hasOtherMachine } from "../../../state/placement/unprepared.js";
+import { failureCauseOf } from "../../../state/readiness.js";
 import { startOf } from "../plan/hooks.js";
 import { isJob } from "../plan/is-job.js";
 import type { AwaitStep } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
-import {
-  Readiness,
-  SET_UP_FAILED,
-  UNPLACED,
-  UNPLACED_MS,
-  type Verdict,
-} from "../plan/readiness.js";
-import { ANSWER_MS, type StepRun } from "./step-run.js";
-
-/** The lowest exit status that the supervisor uses for a command that could not be executed. */
-const NOT_EXECUTED = 200;
-
-/** A container that has had no exit code after so many restarts cannot even be prepared. */
-const UNANSWERED_MAX = 4;
-
-const READY: Verdict = { type: "ready" };
-
-const WAITING: Verdict = { type: "waiting" };
-
-/** The verdict on a container that has failed before its program ran. */
-export const CANNOT_RUN: Verdict = { type: "failed", reason: "cannot run its command" };
+import { UNPLACED, UNPLACED_MS } from "../plan/readiness.js";
+import { CANNOT_RUN, ContainerWatch, type Decision, READY, WAITING } from "./container-watch.js";
+import type { StepRun } from "./step-run.js";
 
 /** Decides whether a container has reached a state, has failed, or must be awaited. */
 export function judgeContainer(
@@ -34,13 +17,14 @@ export function judgeContainer(
   container: Container,
   step: AwaitStep,
   run: StepRun,
-): Verdict {
+): Decision {
   const hasNoMachine = container.status === "unplaced" || unit.unplaced !== undefined;
   if (hasNoMachine && run.planner.slowMachines().length > 0) return WAITING;
-  return hookVerdict(container, step) ?? JUDGES[goal](unit, container, step, run);
+  const early = loadFailure(unit, container) ?? hookDecision(container, step);
+  return early ?? JUDGES[goal](unit, container, step, run);
 }
 
-type Judge = (unit: ProjectUnit, container: Container, step: AwaitStep, run: StepRun) => Verdict;
+type Judge = (unit: ProjectUnit, container: Container, step: AwaitStep, run: StepRun) => Decision;
 
 const JUDGES: Readonly<Record<"created" | "started" | "ready", Judge>> = {
   created({ hash, unplaced }, { state }, _, { nowMs, memory }) {
@@ -51,50 +35,30 @@ const JUDGES: Readonly<Record<"created" | "started" | "ready", Judge>> = {
 
   /** Accepts a container whose program was executed. As in Docker, it may fail at once. */
   started(unit, container, step, run) {
-    const { state } = container;
-    const status = isBetweenRestarts(container) ? "restarting" : container.status;
-    if (status === "completed" || status === "exited") return READY;
+    const { status, state } = container;
+    if (status === "completed") return READY;
     if (isOneOf(status, ["starting", "running", "healthy", "unhealthy"])) {
       return (state?.mainPid && !state.settingUp) || state?.active === "active" ? READY : WAITING;
     }
-    if (status !== "failed" && status !== "restarting")
-      return readinessOf(unit, container, step, run);
+    if (status === "exited" && !state?.restarts) return READY;
+    if (status !== "failed" && status !== "restarting") return watch(unit, container, step, run);
 
     if (isUnprepared(unit, container, run)) return CANNOT_RUN;
-
-    // The exit code tells a program that has failed from one that was never executed.
-    const answer = exitCodeOf(unit, container, run);
-    if (answer === undefined) return { type: "waiting", leftMs: ANSWER_MS };
-    const mayHaveRestarted = status === "restarting" && (state?.restarts ?? 0) < UNANSWERED_MAX;
-    if (answer.value === undefined && mayHaveRestarted) return WAITING;
-    const hasRun = answer.value !== undefined && answer.value < NOT_EXECUTED;
-    return hasRun ? READY : CANNOT_RUN;
+    if (failureCauseOf(state) === "cannot-run") return CANNOT_RUN;
+    const hasRun =
+      state?.notExecuted !== true && !(state?.notStarted && state.active === "inactive");
+    if (hasRun) return READY;
+    return status === "failed" ? CANNOT_RUN : WAITING;
   },
 
-  /**
-   * Waits through restarts, because the program may need its database. Fails if it cannot be
-   * executed at all.
-   */
-  ready(unit, container, step, run) {
-    const verdict = readinessOf(unit, container, step, run);
-    if (verdict.type !== "looping") return verdict;
-    if (isUnprepared(unit, container, run)) return CANNOT_RUN;
-    const answer = exitCodeOf(unit, container, run);
-    if (answer === undefined) return { type: "waiting", leftMs: ANSWER_MS };
-    return SET_UP_FAILED.includes(answer.value ?? 0) ? CANNOT_RUN : WAITING;
-  },
+  ready: watch,
 };
 
-/** An automatic restart begins with a stop, so even a container that never ran looks exited for a moment. */
-function isBetweenRestarts({ status, state }: Container): boolean {
-  return status === "exited" && state !== undefined && state.restarts > 0 && !state.run?.exit;
-}
-
 /**
- * Returns a verdict if the container's `post_start` is running or has failed. As in Docker, the
+ * Returns a decision if the container's `post_start` is running or has failed. As in Docker, the
  * command then fails, and the container keeps running.
  */
-function hookVerdict(container: Container, { until, excused }: AwaitStep): Verdict | undefined {
+function hookDecision(container: Container, { until, excused }: AwaitStep): Decision | undefined {
   const { status, state } = container;
   const isUp = isOneOf(status, ["starting", "running", "healthy", "unhealthy"]);
   if (until === "created" || !isUp) return undefined;
@@ -114,41 +78,27 @@ export function isUnprepared(
   return model === undefined || unit.global || !hasOtherMachine(model, run);
 }
 
-/** Judges a container by everything that this step has observed of it. */
-function readinessOf(
-  unit: ProjectUnit,
-  container: Container,
-  step: AwaitStep,
-  run: StepRun,
-): Verdict {
+/** Decides by everything that this step has observed of a container. */
+function watch(unit: ProjectUnit, container: Container, step: AwaitStep, run: StepRun): Decision {
   const { name, global, model } = unit;
+  const { memory, nowMs, areOthersStarting = false } = run;
   if (global && container.status === "unplaced") return { type: "failed", reason: UNPLACED };
 
+  const options = {
+    isKnown: step.known?.includes(name) === true,
+    isJob: model !== undefined && isJob({ model }) && !global,
+    isPatient: run.task.patient === true,
+    monitorMs: model?.service === undefined ? undefined : step.monitorMs,
+  };
   const key = `${name} ${global ? container.machine : ""}`;
-  const readiness =
-    run.memory.judges.get(key) ??
-    new Readiness({
-      isKnown: step.known?.includes(name) === true,
-      isJob: model !== undefined && isJob({ model }) && !global,
-      isPatient: run.task.patient === true,
-      monitorMs: model?.service === undefined ? undefined : step.monitorMs,
-    });
-  run.memory.judges.set(key, readiness);
-  const ageMs = container.state ? Date.now() - container.state.changedAt : 0;
-  return readiness.judge(container, run.nowMs, ageMs);
+  const containerWatch = memory.watches.getOrInsertComputed(key, () => new ContainerWatch(options));
+  const look = { nowMs, areOthersStarting, isUnprepared: isUnprepared(unit, container, run) };
+  return containerWatch.decide(container, look);
 }
 
-/**
- * Asks a container's machine for its last exit code. Returns undefined until the machine has
- * answered. It asks again after each change of state, because a restart is counted before its run
- * begins, and has no code until that run has ended.
- */
-function exitCodeOf(
-  { name }: ProjectUnit,
-  { machine = "", state }: Container,
-  { memory, effects }: StepRun,
-): { readonly value: number | undefined } | undefined {
-  return memory.answer(`${name} ${machine} ${state?.restarts} ${state?.changedAt}`, () =>
-    effects.exitCode(name, machine),
-  );
+/** Returns a failure if a container's machine cannot load its present file. */
+function loadFailure({ hash }: ProjectUnit, { state }: Container): Decision | undefined {
+  if (state?.hash !== hash || failureCauseOf(state) !== "unloadable") return undefined;
+  const reason = state.problem?.reason;
+  return { type: "failed", reason: reason ? `cannot be loaded: ${reason}` : "cannot be loaded" };
 }

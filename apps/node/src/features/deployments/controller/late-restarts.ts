@@ -1,5 +1,6 @@
 // A container can pass its wait, and then exit and be restarted while the deployment waits for others.
 // The cause may be another service's update, so the deployment waits for it again. Its version is not proven.
+import { isRestarting } from "../../../state/readiness.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectReader, ProjectUnit } from "../plan/project-reader.js";
 import type { TaskRecord } from "../records.js";
@@ -26,7 +27,7 @@ export function findLateRestarts(
 
     const hasRestarted = (unit: ProjectUnit): boolean =>
       countRestarts(unit) > (task.restarts?.[unit.name] ?? 0) ||
-      unit.containers.some(({ status }) => status === "restarting");
+      unit.containers.some(({ state }) => isRestarting(state));
     const units = step.units.flatMap((name) => reader.unit(project, name) ?? []);
     const restarted = units.filter(hasRestarted);
     if (restarted.length > 0) found.set(index, restarted);

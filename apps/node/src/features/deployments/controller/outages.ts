@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { isOneOf } from "@flotilla/internal";
 import { attachmentOf } from "@flotilla/units/internal";
+import { isServing } from "../../../state/readiness.js";
 import { startsFirst, surgeObstacle, wouldLackWrites } from "../../../state/rollouts/surge.js";
 import { templateOf } from "../plan/names.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
@@ -86,7 +87,8 @@ function containersOf(
 }
 
 function isUp({ status, state }: Container): boolean {
-  return isOneOf(status, ["healthy", "running"]) && !state?.leaving && !state?.awaitsPorts;
+  const isCurrent = !isOneOf(status, ["pending", "stopped"]);
+  return isCurrent && isServing(state) && !state?.leaving;
 }
 
 /** Returns the facts that are noted when a container's outage is first reported. */

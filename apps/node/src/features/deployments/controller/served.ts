@@ -1,27 +1,28 @@
 import { isOneOf } from "@flotilla/internal";
+import { isServing } from "../../../state/readiness.js";
 import { unitHash } from "../../../state/writes/registry.js";
 import { isJob } from "../plan/is-job.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
 
-/** Returns the services of which a container with the program's file is healthy, or runs without a check. */
+/** Returns the services of which a container with the program's file takes requests. */
 export function servingServices(units: readonly ProjectUnit[], { files }: Program): Set<string> {
   const hasNewFile = ({ group, containers }: ProjectUnit): boolean => {
     const file = files[group];
     return file !== undefined && containers.some(({ state }) => state?.hash === unitHash(file));
   };
 
-  const isServing = (unit: ProjectUnit): boolean => {
+  const serves = (unit: ProjectUnit): boolean => {
     const { role, model, containers, hash } = unit;
     if (!isOneOf(role, ["container", "extra"])) return false;
     if (!model?.container || isJob({ model })) return false;
 
-    const up = containers.filter(({ status }) => status === "healthy" || status === "running");
+    const up = containers.filter(({ state }) => isServing(state));
     if (unit.pod === undefined) return hasNewFile({ ...unit, containers: up });
 
     // The program has only the pod's file, from which the container's is derived.
     const pod = units.find(({ name }) => name === unit.pod);
     return pod !== undefined && hasNewFile(pod) && up.some(({ state }) => state?.hash === hash);
   };
-  return new Set(units.filter(isServing).map(({ service }) => service));
+  return new Set(units.filter(serves).map(({ service }) => service));
 }

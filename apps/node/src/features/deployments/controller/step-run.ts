@@ -4,7 +4,7 @@ import type { Origin, Prepared } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
 import type { DataJob, Program, Step, Task } from "../plan/program.js";
 import type { ProjectReader } from "../plan/project-reader.js";
-import type { Readiness } from "../plan/readiness.js";
+import type { ContainerWatch } from "./container-watch.js";
 
 /** The result of looking at a step once. */
 export type Outcome =
@@ -41,8 +41,6 @@ export interface Effects {
   outdatedProxies(): readonly string[];
   /** See `PullAhead.isDone`. */
   hasPulled(machine: string, content: string): boolean;
-  /** Asks a machine for the last exit code of a unit. */
-  exitCode(unit: string, machine: string): Promise<number | undefined>;
   setStopTimeout(unit: string, machine: string, timeoutMs: number): Promise<void>;
   /** Never rejects. */
   prepareData(job: DataJob, origin: Origin, isTrial: boolean): Promise<Prepared>;
@@ -68,6 +66,8 @@ export interface StepRun
   readonly memory: StepMemory;
   /** The time of a monotonic clock. */
   readonly nowMs: number;
+  /** Another task is in progress, and does not merely wait for a container that keeps crashing. */
+  readonly areOthersStarting?: boolean;
   /** Set if several steps share a transaction: all units that they rewrite or destroy. */
   readonly replaced?: ReadonlySet<string>;
 }
@@ -78,7 +78,7 @@ export const ANSWER_MS = 25;
 /** This leader's observations during one step. A new leader starts afresh, which only makes it wait longer. */
 export class StepMemory {
   readonly sinceMs: number;
-  readonly judges: Map<string, Readiness> = new Map();
+  readonly watches: Map<string, ContainerWatch> = new Map();
   readonly #answers = new Map<string, { value?: unknown; error?: unknown } | undefined>();
 
   constructor(nowMs: number) {

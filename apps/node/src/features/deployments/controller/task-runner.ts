@@ -57,6 +57,8 @@ export class TaskRunner {
   readonly #memories = new Map<string, StepMemory>();
   /** The indexes of the tasks that had begun under an earlier leader. */
   #inherited: readonly number[] | undefined;
+  /** The indexes of the tasks that have waited for a container that keeps crashing. */
+  readonly #crashed = new Set<number>();
 
   constructor(program: Program, leadership: number, options: DeploymentControllerOptions) {
     this.#program = program;
@@ -119,7 +121,7 @@ export class TaskRunner {
     let isWaiting = false;
     for (const index of findLateRestarts(project, this.#program, tasks, reader).keys()) {
       const work = this.#workOf({ stored, tasks }, index, this.#program.tasks[index]!);
-      const outcome = this.#attemptStep(stored, work, index, work.task.steps.length - 1);
+      const outcome = this.#attemptStep({ stored, tasks }, work, index, work.task.steps.length - 1);
       if (outcome.type === "fail") failures.set(index, outcome.failure);
       if (outcome.type !== "wait") continue;
       if (givesWay && outcome.ifSuperseded) failures.set(index, outcome.ifSuperseded);
@@ -161,13 +163,16 @@ export class TaskRunner {
     const { task } = work;
     while (mayTakeStep(pass, index, task)) {
       const before = pass.tasks[index]!;
-      const outcome = this.#attemptStep(pass.stored, work, index, before.step);
+      const outcome = this.#attemptStep(pass, work, index, before.step);
       const after = afterOutcome(before, task, outcome);
       if (after !== before) pass.tasks = pass.tasks.with(index, after);
 
       if (outcome.type === "wait") {
         pass.waitMs = Math.min(pass.waitMs, outcome.ms ?? CHECK_MS);
-        if (outcome.ifSuperseded) pass.crashing.set(index, outcome.ifSuperseded);
+        if (outcome.ifSuperseded) {
+          pass.crashing.set(index, outcome.ifSuperseded);
+          this.#crashed.add(index);
+        }
         break;
       }
 
@@ -187,7 +192,7 @@ export class TaskRunner {
 
   /** Evaluates a step against the view. The caller commits the writes that it returns. */
   #attemptStep(
-    stored: StoredDeployment,
+    { stored, tasks }: { readonly stored: StoredDeployment; readonly tasks: readonly TaskRecord[] },
     { task, files, runs, refusal }: Work,
     index: number,
     position: number,
@@ -212,6 +217,9 @@ export class TaskRunner {
     const nowMs = now();
     const name = `${index}.${position}`;
     const memory = this.#memories.getOrInsertComputed(name, () => new StepMemory(nowMs));
+    const areOthersStarting = tasks.some(
+      ({ state }, other) => other !== index && state === "applying" && !this.#crashed.has(other),
+    );
     const run: StepRun = {
       store,
       keys,
@@ -227,6 +235,7 @@ export class TaskRunner {
       files,
       memory,
       nowMs,
+      areOthersStarting,
     };
 
     const delayed = position === 0 ? awaitDependencies(run) : undefined;

@@ -1,6 +1,7 @@
 import type { UpRequest, Warning } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
+import { isTimedByMachine, readinessOf } from "../../../state/readiness.js";
 import { compareService } from "./compare-service.js";
 import { describeChange, describeRegrouped } from "./describe-change.js";
 import { isJob } from "./is-job.js";
@@ -198,7 +199,7 @@ function compareServices(
     });
 
     if (isOneOf(plan.action, ["update", "replace", "restart"])) restarted.push(...members);
-    changes.push(serviceChange({ wanted, plan }, services, options, state));
+    changes.push(serviceChange({ wanted, plan }, services, options, state, changes));
   }
   return changes;
 }
@@ -233,7 +234,7 @@ function isStarted({ status, state }: Container): boolean {
 /** Tells whether a container is ready, and can be expected to stay so. */
 function isStable({ status, state }: Container, member: Member): boolean {
   if (status === "completed") return true;
-  if (isJob(member)) return false;
-  if (status === "healthy") return state?.crashes === undefined;
-  return status === "running" && state?.restarts === 0;
+  const isCurrent = status === "running" || status === "healthy";
+  if (isJob(member) || !isCurrent || readinessOf(state) !== "stable") return false;
+  return isTimedByMachine(state) || state?.restarts === 0;
 }

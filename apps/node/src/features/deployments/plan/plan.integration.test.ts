@@ -2,7 +2,6 @@ import { withPodContainers } from "@flotilla/units/internal";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { IMAGE, service, startWorld } from "../../../../test/support/deployment-world.js";
-import { Readiness } from "./readiness.js";
 
 const shape = fc.record({
   version: fc.constantFrom(1, 1, 2),
@@ -77,15 +76,3 @@ it.each([1, 2])(
     }
   },
 );
-
-it("takes a container without a health check for ready only once it has stayed up", () => {
-  const readiness = new Readiness({ isKnown: false, isJob: false, isPatient: false });
-  const at = (ms: number, status, mainPid, restarts) =>
-    readiness.judge({ status, machine: "m1", state: { mainPid, restarts } }, ms);
-  expect(at(0, "running", 1, 0)).toEqual({ type: "waiting", leftMs: 1_000 });
-  expect(at(1_500, "running", 2, 1).type).toBe("waiting");
-  // After a crash, a second is not enough.
-  expect(at(2_500, "running", 2, 1).type).toBe("waiting");
-  expect(at(11_500, "running", 2, 1).type).toBe("ready");
-  expect(at(19_000, "restarting", 0, 4).type).toBe("looping");
-});

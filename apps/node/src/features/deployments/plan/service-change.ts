@@ -32,15 +32,20 @@ export interface ServiceChange {
   readonly idle: readonly string[];
 }
 
-/** Adds the facts to a service's plan. `services` are all that the deployment wants. */
+/**
+ * Adds the facts to a service's plan. `services` are all that the deployment wants, and `earlier` has
+ * the changes of the service's dependencies.
+ */
 export function serviceChange(
   { wanted, plan }: Pick<ServiceChange, "wanted" | "plan">,
   services: readonly Wanted[],
   options: UpOptions,
   state: ProjectState,
+  earlier: readonly ServiceChange[],
 ): ServiceChange {
   const { inactive } = options;
   const hasData = reachesData(wanted, services, state);
+  const mayMigrate = hasData && deploysNewVersion(plan) && !hasMigrationJob(wanted, earlier);
   const unawaited = wanted.members.filter((member) => !mustBecomeReady(member, services, options));
   return {
     wanted,
@@ -49,7 +54,7 @@ export function serviceChange(
     onlyLaunches: options.until === "launched",
     deadlineMs: options.deadlineMs ?? wanted.update.deadlineMs,
     hasData,
-    patient: hasData && deploysNewVersion(plan) && wanted.update.strict !== true,
+    patient: mayMigrate && wanted.update.strict !== true,
     unawaited: unawaited.map(({ service }) => service),
     inactive,
     idle: [...idleContainers(wanted, inactive, state), ...wanted.stopped],
@@ -80,6 +85,23 @@ export function reachesData(
     .flatMap(({ model }) => (model ? withContainers(model) : []))
     .flatMap(({ container }) => [...(container?.volumes ?? []), ...(container?.shares ?? [])])
     .some(({ readOnly }) => !readOnly);
+}
+
+/**
+ * Tells whether a service starts only after a job has migrated its data. That job has the service's image,
+ * or changes with it. Any other, such as one that sets a volume's owner, leaves the migration to the service.
+ */
+function hasMigrationJob(wanted: Wanted, earlier: readonly ServiceChange[]): boolean {
+  const images = wanted.members.map(({ model }) => model.container?.image);
+  const jobs = conditionsOf(wanted.model)
+    .filter(({ state, optional }) => state === "completed" && !optional)
+    .flatMap(({ unit }) => earlier.filter((change) => change.wanted.unit === unit));
+
+  return jobs.some(({ wanted: job, plan, hasData }) => {
+    const image = job.model.container?.image;
+    const hasSameImage = image !== undefined && images.includes(image);
+    return hasData && (hasSameImage || deploysNewVersion(plan));
+  });
 }
 
 /** Tells whether the request, or another service, waits for more than a member's start. */

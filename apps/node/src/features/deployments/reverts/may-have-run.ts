@@ -1,8 +1,8 @@
 import { downMachines } from "../../../state/membership/roster.js";
+import { SET_UP_FAILED } from "../../../state/readiness.js";
 import type { StateRecord } from "../../../state/records.js";
 import { hasEnded, runOf } from "../../../state/runs/run.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
-import { SET_UP_FAILED } from "../plan/readiness.js";
 import type { Version } from "./newer-data.js";
 
 /**

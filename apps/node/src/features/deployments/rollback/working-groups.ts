@@ -3,7 +3,7 @@ import { isActive } from "../../../state/rollouts/rollout-history.js";
 import type { FeatureContext } from "../../feature.js";
 import { deployedGroups, type Projects, type UnitGroup, versionOf } from "../../projects/index.js";
 import type { Container, ProjectReader, ProjectUnit } from "../plan/project-reader.js";
-import { recoveryMsOf, STABLE_MS } from "../plan/readiness.js";
+import { STABLE_MS } from "../plan/readiness.js";
 
 /** The parts of the daemon that {@link workingGroups} uses. */
 export interface WorkingGroupsOptions
@@ -55,6 +55,6 @@ function isUp(container: Container, nowMs: number): boolean {
   if (!isOneOf(status, ["healthy", "running", "exited"])) return false;
 
   const lastedMs = nowMs - (state?.changedAt ?? 0);
-  if (state?.restarts) return lastedMs >= recoveryMsOf(container);
+  if (state?.restarts) return lastedMs >= (state.crashes?.settleMs ?? 10_000);
   return status === "healthy" || lastedMs >= STABLE_MS;
 }

@@ -1,0 +1,179 @@
+import { isOneOf } from "@flotilla/internal";
+import {
+  failureCauseOf,
+  isRestarting,
+  isServing,
+  isTimedByMachine,
+  readinessOf,
+} from "../../../state/readiness.js";
+import type { StateRecord } from "../../../state/records.js";
+import type { Container } from "../plan/project-reader.js";
+import { STABLE_MS, UNPLACED, UNPLACED_MS } from "../plan/readiness.js";
+
+/** What a step does about one container. `failed` has a reason that follows the container's name. */
+export type Decision =
+  | { readonly type: "ready" }
+  /** The decision changes in `leftMs` unless the container does. */
+  | { readonly type: "waiting"; readonly leftMs?: number }
+  | { readonly type: "failed"; readonly reason: string };
+
+export const READY: Decision = { type: "ready" };
+export const WAITING: Decision = { type: "waiting" };
+/** The decision on a container that has failed before its program ran. */
+export const CANNOT_RUN: Decision = { type: "failed", reason: "cannot run its command" };
+const KEEPS_EXITING: Decision = { type: "failed", reason: "keeps exiting" };
+
+/** The restarts after which a monitored start fails, and any other gives way to the next command. */
+const RESTARTS_MAX = 4;
+/** The time after the start of the other services in which a crashing program may need a third that restarts. */
+const OTHERS_MS = 20_000;
+/** How long a container in a crash loop gets to settle. */
+const LOOP_MS = 60_000;
+/** How long a restarted container must stay up, if its machine does not measure that. */
+const RECOVERED_MS = 10_000;
+
+/** What a deployment asks of one container. */
+export interface WatchOptions {
+  /** It ran before, or an update has monitored it. */
+  readonly isKnown: boolean;
+  readonly isJob: boolean;
+  /** It may be unhealthy until the deadline. */
+  readonly isPatient: boolean;
+  /** It may restart only a few times. Unless it is known, it must also serve for this long. */
+  readonly monitorMs?: number | undefined;
+}
+
+/** The circumstances of one look at a container. */
+export interface Look {
+  /** The time of a monotonic clock. */
+  readonly nowMs: number;
+  /** The deployment is still starting other services, for which a crashing program may be waiting. */
+  readonly areOthersStarting: boolean;
+  /** The container cannot be prepared, and no other machine is going to try. */
+  readonly isUnprepared: boolean;
+}
+
+/** Tells whether a container has crashed so often that the next command may be its fix. */
+export function keepsCrashing({ state }: Container): boolean {
+  if (failureCauseOf(state) === "crash-loop") return true;
+  return isRestarting(state) && (state?.restarts ?? 0) >= RESTARTS_MAX;
+}
+
+/** Counts the runs of a container that begin after a moment. */
+class LaterRuns {
+  #latest: number | undefined;
+  #count = 0;
+
+  constructor(state: StateRecord) {
+    this.#latest = state.startedAt;
+  }
+
+  /** Takes note of a state, and tells whether one of these runs has exited. */
+  haveExited(state: StateRecord): boolean {
+    if (state.startedAt !== undefined && state.startedAt !== this.#latest) this.#count++;
+    this.#latest = state.startedAt ?? this.#latest;
+    return this.#count > (isRestarting(state) ? 0 : 1);
+  }
+}
+
+/**
+ * Follows the verdicts of a container's machine during one step. A container that is being restarted gets
+ * one more run, because the deployment may have removed the cause of its failure.
+ */
+export class ContainerWatch {
+  readonly #options: WatchOptions;
+  #phase = "";
+  #phaseSinceMs = 0;
+  #restartsAtFirst: number | undefined;
+  #sinceFirstLook: LaterRuns | undefined;
+  #sinceOthersStarted: LaterRuns | undefined;
+  #excusedUntilMs = -Infinity;
+  #loopingSinceMs: number | undefined;
+
+  constructor(options: WatchOptions) {
+    this.#options = options;
+  }
+
+  /** Records an observation, and decides whether the container is ready. */
+  decide(container: Container, look: Look): Decision {
+    const { status, state } = container;
+    const lastedMs = this.#measurePhase(container, look.nowMs);
+
+    if (status === "completed") return READY;
+    if (status === "failed") return { type: "failed", reason: "failed" };
+    if (status === "stopped") return { type: "failed", reason: "was stopped" };
+    if (status === "unplaced" && lastedMs > UNPLACED_MS) {
+      return { type: "failed", reason: UNPLACED };
+    }
+    // The state of a pending container is that of an earlier file or run.
+    if (status === "pending" || status === "unplaced") return WAITING;
+    if (state === undefined) return status === "exited" ? READY : WAITING;
+
+    const failure = this.#failureOf(state, look);
+    if (failure !== undefined) return failure;
+
+    const readiness = readinessOf(state);
+    const hasEnded = status === "exited" && isOneOf(readiness, ["completed", "stopped"]);
+    if (this.#options.isJob || (readiness !== "stable" && !hasEnded)) return WAITING;
+
+    const leftMs = this.#monitorMsOf(state) - lastedMs;
+    return leftMs > 0 ? { type: "waiting", leftMs } : READY;
+  }
+
+  /** Returns how long the container's present run has been serving, or has had its present status. */
+  #measurePhase({ status, state }: Container, nowMs: number): number {
+    const isUp = status !== "pending" && isServing(state);
+    const phase = `${isUp ? "serving" : status} ${state?.mainPid}`;
+    if (phase !== this.#phase) {
+      this.#phase = phase;
+      this.#phaseSinceMs = nowMs;
+    }
+    return nowMs - this.#phaseSinceMs;
+  }
+
+  #failureOf(state: StateRecord, look: Look): Decision | undefined {
+    const { isPatient, monitorMs } = this.#options;
+    const cause = failureCauseOf(state);
+    const hasLoopPersisted = this.#followLoop(state, look);
+    this.#sinceFirstLook ??= new LaterRuns(state);
+    const hasExitedAgain = this.#sinceFirstLook.haveExited(state);
+
+    if (cause === "unhealthy" && !isPatient) return { type: "failed", reason: "is unhealthy" };
+    if (hasExitedAgain && (cause === "cannot-run" || look.isUnprepared)) return CANNOT_RUN;
+    if (hasLoopPersisted) return KEEPS_EXITING;
+
+    this.#restartsAtFirst ??= state.restarts;
+    const restarts = state.restarts - this.#restartsAtFirst;
+    return monitorMs !== undefined && restarts >= RESTARTS_MAX ? KEEPS_EXITING : undefined;
+  }
+
+  /** Tells whether a crash loop has outlasted the start of all other services. */
+  #followLoop(state: StateRecord, { nowMs, areOthersStarting }: Look): boolean {
+    if (areOthersStarting) this.#excusedUntilMs = nowMs + OTHERS_MS;
+    const isExcused = nowMs < this.#excusedUntilMs;
+    if (isExcused) this.#sinceOthersStarted = undefined;
+    this.#sinceOthersStarted ??= new LaterRuns(state);
+    const hasExitedAgain = this.#sinceOthersStarted.haveExited(state);
+
+    const isLooping = failureCauseOf(state) === "crash-loop" && !isExcused;
+    this.#loopingSinceMs = isLooping ? (this.#loopingSinceMs ?? nowMs) : undefined;
+    if (this.#loopingSinceMs === undefined) return false;
+
+    // A job at work, or a slow start, is left to the deadline.
+    const isOverdue = nowMs - this.#loopingSinceMs > LOOP_MS;
+    return hasExitedAgain || (isOverdue && (isServing(state) || isRestarting(state)));
+  }
+
+  /** Returns how long the leader must see a container in its phase, beyond its machine's verdict. */
+  #monitorMsOf(state: StateRecord): number {
+    const { isKnown, monitorMs = 0 } = this.#options;
+    const askedMs = isKnown ? 0 : monitorMs;
+    const readiness = readinessOf(state);
+
+    // A unit that has stopped with a dependency may return with it.
+    if (readiness === "stopped") return Math.max(askedMs, STABLE_MS);
+    if (isTimedByMachine(state)) return askedMs;
+    if (state.restarts > 0) return Math.max(askedMs, RECOVERED_MS);
+    return isKnown || state.health === "healthy" ? askedMs : Math.max(askedMs, STABLE_MS);
+  }
+}
