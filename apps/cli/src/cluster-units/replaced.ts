@@ -1,5 +1,6 @@
+import type { UnitStateInfo } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
-import { readinessOf } from "@flotilla/client/internal/status";
+import { readinessOf, runStatus } from "@flotilla/client/internal/status";
 import type { Context } from "../command-context.js";
 import { poll, type WaitOptions } from "./wait.js";
 
@@ -30,10 +31,15 @@ export async function untilArrived(
   await untilReplaced(context, names, options);
   for (const name of names) {
     const { states = [] } = (await context.api.findUnit(name)) ?? {};
-    if (states.some((state) => readinessOf(state) === "failed")) {
+    if (states.some(isFailing)) {
       context.warn(
         harmless(`warning: ${name} has moved, but is not healthy; see flotilla status ${name}`),
       );
     }
   }
+}
+
+/** A first crash is worth a warning, although its machine has not judged it a loop yet. */
+function isFailing(state: UnitStateInfo): boolean {
+  return readinessOf(state) === "failed" || runStatus(state) === "restarting";
 }

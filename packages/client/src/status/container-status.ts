@@ -65,7 +65,8 @@ export function runStatus(state: UnitStateInfo): ContainerStatus {
     return cause === undefined || isBetweenRuns ? "exited" : "failed";
   }
   if (active === "activating") return "starting";
-  if (cause === "unhealthy") return "unhealthy";
+  // A pod stays up even if all of its containers have failed.
+  if (cause !== undefined && cause !== "crash-loop") return "unhealthy";
   const serves = cause === undefined ? readinessOf(state) !== "starting" : state.problem?.serves;
   if (!serves) return "starting";
   return health === undefined ? "running" : "healthy";

@@ -162,3 +162,9 @@ it("shows a container as up between the crashes of a loop only while it serves",
   expect(runStatus(state)).toBe("starting");
   expect(runStatus({ ...state, problem: { cause: "crash-loop", serves: true } })).toBe("running");
 });
+
+it("shows a pod whose containers have failed as unhealthy", () => {
+  const [state] = service(["running"]).states;
+  const problem = { cause: "failed", unit: "web.service" };
+  expect(runStatus({ ...state, readiness: "failed", problem })).toBe("unhealthy");
+});
