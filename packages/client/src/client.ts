@@ -70,6 +70,8 @@ export type { CallOptions };
 
 /** A restart waits until the unit has stopped and started: as long as its own time-outs allow. */
 const RESTART_MS = 200_000;
+/** The node has the next machines fetch their images, and may try others. */
+const REBALANCE_MS = 1_800_000;
 /** The node waits for machines that do not answer. */
 const DOCTOR_MS = 20_000;
 
@@ -181,9 +183,9 @@ export class Client {
     });
   }
 
-  /** Moves up to `atMost` healthy units to even out the machines. */
+  /** Moves up to `atMost` healthy units to even out the machines, once their next machines have the images. */
   rebalance(body: PostRebalance, options?: CallOptions): Promise<Rebalancing> {
-    return this.#call("POST /flotilla/v1/rebalance", { ...options, body });
+    return this.#call("POST /flotilla/v1/rebalance", { timeoutMs: REBALANCE_MS, ...options, body });
   }
 
   /** Lists all units, sorted by name. */

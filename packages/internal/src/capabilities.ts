@@ -54,6 +54,8 @@ export const CAPABILITIES = {
   snapshots: "records",
   /** Gives containers access to the cluster's store. */
   store: "units",
+  /** Prepares a successor before the old run stops. As a manager, it knows the records of that. */
+  successors: "nothing",
   /** Has /root for `%h`, and pauses the writers of paths that begin with such a specifier. */
   "system-directories": "nothing",
   /** Was started from a slot, so `flotilla update` can update it. */

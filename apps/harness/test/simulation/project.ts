@@ -77,6 +77,8 @@ export interface Service {
   readonly schedule?: string;
   readonly sticky?: boolean;
   readonly isRemoved?: boolean;
+  /** Further keys of its Compose service, which take the place of the generated ones. */
+  readonly compose?: object;
 }
 
 export interface Project {
@@ -179,6 +181,7 @@ function definitionOf(project: string, name: string, services: Record<string, Se
       schedule: service.schedule,
       sticky: service.sticky,
     }),
+    ...service.compose,
   });
 }
 

@@ -11,6 +11,7 @@ import { isKnown } from "./known-failures.js";
 import { POD_SITUATIONS } from "./pod-situations.js";
 import { hintsOf } from "./promises/hints.js";
 import { PROMISES } from "./promises/wording.js";
+import { REFUSAL_SITUATIONS } from "./refusal-situations.js";
 import { RESUME_SITUATIONS } from "./resume-situations.js";
 import { ROUTE_SITUATIONS } from "./route-situations.js";
 import { shrink } from "./shrink.js";
@@ -23,6 +24,7 @@ const SITUATIONS = {
   ...CONSEQUENCE_SITUATIONS,
   ...FOLDER_SITUATIONS,
   ...POD_SITUATIONS,
+  ...REFUSAL_SITUATIONS,
   ...RESUME_SITUATIONS,
   ...ROUTE_SITUATIONS,
   ...TIMER_SITUATIONS,
@@ -55,6 +57,12 @@ describe("a simulated cluster", () => {
       if (succeeds === undefined) continue;
       expect(commands[index].succeeded, commands[index].output).toBe(succeeds);
     }
+  });
+
+  it.each(Object.keys(REFUSAL_SITUATIONS))("stops no container if %s", (name) => {
+    const { output } = runs[names.indexOf(name)].commands.at(-1);
+    expect(output).not.toMatch(/: (stopping|starting)/);
+    expect(output).toContain("it keeps running as it was");
   });
 
   it.each(SEEDS)("keeps its promises with seed %i", (seed) => {

@@ -17,6 +17,7 @@ import { RunRecorder } from "./runs/run-recorder.js";
 import { Sidekicks } from "./starts/sidekicks.js";
 import type { Lifetime } from "./status/creation-log.js";
 import { UnitStates } from "./status/unit-states.js";
+import { SuccessorPreparer } from "./stops/successor-preparer.js";
 import { UnitStops } from "./stops/unit-stops.js";
 import type { LeavingUnits } from "./traffic/leaving-units.js";
 import { Outages } from "./traffic/outages.js";
@@ -53,6 +54,7 @@ export class MachineUnits {
   readonly #traffic: UnitTraffic;
   readonly #outages: Outages;
   readonly #stops: UnitStops;
+  readonly #successors: SuccessorPreparer;
   readonly #sidekicks: Sidekicks;
   readonly #agent: Agent;
   readonly #states: UnitStates;
@@ -116,6 +118,7 @@ export class MachineUnits {
       onChange: (name) => this.#states.publisher.changed(name),
     });
     this.#stops = this.#createStops();
+    this.#successors = new SuccessorPreparer(context);
 
     // Take over the adopted units, and follow the schedule.
     this.#sidekicks = new Sidekicks({
@@ -159,6 +162,11 @@ export class MachineUnits {
   /** Restarts those of the named units that should be running but have exited. */
   relaunch(names: readonly string[]): void {
     this.#agent.relaunch(names);
+  }
+
+  /** Throws NodeError if a unit serves, and could not start here again. */
+  prepareRestart(name: string): Promise<void> {
+    return this.#successors.prepareRestart(name);
   }
 
   /** Restarts a unit. With `mayStartFirst`, a `start-first` service gets an extra instance meanwhile. */
@@ -233,6 +241,7 @@ export class MachineUnits {
       { what: "runs", close: () => this.#closeRuns() },
       { what: "units", close: () => this.#context.host.shutdown() },
       { what: "stops", close: async () => this.#stops[Symbol.dispose]() },
+      { what: "successors", close: async () => this.#successors[Symbol.dispose]() },
       { what: "outages", close: async () => this.#outages[Symbol.dispose]() },
       { what: "sidekicks", close: async () => this.#sidekicks[Symbol.dispose]() },
       { what: "pods", close: async () => this.#health.pods[Symbol.dispose]() },
@@ -250,6 +259,7 @@ export class MachineUnits {
     this.#health.pods[Symbol.dispose]();
     this.serving[Symbol.dispose]();
     this.#sidekicks[Symbol.dispose]();
+    this.#successors[Symbol.dispose]();
     await this.#agent[Symbol.asyncDispose]();
     await this.#states.publisher[Symbol.asyncDispose]();
     await this.#closeRuns();

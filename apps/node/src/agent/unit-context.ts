@@ -18,6 +18,7 @@ import type { HostUnits } from "./starts/host-units.js";
 import type { PreparationFailures } from "./starts/preparation-failures.js";
 import type { StartGate } from "./starts/start-gate.js";
 import type { CreationLog } from "./status/creation-log.js";
+import type { AheadHook } from "./stops/prepare-ahead.js";
 import type { ProxyDrain } from "./traffic/leaving-units.js";
 
 /** The parts of the daemon that `MachineUnits` uses. */
@@ -31,6 +32,8 @@ export interface MachineUnitsOptions {
   readonly planner: ClusterPlanner;
   /** Registered, unless the view is a saved one. Adopted units run under its lease. */
   readonly presence: MachinePresence;
+  /** Prepare a start while the unit's old run still serves. */
+  readonly aheadHooks?: readonly AheadHook[];
   /** The proxies besides ingress that must drop a unit before it stops. */
   readonly proxyDrains?: readonly ProxyDrain[];
   /** Saves the view on disk. A unit with data stops only afterwards, because its data may then move. */

@@ -35,6 +35,8 @@ import { unitName } from "./unit-routes.js";
 export interface MachineRoutesOptions extends MachinesOfUnit {
   readonly models: UnitModels;
   readonly supervisor: Supervisor;
+  /** Throws NodeError if a unit serves, and could not start on this machine again. */
+  readonly prepareRestart: (unit: string) => Promise<void>;
   /** Gracefully restarts a unit on this machine. */
   readonly restart: (unit: string) => Promise<JobResult>;
   /** Gracefully stops a unit that is up although it is only loaded. Never rejects. */
@@ -162,6 +164,7 @@ async function localRestart(call: CallOf<PeerRoute>, options: MachineRoutesOptio
   if (!isLaunched && !(await isActivated(name, options))) throw notLaunched(name);
   if ((await options.supervisor.status(name)) === undefined) throw notHereYet(name);
   refuseWaiting(name, options);
+  await options.prepareRestart(name);
   const restarting = options.restart(name);
   // The outcome appears in the unit's state.
   restarting.catch(() => undefined);

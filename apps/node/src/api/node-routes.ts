@@ -66,7 +66,10 @@ export interface NodeRoutesOptions {
 
 /** The components that are available once the node is up. */
 export interface UpNode {
-  readonly units: Pick<MachineUnits, "lifetimeOf" | "supervisor" | "restart" | "stopActivated">;
+  readonly units: Pick<
+    MachineUnits,
+    "lifetimeOf" | "supervisor" | "prepareRestart" | "restart" | "stopActivated"
+  >;
   readonly engine: Engine | undefined;
   readonly cluster: () => ClusterInfo;
 }
@@ -144,13 +147,14 @@ export class NodeRoutes {
       sendJson(response, 200, await doctor.run(signal));
     });
     downMachineRoutes(router, { store, keys, view });
-    rebalanceRoute(router, { store, keys, view, planner });
+    rebalanceRoute(router, { store, keys, view, models, planner });
     eventRoutes(router, { store, keys, view, events, times: this.#options.eventTimes });
     machineRoutes(router, {
       lifetimeOf: (name, hash) => units.lifetimeOf(name, hash),
       view,
       models,
       supervisor,
+      prepareRestart: (name) => units.prepareRestart(name),
       restart: (name) => units.restart(name, { mayStartFirst: true }),
       stopActivated: (name) => units.stopActivated(name),
       reader,

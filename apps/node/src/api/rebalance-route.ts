@@ -10,8 +10,8 @@ export const RebalanceSchema = v.strictObject({
 
 /** Registers the route that rebalances the cluster on request. */
 export function rebalanceRoute(router: Router, options: Parameters<typeof rebalance>[1]): void {
-  router.on("POST /flotilla/v1/rebalance", async ({ request, response }) => {
+  router.on("POST /flotilla/v1/rebalance", async ({ request, response, signal }) => {
     const { atMost } = checked(RebalanceSchema, await readJson(request));
-    sendJson(response, 200, { moves: await rebalance(atMost, options) });
+    sendJson(response, 200, await rebalance(atMost, options, signal));
   });
 }

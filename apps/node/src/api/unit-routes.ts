@@ -21,6 +21,7 @@ import type { ClusterPlanner } from "../state/placement/cluster-planner.js";
 import { departuresOf } from "../state/placement/departures.js";
 import { whyItStays } from "../state/placement/ties.js";
 import { contentForInstance } from "../state/rollouts/kept-version.js";
+import { refusalsOfMove } from "../state/rollouts/successors.js";
 import { refuseDashboardUnit } from "../state/units/reserved-units.js";
 import { parseUnit, type UnitModels } from "../state/units/unit-models.js";
 import {
@@ -254,6 +255,7 @@ function explainUnit(
   if (info === undefined) throw unknownUnit(name);
   const placement = options.view.schedule.get(name)?.value;
   const reasons = options.planner.current().explain(name);
+  const unprepared = refusalsOfMove(options.view, name);
   const stays = whyItStays(name, options.view, options.models);
   const added = (options.extensions ?? []).map((one) => one.explain?.(info));
   const explanation: Explanation = {
@@ -268,7 +270,9 @@ function explainUnit(
     machines: reasons.map(({ machine, refusals, choice, load }) => ({
       machine,
       fits: refusals.length === 0,
-      reasons: refusals.map(({ reason }) => reason),
+      reasons: refusals.map(({ option, reason }) =>
+        option === "Failures" ? (unprepared.get(machine) ?? reason) : reason,
+      ),
       ...(choice === undefined ? {} : { choice }),
       load,
     })),

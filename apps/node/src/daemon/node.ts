@@ -12,7 +12,6 @@ import { reportingTo } from "../background-task.js";
 import { type Closer, closeAll } from "../closers.js";
 import { checkReach } from "../config/check-reach.js";
 import type { Engine } from "../engine/engine.js";
-import { NO_PULL_AHEAD, type PullAhead } from "../engine/pull-ahead.js";
 import { startEngine } from "../engine/start-engine.js";
 import type { Feature, FeatureContext, RunningParts } from "../features/feature.js";
 import { MIGRATIONS } from "../features/migrations/index.js";
@@ -74,7 +73,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   // Describe the machine, and serve the cluster's names.
   const version = features.find((feature) => feature.version)?.version ?? VERSION;
   const ofFeatures = features.flatMap((feature) => feature.capabilities ?? []);
-  const capabilities = withConstantCapabilities(ofFeatures, context.member);
+  const capabilities = withConstantCapabilities([...ofFeatures, "successors"], context.member);
   const record = machineRecord(config, context.directory, api, capabilities, version);
   const containerHost = features.find((feature) => feature.containerHost)?.containerHost;
   const presence = createPresence(core, {
@@ -108,7 +107,6 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     engine,
     resolvers: features.flatMap((feature) => feature.resolver ?? []),
     advice: Object.assign({}, ...features.map((feature) => feature.advice)),
-    pullAhead: pullAheadOf(features),
     capabilityUsers,
     diagnose: (signal) => routes.diagnose(signal),
   };
@@ -196,6 +194,7 @@ function startUnits(
     planner,
     presence,
     hooks: features.flatMap((feature) => feature.hooks ?? []),
+    aheadHooks: features.flatMap((feature) => feature.aheadHook ?? []),
     proxyDrains: features.flatMap((feature) => feature.proxyDrain ?? []),
     saveState: () => lastState.save(),
     async recordData(unit) {
@@ -224,16 +223,13 @@ function campaign(
     requestBytes: member.requestBytes,
     intervalMs: config["engine-interval"] * 1_000,
     gates: features.flatMap((feature) => feature.rolloutGate ?? []),
-    pullAhead: pullAheadOf(features),
+    successors: context.successors,
+    fetchImages: features.find((feature) => feature.fetchImages)?.fetchImages,
     async beforePlan(leadership) {
       for (const feature of features) await feature.beforePlan?.(leadership);
     },
     log,
   });
-}
-
-function pullAheadOf(features: readonly Feature[]): PullAhead {
-  return features.find((feature) => feature.pullAhead)?.pullAhead ?? NO_PULL_AHEAD;
 }
 
 function healthOf(machine: string, presence: MachinePresence, isUp: boolean): Health {

@@ -11,6 +11,7 @@ import type { MisspeltVariable } from "../config/misspelt-variables.js";
 import type { Config } from "../config/options.js";
 import { FailoverBrake } from "../engine/failover/failover-brake.js";
 import { countLateMachines } from "../engine/failover/late-machines.js";
+import { Successors } from "../engine/successors/successors.js";
 import type { FeatureContext } from "../features/feature.js";
 import { probeMachine } from "../probe-machine.js";
 import { registryKeys } from "../state/keys.js";
@@ -140,6 +141,7 @@ export async function openCore(options: NodeOptions, closers: Closer[]): Promise
     view,
     models,
     planner,
+    successors: new Successors({ view, models, planner }),
     registry,
     peers,
     snapshots: authorizer,

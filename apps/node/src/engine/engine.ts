@@ -32,6 +32,10 @@ export interface EngineOptions {
   readonly prepare?: () => Promise<void>;
   /** Decides before each plan which silent machines keep their units: see `FailoverBrake`. */
   readonly brake?: { assess(): Promise<number | undefined> } | undefined;
+  /** Returns the actions of a plan that may be written now: see `ShutdownGate`. */
+  readonly admit?: (actions: readonly Action[]) => readonly Action[];
+  /** Runs after all controllers, to write what they have asked for: see `SuccessorController`. */
+  readonly afterControllers?: Controller;
   /** Without it, every plan is written whole. */
   readonly window?: PlacementWindow;
   readonly log: Logger;
@@ -151,9 +155,12 @@ export class Engine implements AsyncDisposable {
     const reassess = await this.#options.brake?.assess();
     await prepare?.();
     await this.#place(leadership);
-    const wait = await this.#attempts.each(this.#controllers.keys(), async (name) => {
+    const controllers = new Map(this.#controllers);
+    const { afterControllers } = this.#options;
+    if (afterControllers) controllers.set("successors", afterControllers);
+    const wait = await this.#attempts.each(controllers.keys(), async (name) => {
       await prepare?.();
-      return this.#controllers.get(name)?.run(leadership);
+      return controllers.get(name)?.run(leadership);
     });
     clearTimeout(this.#alarm);
     const ms = Math.min(wait ?? Infinity, reassess ?? Infinity, WAKE_MS_MAX);
@@ -161,12 +168,13 @@ export class Engine implements AsyncDisposable {
   }
 
   async #place(leadership: number): Promise<void> {
-    const { planner, window } = this.#options;
+    const { planner, window, admit } = this.#options;
     try {
       // Even without a plan, so that the changes of a large submission do not pile up.
       const scheduler = planner.current();
       if (window?.isOpen() === false) return;
-      const { actions } = scheduler.plan();
+      const planned = scheduler.plan().actions;
+      const actions = admit?.(planned) ?? planned;
       await this.carryOut(window?.select(actions) ?? actions, leadership);
       this.#failures.count = 0;
     } catch (error) {

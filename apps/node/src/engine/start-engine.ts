@@ -6,18 +6,21 @@ import type { FailoverBrake } from "./failover/failover-brake.js";
 import { LeftoverStates } from "./failover/leftover-states.js";
 import { parseAhead } from "./parse-ahead.js";
 import { PlacementWindow } from "./placement/placement-window.js";
-import { NO_PULL_AHEAD, type PullAhead } from "./pull-ahead.js";
 import { RetryController } from "./retries/retry-controller.js";
 import type { RolloutGate } from "./rollouts/gate.js";
 import { RolloutController } from "./rollouts/rollout-controller.js";
 import { RosterController } from "./roster/roster-controller.js";
+import { ShutdownGate } from "./successors/shutdown-gate.js";
+import { type FetchImages, SuccessorController } from "./successors/successor-controller.js";
+import type { Successors } from "./successors/successors.js";
 import { TimerController } from "./timers/timer-controller.js";
 
 /** The options of {@link startEngine}. */
 export interface StartEngineOptions extends EngineOptions {
   readonly models: UnitModels;
   readonly gates: readonly RolloutGate[];
-  readonly pullAhead?: PullAhead;
+  readonly successors: Successors;
+  readonly fetchImages?: FetchImages | undefined;
   readonly brake?: FailoverBrake | undefined;
 }
 
@@ -27,6 +30,17 @@ export function startEngine(options: StartEngineOptions): Engine {
   const { requestBytes, presence, machineId, intervalMs, beforePlan, brake } = options;
   const window = new PlacementWindow(view, () => performance.now());
   const prepare = parseAhead(view, models);
+  const logOf = (part: string) => log.child({ part });
+  const { successors, fetchImages } = options;
+  const shutdowns = new ShutdownGate({ view, successors });
+  const afterControllers = new SuccessorController({
+    store,
+    keys,
+    view,
+    successors,
+    fetchImages,
+    log: logOf("successors"),
+  });
   const engine = new Engine({
     store,
     keys,
@@ -40,16 +54,16 @@ export function startEngine(options: StartEngineOptions): Engine {
     brake,
     window,
     prepare,
+    admit: (actions) => shutdowns.admit(actions),
+    afterControllers,
     log: log.child({ part: "engine" }),
   });
   const carryOut: Engine["carryOut"] = (...decided) => engine.carryOut(...decided);
-  const logOf = (part: string) => log.child({ part });
 
   // First, so that a drain never moves a run that has just ended.
   const exits = new ExitController({ store, keys, view, models, log: logOf("exits") });
   engine.addController("exits", exits);
-  const { pullAhead = NO_PULL_AHEAD } = options;
-  const drains = new DrainController({ view, planner, models, pullAhead, carryOut });
+  const drains = new DrainController({ view, planner, models, successors, carryOut });
   engine.addController("drains", drains);
   const rollouts = new RolloutController({
     store,
@@ -58,6 +72,7 @@ export function startEngine(options: StartEngineOptions): Engine {
     models,
     planner,
     gates,
+    successors,
     log: logOf("rollout"),
   });
   engine.addController("rollouts", rollouts);

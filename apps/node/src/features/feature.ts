@@ -5,6 +5,7 @@ import type { PreparationHook } from "@flotilla/supervisor";
 import type { Logger } from "pino";
 import type { MachineUnits } from "../agent/machine-units.js";
 import type { MachinePresence } from "../agent/presence/machine-presence.js";
+import type { AheadHook } from "../agent/stops/prepare-ahead.js";
 import type { ProxyDrain } from "../agent/traffic/leaving-units.js";
 import type { ApiServer } from "../api/api-server.js";
 import type { SnapshotWatch } from "../api/auth/snapshot-watch.js";
@@ -17,8 +18,9 @@ import type { UnitExtension } from "../api/unit-extension.js";
 import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
 import type { Engine } from "../engine/engine.js";
-import type { PullAhead } from "../engine/pull-ahead.js";
 import type { RolloutGate } from "../engine/rollouts/gate.js";
+import type { FetchImages } from "../engine/successors/successor-controller.js";
+import type { Successors } from "../engine/successors/successors.js";
 import type { DataAdvice } from "../state/data/data-advice.js";
 import type { RegistryKeys } from "../state/keys.js";
 import type { RecordKind } from "../state/kinds/kind.js";
@@ -45,6 +47,8 @@ export interface FeatureContext {
   readonly view: ClusterView;
   readonly models: UnitModels;
   readonly planner: ClusterPlanner;
+  /** A controller asks it before it stops a unit that is to run again. */
+  readonly successors: Successors;
   readonly registry: Registry;
   readonly peers: Peers;
   /** Reports the snapshots that clients take of this machine's store member. */
@@ -66,7 +70,6 @@ export interface RunningParts {
   readonly resolvers: readonly UnitResolver[];
   /** The advice of all features. */
   readonly advice: DataAdvice;
-  readonly pullAhead: PullAhead;
   /** Asks all features. */
   readonly capabilityUsers: CapabilityUsers;
   /** Runs all checks of `flotilla doctor`. It may be called once all features have started. */
@@ -84,6 +87,8 @@ export interface Feature {
   /** The version of the release that the daemon runs, if that is not its package's. */
   readonly version?: string | undefined;
   readonly hooks?: readonly PreparationHook[];
+  /** The part of its hooks' work that can be done while the unit's old run still serves. */
+  readonly aheadHook?: AheadHook;
   readonly resolver?: UnitResolver;
   readonly advice?: DataAdvice;
   /** Findings for `flotilla doctor`. The checks run only after `start`. */
@@ -94,7 +99,7 @@ export interface Feature {
   readonly unitRoutes?: UnitExtension;
   readonly rolloutGate?: RolloutGate;
   /** Only the feature that provides images has it. */
-  readonly pullAhead?: PullAhead;
+  readonly fetchImages?: FetchImages;
   /** Values for the extension points of the features that it needs. */
   readonly contributions?: readonly Contribution[];
   /** Makes a unit wait, before it stops, until a proxy has dropped it, or until it has drained as a proxy. */

@@ -125,7 +125,7 @@ export async function startWorld() {
   const effects = {
     areRoutesLoading: () => false,
     outdatedProxies: () => [],
-    hasPulled: () => true,
+    prepareUpdate: () => ({ type: "ready" }),
     setStopTimeout: async (unit, _, ms) => void events.push(`timeout ${short(unit)} ${ms}`),
     cleanUp: async (_, step) => void cleanups.push(step),
   };

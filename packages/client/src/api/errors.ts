@@ -8,9 +8,15 @@ import type { Consequence } from "./consequences.js";
  * - `restart-in-progress` (`unit-differs`): the unit has another rolling restart.
  * - `contention` (`unit-differs`): concurrent changes came first. The request may be repeated.
  * - `connection-lost` (`unreachable`, `uncertain`, `machine-unreachable`): the connection died during the request.
+ * - `unprepared` (`unit-differs`): the unit keeps running, because its machine could not start it again.
  */
 export type ErrorReason =
-  "no-such-route" | "subnet-has-route" | "restart-in-progress" | "contention" | "connection-lost";
+  | "no-such-route"
+  | "subnet-has-route"
+  | "restart-in-progress"
+  | "contention"
+  | "connection-lost"
+  | "unprepared";
 
 /** The body of every error response. */
 export interface ErrorBody {

@@ -44,6 +44,8 @@ export interface Rebalancing {
     readonly from: string;
     readonly to: string;
   }[];
+  /** The units that stay, because no machine that they would move to could prepare their start. */
+  readonly refused?: readonly { readonly unit: string; readonly reason: string }[];
 }
 
 /** A request to change a machine's availability. */

@@ -34,11 +34,11 @@ export interface PutRollout extends Acceptance {
 /** The failure that stopped a rollout. */
 export interface RolloutFailure {
   /**
-   * `failed`, `exited`, `restarted`, `unhealthy`, `timeout`, `unplaced` or `image`. Later releases
-   * may add causes.
+   * `failed`, `exited`, `restarted`, `unhealthy`, `timeout`, `unplaced`, `image` or `unprepared`.
+   * Later releases may add causes.
    */
   readonly cause: string;
-  /** Absent if a machine could not fetch the image. */
+  /** It may be absent if a machine could not fetch the image. */
   readonly unit?: string;
   /** The unit of the container that failed, if `unit` is a pod. */
   readonly container?: string;
@@ -48,6 +48,8 @@ export interface RolloutFailure {
   readonly newerData?: string;
   /** The rollout was not reverted, because the earlier file would open what the new one protects. */
   readonly keepsProtection?: boolean;
+  /** The rollout was refused before any unit had got the new file. */
+  readonly untouched?: boolean;
 }
 
 /** The progress of a rolling update. */

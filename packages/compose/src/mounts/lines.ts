@@ -1,6 +1,6 @@
 /** Writes mounts as the lines of a unit. Deployed units have these lines, so they must never change. */
 import { posix } from "node:path";
-import { UPLOAD_DIRECTORY } from "@flotilla/internal/compose";
+import { CREATE_DIRECTORY, UPLOAD_DIRECTORY } from "@flotilla/internal/compose";
 import { labelOf } from "@flotilla/internal/node";
 import { quoteArgument, quoteWord } from "@flotilla/units";
 import { UPLOAD_SCRIPTS } from "@flotilla/units/internal";
@@ -132,7 +132,7 @@ function fileFields({ name, target, uid, gid, mode = "0444" }: FileMount): strin
 
 /** Returns the command that makes a missing path of the machine a directory before each start, as Docker does. */
 export function createDirectoryLine(path: string): MountLine {
-  const command = ["/bin/sh", "-c", 'test -e "$0" || mkdir -p "$0"', path];
+  const command = ["/bin/sh", "-c", CREATE_DIRECTORY, path];
   return { section: "Service", key: "ExecStartPre", value: command.map(quoteArgument).join(" ") };
 }
 

@@ -3,6 +3,9 @@
 /** The directory in a machine's cache into which uploads are unpacked. */
 export const UPLOAD_DIRECTORY = "flotilla-compose";
 
+/** The shell script that makes the missing source of a bind mount, `$0`, a directory. */
+export const CREATE_DIRECTORY = 'test -e "$0" || mkdir -p "$0"';
+
 /** Ends the name of a volume that holds one version of an upload. */
 const UPLOAD_VERSION = /\.v[0-9a-f]{16}$/;
 

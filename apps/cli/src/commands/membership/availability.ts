@@ -333,6 +333,9 @@ async function rebalance(
   for (const { unit, from, to } of result.moves) {
     await output.say(`Unit ${unit} moves from ${nameOf(from)} to ${nameOf(to)}\n`);
   }
+  for (const { unit, reason } of result.refused ?? []) {
+    context.warn(harmless(`warning: ${reason}; ${unit} stays where it is`));
+  }
   try {
     if (block && result.moves.length > 0) await untilMoved(context, result, wait);
   } finally {

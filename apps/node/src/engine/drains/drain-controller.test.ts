@@ -56,6 +56,7 @@ async function movingLater(
     view: view as unknown as ClusterView,
     planner: { current: () => scheduler } as unknown as ClusterPlanner,
     models: new UnitModels(),
+    successors: { ofMoves: () => ({ type: "ready" }) },
     carryOut: async () => undefined,
     now: () => NOW + counts.length * HOUR,
   });

@@ -6,13 +6,13 @@ import { delaysDrain } from "../../state/runs/running-jobs.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Controller } from "../engine.js";
-import type { PullAhead } from "../pull-ahead.js";
+import type { Successors } from "../successors/successors.js";
 
 export interface DrainControllerOptions {
   readonly view: ClusterView;
   readonly planner: ClusterPlanner;
   readonly models: UnitModels;
-  readonly pullAhead: PullAhead;
+  readonly successors: Pick<Successors, "ofMoves">;
   /** Writes scheduler actions in the same way as a plan's. */
   readonly carryOut: (actions: readonly Action[], leadership: number) => Promise<void>;
   /** Milliseconds since the epoch; the machine's clock by default. */
@@ -30,7 +30,7 @@ export class DrainController implements Controller {
   }
 
   async run(leadership: number): Promise<undefined> {
-    const { view, planner, models, carryOut } = this.#options;
+    const { view, planner, models, successors, carryOut } = this.#options;
     const draining = [...view.machines].filter(
       ([, { value }]) => value.availability === "draining",
     );
@@ -43,19 +43,8 @@ export class DrainController implements Controller {
     const mayMove = (unit: string, moved: readonly string[]): boolean =>
       !delaysDrain(unit, view, models) && !awaitsOtherMove([unit], view, models, moved);
     const actions = planner.current().drain(Math.min(...limits), this.#inProgress(), mayMove);
-    if (this.#haveImages(actions)) await carryOut(actions, leadership);
-  }
-
-  /** Has the units' next machines fetch their images, and tells whether all are done. */
-  #haveImages(actions: readonly Action[]): boolean {
-    const { view, pullAhead } = this.#options;
-    const pending = actions
-      .filter(({ type }) => type === "schedule")
-      .filter(({ unit, machine }) => {
-        const content = view.units.get(unit)?.value.content ?? "";
-        return !pullAhead.isDone(machine, content);
-      });
-    return pending.length === 0;
+    // After a refusal, the scheduler chooses another machine, or leaves the unit.
+    if (successors.ofMoves(actions, "move").type === "ready") await carryOut(actions, leadership);
   }
 
   /** Counts the launched units that are not up yet, except those that have timed out. */

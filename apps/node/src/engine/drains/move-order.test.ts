@@ -30,29 +30,6 @@ it("moves a service and its dependency one after the other, unless they move tog
   expect([awaits("db"), awaits("web")]).toEqual([true, false]);
 });
 
-it("stops a unit only when its next machine has the image", async () => {
-  const cluster = await start();
-  const { view, put } = cluster;
-  await put("machine", "m2", { ...view.machines.get("m2").value, availability: "draining" });
-  const actions = [
-    { type: "unschedule", unit: "other.service", machine: "m2" },
-    { type: "schedule", unit: "other.service", machine: "m3" },
-  ];
-  const holders = ["m2"];
-  const carriedOut = [];
-  const controller = new DrainController({
-    ...cluster,
-    planner: { current: () => ({ drain: () => actions }) },
-    pullAhead: { isDone: (machine) => holders.includes(machine) },
-    carryOut: async (decided) => void carriedOut.push(...decided),
-  });
-  await controller.run(1);
-  expect(carriedOut).toEqual([]);
-  holders.push("m3");
-  await controller.run(1);
-  expect(carriedOut).toEqual(actions);
-});
-
 it("does not move a service and its dependency in one pass", async () => {
   const cluster = await startBackupState();
   const { view, put, value } = cluster;
@@ -69,7 +46,7 @@ it("does not move a service and its dependency in one pass", async () => {
   const moved = new Set();
   const controller = new DrainController({
     ...cluster,
-    pullAhead: { isDone: () => true },
+    successors: { ofMoves: () => ({ type: "ready" }) },
     async carryOut(actions) {
       for (const { unit } of actions) moved.add(unit);
     },

@@ -6,6 +6,7 @@ import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { UnitModels } from "../../state/units/unit-models.js";
 import { ClusterView } from "../../state/view/cluster-view.js";
 import { startEngine } from "../start-engine.js";
+import { Successors } from "../successors/successors.js";
 import { FailoverBrake } from "./failover-brake.js";
 
 const keys = registryKeys("/flotilla/");
@@ -49,7 +50,13 @@ it("moves units whose states outlast their machine, unless they may still run an
   const planner = new ClusterPlanner(view, models, "least-units", undefined, brake);
   const presence = { lease: (await store.leaseGrant(600)).id, onRegistered: () => undefined };
   const parts = { store, keys, view, models, planner, brake, presence, log };
-  const engine = startEngine({ ...parts, machineId: "leader", intervalMs: 20, gates: [] });
+  const engine = startEngine({
+    ...parts,
+    machineId: "leader",
+    intervalMs: 20,
+    gates: [],
+    successors: new Successors(parts),
+  });
   onTestFinished(() => engine[Symbol.asyncDispose]());
 
   for (const id of ["crashed", "dead"]) await store.delete(keys.machine(id));

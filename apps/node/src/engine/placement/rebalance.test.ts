@@ -33,7 +33,8 @@ it("moves units off the fullest machine, and returns at once if already balanced
   await view.reaches(1);
   const models = new UnitModels();
   const context = { store, keys, view, models, planner: new ClusterPlanner(view, models) };
-  const moves = await rebalance(100, context);
+  const { signal } = new AbortController();
+  const { moves } = await rebalance(100, context, signal);
   expect(moves).toHaveLength(16);
   expect(new Set(moves.map(({ from, to }) => `${from} ${to}`))).toEqual(new Set(["m1 m2"]));
   for (const { unit, to: machine } of moves) {
@@ -43,6 +44,6 @@ it("moves units off the fullest machine, and returns at once if already balanced
   // The view does not watch this key.
   await store.put("/elsewhere", "");
   const reaches = vi.spyOn(view, "reaches");
-  expect(await rebalance(100, context)).toEqual([]);
+  expect(await rebalance(100, context, signal)).toEqual({ moves: [] });
   expect(reaches).not.toHaveBeenCalled();
 });

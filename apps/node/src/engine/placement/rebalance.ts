@@ -1,30 +1,80 @@
+import type { Rebalancing } from "@flotilla/client";
 import type { KeyValue } from "@flotilla/kv";
+import type { Action } from "@flotilla/scheduler";
 import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import { managersKnowSuccessors } from "../../state/rollouts/successors.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
 import { nested, outcomes, transactions } from "../../state/writes/guarded-writes.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
+import { AwaitedSuccessors } from "../successors/awaited-successors.js";
+import { requestsForMoves } from "../successors/requests.js";
 import { type DecisionContext, decisions } from "./decisions.js";
 
-/** A unit that leaves one machine for another. */
-export interface Move {
-  readonly unit: string;
-  readonly from: string;
-  readonly to: string;
+/** The parts of the daemon that {@link rebalance} uses. */
+export interface RebalanceContext extends DecisionContext {
+  readonly store: KeyValue;
+  readonly models: UnitModels;
+  readonly planner: ClusterPlanner;
 }
 
+/** The moves are planned again after each preparation. This many plans are made at most. */
+const PLANS_MAX = 6;
+
 /**
- * Unschedules up to `atMost` running units, so that the engine spreads (or packs) the cluster when
- * it places them again. Any node may do this, because a placement is removed only if it is
- * unchanged. Only the leader assigns placements.
+ * Unschedules up to `atMost` running units once their next machines have prepared, so that the engine
+ * spreads (or packs) the cluster when it places them again. Any node may do this, because a placement
+ * is removed only if it is unchanged. Only the leader assigns placements.
  */
 export async function rebalance(
   atMost: number,
-  context: DecisionContext & {
-    readonly store: KeyValue;
-    readonly planner: ClusterPlanner;
-  },
-): Promise<Move[]> {
-  const { store, planner, view } = context;
-  const actions = planner.current().rebalance(atMost);
+  context: RebalanceContext,
+  signal: AbortSignal,
+): Promise<Rebalancing> {
+  const successors = new AwaitedSuccessors(context);
+  let moves: Rebalancing["moves"] = [];
+  try {
+    moves = await unschedule(await preparedMoves(atMost, successors, context, signal), context);
+  } finally {
+    await successors.withdrawExcept(moves);
+  }
+
+  const moved = new Set(moves.map(({ unit }) => unit));
+  const refused = successors.refusals.filter(({ unit }) => !moved.has(unit));
+  if (refused.length === 0) return { moves };
+  return { moves, refused: refused.map(({ unit, reason }) => ({ unit, reason })) };
+}
+
+/** Plans until all targets are ready. Each plan avoids the machines that have refused a unit. */
+async function preparedMoves(
+  atMost: number,
+  successors: AwaitedSuccessors,
+  context: RebalanceContext,
+  signal: AbortSignal,
+): Promise<readonly Action[]> {
+  const { view, planner } = context;
+  // Only a leader that knows the records deletes them.
+  if (!managersKnowSuccessors(view)) return planner.current().rebalance(atMost);
+
+  // The last two plans leave out the units that a machine has refused, so that the others can move.
+  let mayMove = (_unit: string): boolean => true;
+  for (let plan = 1; plan <= PLANS_MAX; plan++) {
+    const actions = planner.current().rebalance(atMost, mayMove);
+    const requests = requestsForMoves(actions, "rebalance", context);
+    if (successors.areReady(requests)) return actions;
+    await successors.prepare(requests, signal);
+    if (plan === PLANS_MAX - 2) {
+      const refused = new Set(successors.refusals.map(({ unit }) => unit));
+      mayMove = (unit) => !refused.has(unit);
+    }
+  }
+  return [];
+}
+
+async function unschedule(
+  actions: readonly Action[],
+  context: RebalanceContext,
+): Promise<Rebalancing["moves"]> {
+  const { store, view } = context;
   const to = new Map(
     actions.flatMap(({ type, unit, machine }) => (type === "schedule" ? [[unit, machine]] : [])),
   );

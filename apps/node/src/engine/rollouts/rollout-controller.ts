@@ -15,13 +15,17 @@ import { Attempts } from "../attempts.js";
 import { commit } from "../commit.js";
 import type { Controller } from "../engine.js";
 import { endExtra, startExtra } from "../extra-instances.js";
+import type { Successors } from "../successors/successors.js";
 import { admit, type RolloutGate } from "./gate.js";
 import { nextStep, type RolloutStep, type Turn, type UnitLook, wantedHash } from "./next-step.js";
 import { Observer } from "./observer.js";
+import { isMoving, partOn, RolloutPreparation } from "./preparation.js";
 import { type SurgeFacts, withSurge } from "./surge-step.js";
 
 export interface RolloutControllerOptions {
   readonly gates?: readonly RolloutGate[];
+  /** Without it, units are replaced unprepared. */
+  readonly successors?: Successors;
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
@@ -52,11 +56,14 @@ export class RolloutController implements Controller {
   readonly #options: RolloutControllerOptions;
   readonly #observer: Observer;
   readonly #attempts: Attempts;
+  readonly #preparation: RolloutPreparation | undefined;
 
   constructor(options: RolloutControllerOptions) {
     this.#options = options;
     this.#observer = new Observer(options);
     this.#attempts = new Attempts("roll out", options.log, options.now);
+    const { successors } = options;
+    this.#preparation = successors && new RolloutPreparation(successors, options);
   }
 
   run(leadership: number): Promise<number | undefined> {
@@ -105,7 +112,7 @@ export class RolloutController implements Controller {
       return { step: { type: "wait" }, compare, success: [put, ...success] };
     }
     const { gates = [] } = this.#options;
-    const admitted = admit(gates, name, nextStep(record, look));
+    const admitted = this.#admit(name, record, nextStep(record, look));
     const surged = withSurge(record, admitted, { ...this.#surgeFacts(name, record), look });
     // The failure of the extra instance has yet to pass the gates.
     const step =
@@ -137,6 +144,12 @@ export class RolloutController implements Controller {
       compare: [...turn.compare, ...compare, ...guards],
       success: [...turn.success, ...success],
     };
+  }
+
+  /** Returns the step if the successors are prepared and the gates let it pass, or else another. */
+  #admit(name: string, record: RolloutRecord, step: RolloutStep): RolloutStep {
+    const prepared = this.#preparation?.admit(name, record, step) ?? step;
+    return admit(this.#options.gates ?? [], name, prepared);
   }
 
   /** Changes the phase. The extra instance is destroyed in the transaction that ends the rollout. */
@@ -233,8 +246,7 @@ export class RolloutController implements Controller {
    */
   #byMachine(name: string, record: RolloutRecord): Write {
     const { keys, view } = this.#options;
-    const partOn = (machine: string): string => `${name} on ${machine}`;
-    const machines = new Map(this.#observer.machinesOf(name).map((id) => [partOn(id), id]));
+    const machines = new Map(this.#observer.machinesOf(name).map((id) => [partOn(name, id), id]));
     const before = record.before[name] ?? "";
     const parts: RolloutRecord = {
       ...record,
@@ -245,7 +257,7 @@ export class RolloutController implements Controller {
     const look = (part: string): UnitLook =>
       this.#observer.lookOn(name, machines.get(part) ?? "", record);
     const wanted = nextStep(parts, look);
-    const step = admit(this.#options.gates ?? [], name, wanted);
+    const step = this.#admit(name, record, wanted);
     const own = view.units.get(name);
     if (step.type === "wait" || step.type === "surge" || own === undefined) {
       return { step: WAIT, compare: [], success: [] };
@@ -297,10 +309,6 @@ function afterTurn(record: RolloutRecord, { phase, reason, ...step }: Turn): Rol
 
 function hasEnded(record: RolloutRecord): boolean {
   return isOver(record) || record.phase === "failed";
-}
-
-function isMoving({ phase }: RolloutRecord): boolean {
-  return phase === "running" || phase === "reverting";
 }
 
 /** Whether all units have the file that is wanted in the end. */

@@ -182,9 +182,10 @@ describe("automatic updates", () => {
     const world = await startWatching([app("web", "hourly", { lines })]);
     const replacement = { unit: "shop-web@1.service", machine: "m1", record: { startedAt: -1 } };
     const wereLaunched = [];
-    world.effects.hasPulled = (machine, content) => {
-      expect([machine, pinnedImages(content).get(TAG)]).toEqual(["m1", SECOND]);
-      return wereLaunched.push(launchOf(world.view, replacement.unit) !== undefined) > 2;
+    world.effects.prepareUpdate = ([{ from, file }]) => {
+      expect([from, pinnedImages(file.content).get(TAG)]).toEqual([["m1"], SECOND]);
+      const asked = wereLaunched.push(launchOf(world.view, replacement.unit) !== undefined);
+      return { type: asked > 2 ? "ready" : "preparing" };
     };
     const whileStopped = new Set();
     world.registry.digest = SECOND;

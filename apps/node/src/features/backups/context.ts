@@ -19,7 +19,7 @@ export interface BackupNeeds {
 
 /** The parts of the daemon that backups depend on. */
 export interface BackupContext
-  extends Omit<FeatureContext, "adapted" | "registry" | "snapshots">,
+  extends Omit<FeatureContext, "adapted" | "registry" | "snapshots" | "successors">,
     BackupNeeds {
   /** Aborts when the daemon ends. */
   readonly closing: AbortSignal;

@@ -105,7 +105,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
   const { ownership, confinement, writer, revisions, sources } = needs.projects;
   const { store, keys, view, models, planner, peers } = context;
   const { coordinator } = needs.data;
-  const { digestOf, pullAhead, tags: imageTags } = needs.images;
+  const { digestOf, tags: imageTags } = needs.images;
   const { vault } = needs.secrets;
   const log = context.log.child({ part: "deployments" });
 
@@ -157,7 +157,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     const manualRuns = new ManualRunController({ store, keys, view, models, log, deployments });
     engine.addController("manual runs", manualRuns);
 
-    const effects = clusterEffects(context, { ownership, revisions, coordinator, pullAhead });
+    const effects = clusterEffects(context, { ownership, revisions, coordinator });
     const controller = new DeploymentController({
       store,
       keys,

@@ -26,6 +26,17 @@ export class DeviceHook implements PreparationHook {
   async prepare({ name, model, filesOnly }: PreparationRequest): Promise<Prepared | undefined> {
     if (filesOnly) return undefined;
     const wanted = model.container?.cdiDevices ?? [];
+    const edits = await this.#editsOf(wanted);
+    this.inUse.set(name, wanted);
+    return applied(edits);
+  }
+
+  /** Throws NodeError if this machine lacks one of a unit's devices. */
+  async prepareAhead({ model }: PreparationRequest): Promise<void> {
+    if (this.applies(model)) await this.#editsOf(model.container?.cdiDevices ?? []);
+  }
+
+  async #editsOf(wanted: readonly string[]): Promise<Edits[]> {
     const { devices, problems } = await this.#files.read();
     const missing = wanted.find((device) => !devices.has(device));
     if (missing !== undefined) {
@@ -33,8 +44,7 @@ export class DeviceHook implements PreparationHook {
         hint: problems[0] ?? "run nvidia-ctk cdi generate --output=/etc/cdi/nvidia.yaml there",
       });
     }
-    this.inUse.set(name, wanted);
-    return applied([...new Set(wanted.flatMap((device) => devices.get(device) ?? []))]);
+    return [...new Set(wanted.flatMap((device) => devices.get(device) ?? []))];
   }
 
   /** The running container has its devices already. */

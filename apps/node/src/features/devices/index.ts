@@ -43,6 +43,7 @@ async function openDevices(context: FeatureContext, { images }: Needs): Promise<
   return {
     capabilities: await scan(),
     hooks: [hook],
+    aheadHook: { prepare: (request) => hook.prepareAhead(request) },
     start({ presence }) {
       const pass = async (): Promise<void> => presence.advertise(cdiCapability(""), await scan());
       scans = new PassLoop({ task: "scan the devices", pass, intervalMs: SCAN_MS, log });

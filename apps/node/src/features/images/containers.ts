@@ -157,16 +157,16 @@ export class Containers {
     throw new JobError("unsupported", message, `use docker ${verb} on its machine`);
   }
 
-  async #prepare(request: PreparationRequest): Promise<PreparedImage> {
-    const { name, model, content, signal } = request;
-    const { view, service, local, missing, started } = this.#options;
+  /** Verifies and fetches a container's image, and returns its digest. No writable layer changes. */
+  async fetch(request: PreparationRequest): Promise<string> {
+    const { model, content } = request;
+    const { view, local, missing, started } = this.#options;
     if (missing.length > 0) {
       throw new JobError(
         "unsupported",
         `this machine cannot run containers: ${missing.join("; ")}`,
       );
     }
-    this.#active.add(name);
     const parsed = parseReference(model.container?.image ?? "");
     const reference = formatReference(parsed);
     // A unit that was written straight to the store has no pin.
@@ -183,6 +183,14 @@ export class Containers {
     await this.#fetchOnce(digest, reference, request);
     // The container does not have to wait for the store. The next start repeats this.
     local.announce(digest).catch(() => undefined);
+    return digest;
+  }
+
+  async #prepare(request: PreparationRequest): Promise<PreparedImage> {
+    const { name, model, signal } = request;
+    const { service } = this.#options;
+    this.#active.add(name);
+    const digest = await this.fetch(request);
     await this.#discarding;
     this.#layers?.add(idOf(name));
     const owner = this.#ownerOf(request);

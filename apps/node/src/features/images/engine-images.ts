@@ -61,6 +61,12 @@ export class EngineImages {
     };
   }
 
+  /** Loads an image of this machine's store into the engine, ahead of a start. */
+  async load(digest: string, request: PreparationRequest): Promise<void> {
+    await this.#awaitEngine(request);
+    await this.#inTurn(digest, request);
+  }
+
   /** Removes the images that this machine's store no longer has. It never rejects. */
   async prune(): Promise<void> {
     const { engine, local, log } = this.#options;

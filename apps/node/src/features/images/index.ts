@@ -2,8 +2,7 @@ import { join, resolve } from "node:path";
 import { checkContainerSupport, openDockerEngine } from "@flotilla/container";
 import { findInit, hasUserNamespaces } from "@flotilla/container/internal";
 import type { RegistryClientOptions } from "@flotilla/image/registry";
-import type { Capability } from "@flotilla/internal";
-import type { PullAhead } from "../../engine/pull-ahead.js";
+import { type Capability, messageOf } from "@flotilla/internal";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Names, namesFeature } from "../names/index.js";
@@ -18,7 +17,6 @@ import { Catalog } from "./catalog.js";
 import { CatalogWriter } from "./catalog-writer.js";
 import { ClusterImages } from "./cluster-images.js";
 import { Containers } from "./containers.js";
-import { EarlyPulls } from "./early-pulls.js";
 import type { EngineImages, EngineImagesOptions } from "./engine-images.js";
 import { copyFindings } from "./findings.js";
 import { IMAGE_FOLLOWERS } from "./followers.js";
@@ -32,12 +30,13 @@ import { Logins } from "./logins.js";
 import { type MachineHandlers, machineHandlers, type RunOnMachine } from "./machine-jobs.js";
 import { onlyCopies } from "./only-copies.js";
 import { imageClaims } from "./pins.js";
+import { missingImages } from "./pre-pull.js";
 import { type ImagesOf, ProjectImages } from "./project-images.js";
 import { digestOfName, type TagScope } from "./project-tags.js";
 import { IMAGE_KINDS } from "./records.js";
+import { displayName } from "./references.js";
 import { Replicator } from "./replicator.js";
 import { ImageResolver, type ResolverOptions } from "./resolver.js";
-import { ImageGate } from "./rollout-gate.js";
 import { Attachments } from "./routes/attach.js";
 import { containerRoutes } from "./routes/container-routes.js";
 import { controlRoutes } from "./routes/control-routes.js";
@@ -89,7 +88,6 @@ export interface Images extends Feature {
     scope: TagScope,
   ) => string | undefined;
   readonly tags: ImageTags;
-  readonly pullAhead: PullAhead;
   /** Returns an image's OCI `config` object. It asks other machines if this one lacks the image. */
   configOf(digest: string, signal: AbortSignal): Promise<Readonly<Record<string, unknown>>>;
   /** Returns the directory with the files that a unit's container has written outside its mounts. It may be missing. */
@@ -253,16 +251,22 @@ async function openImages(
       await local.keep(digest, { signal: cancel });
       await service.export([{ image: digest, tags: [] }], cancel, read);
     },
-    rolloutGate: new ImageGate(context),
-    pullAhead: new EarlyPulls({
-      view,
-      signal,
-      log,
-      async fetch(machine, digest, cancel) {
-        await started;
-        await runOn(machine, "hold", { digest }, { signal: cancel });
+    async fetchImages(machine, content, cancel) {
+      await started;
+      for (const { digest, reference } of missingImages(view, machine, content)) {
+        await runOn(machine, "hold", { digest }, { signal: cancel }).catch((error: unknown) => {
+          throw new Error(`cannot pull ${displayName(reference)}: ${messageOf(error)}`);
+        });
+      }
+    },
+    aheadHook: {
+      cause: "image",
+      async prepare(request) {
+        if (request.model.container === undefined) return;
+        const digest = await containers.fetch(request);
+        await engine?.load(digest, request);
       },
-    }),
+    },
     runtime: inEngine ? undefined : oci,
     capabilities: available ? containerCapabilities(inEngine) : [],
     hooks: [engine?.around(containers.hook) ?? containers.hook],

@@ -16,7 +16,23 @@ export interface PrePull {
   readonly error: string | undefined;
 }
 
-/** Lists the images that the machines of a running rollout's units do not have yet. */
+/** Lists the images of a unit file that a machine does not have yet. */
+export function missingImages(
+  view: ClusterView,
+  machine: string,
+  content: string,
+): Pick<PrePull, "reference" | "digest">[] {
+  const images = [...pinnedImages(content)].map(([reference, digest]) => ({ reference, digest }));
+  return images.filter(({ digest }) => {
+    const copy = view.records.imageCopy.get(copyName(digest, machine))?.value;
+    return copy === undefined || copy.error !== undefined;
+  });
+}
+
+/**
+ * Lists the images that the machines of a running rollout's units do not have yet. A leader without
+ * the capability `successors` waits until the machines have fetched them unasked.
+ */
 export function pendingPulls(name: string, view: ClusterView, models: UnitModels): PrePull[] {
   const rollout = view.rollouts.get(name);
   if (rollout?.value.phase !== "running") return [];

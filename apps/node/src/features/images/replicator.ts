@@ -1,6 +1,7 @@
 import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { backgroundTask } from "../../background-task.js";
+import { isUpWith } from "../../state/capabilities/queries.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { Catalog } from "./catalog.js";
@@ -29,7 +30,7 @@ const CONCURRENCY = 2;
 const RETRY_FIRST_MS = 2_000;
 const RETRY_MAX_MS = 300_000;
 
-/** Fetches the images that this machine should hold: its share of the replicas, and those of rollouts. */
+/** Fetches the images that this machine should hold: its share of the replicas, and its standbys'. */
 export class Replicator {
   readonly #options: ReplicatorOptions;
   readonly #now: () => number;
@@ -44,7 +45,9 @@ export class Replicator {
   /** Starts the fetches that are due. */
   pass(): void {
     const { view, models, machineId } = this.#options;
-    for (const name of view.rollouts.keys()) {
+    const leader = view.engine?.value;
+    const isAsked = leader === undefined || isUpWith(view, leader, "successors");
+    for (const name of isAsked ? [] : view.rollouts.keys()) {
       for (const { machine, digest, reference, error } of pendingPulls(name, view, models)) {
         if (machine === machineId && error === undefined) this.#fetch(digest, reference);
       }

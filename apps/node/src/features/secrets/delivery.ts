@@ -5,6 +5,7 @@ import type { RegistryKeys } from "../../state/keys.js";
 import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { encodeRecord } from "../../state/records.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
+import { successorsOn } from "../../state/rollouts/successors.js";
 import { servedBy } from "../../state/runs/launch.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -43,7 +44,7 @@ export class Delivery {
     this.#options = options;
   }
 
-  /** The values that a machine's units and consumers need. */
+  /** The values that a machine's units, successors and consumers need. */
   neededOn(machine: string): Set<string> {
     const { view, planner, models, consumers } = this.#options;
     const units = [...planner.globalUnits(machine), ...view.scheduledOn(machine)];
@@ -57,6 +58,10 @@ export class Delivery {
       for (const { content } of template === undefined ? [file] : [file, template]) {
         for (const id of valueIdsOf(content)) needed.add(id);
       }
+    }
+    for (const { record } of successorsOn(view, machine)) {
+      if (record.phase === "refused") continue;
+      for (const id of valueIdsOf(record.file.content)) needed.add(id);
     }
     return needed;
   }

@@ -19,6 +19,13 @@ export interface SecretHookOptions {
   readonly fetch: (id: string, signal: AbortSignal) => Promise<Uint8Array>;
 }
 
+/** A unit's values, in the forms in which it gets them. */
+interface Values {
+  readonly environment: Record<string, string>;
+  readonly credentials: readonly [string, Uint8Array][];
+  readonly mounts: readonly PreparedFile[];
+}
+
 const RETRY_MS = { first: 100, max: 3_000 };
 
 /** Gives a unit its secrets and config files before it starts. */
@@ -48,12 +55,25 @@ export class SecretHook implements PreparationHook {
     return await this.#collect(request);
   }
 
+  /** Fetches and checks a unit's values. The files of its present run stay as they are. */
+  async prepareAhead(request: PreparationRequest): Promise<void> {
+    if (this.applies(request.model)) await this.#read(request);
+  }
+
   async release(name: string): Promise<void> {
     this.active.delete(name);
     await this.#options.memory.removeUnit(name);
   }
 
   async #collect(request: PreparationRequest): Promise<Prepared> {
+    const { environment, credentials, mounts } = await this.#read(request);
+    if (credentials.length + mounts.length === 0) return { environment };
+    const directory = await this.#options.memory.unitDirectory(request.name);
+    const named = credentials.length === 0 ? undefined : Object.fromEntries(credentials);
+    return { environment, files: { directory, credentials: named, mounts } };
+  }
+
+  async #read(request: PreparationRequest): Promise<Values> {
     const pins = secretPins(request.content);
     const variables: [string, string][] = [];
     const credentials: [string, Uint8Array][] = [];
@@ -72,11 +92,7 @@ export class SecretHook implements PreparationHook {
       else if (type === "credential") credentials.push([target, content]);
       else mounts.push({ path: target, content, uid, gid, mode });
     }
-    const environment = Object.fromEntries(variables);
-    if (credentials.length + mounts.length === 0) return { environment };
-    const directory = await this.#options.memory.unitDirectory(request.name);
-    const named = credentials.length === 0 ? undefined : Object.fromEntries(credentials);
-    return { environment, files: { directory, credentials: named, mounts } };
+    return { environment: Object.fromEntries(variables), credentials, mounts };
   }
 
   /** Waits for a manager until the unit is stopped: failing would only use up its restarts. */

@@ -142,6 +142,7 @@ async function openSecrets(
     exportKey: () => ring.export(),
     capabilities: tmpfs === undefined ? [] : ["secrets"],
     hooks: [hook],
+    aheadHook: { prepare: (request) => hook.prepareAhead(request) },
     checks: { cluster: () => keyFindings(view) },
     resolver: secretResolver(view),
     start(parts) {

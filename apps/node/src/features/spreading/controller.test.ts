@@ -32,6 +32,7 @@ async function setUp(content: string, health: object = { health: "healthy" }) {
   let time = 0;
   const moved: string[] = [];
   const controller = new SpreadController({
+    successors: { ofMoves: () => ({ type: "ready" }) },
     view,
     models,
     planner: new ClusterPlanner(view, models),

@@ -1,6 +1,7 @@
 import type { Controller, Engine } from "../../engine/engine.js";
 import { modelOf } from "../../state/placement/ties.js";
 import { readinessOf } from "../../state/readiness.js";
+import { refusalsOfMove } from "../../state/rollouts/successors.js";
 import { launchOf } from "../../state/runs/launch.js";
 import { runOf, staysFinished } from "../../state/runs/run.js";
 import { instancesOf } from "../../state/units/instances.js";
@@ -12,6 +13,7 @@ import { isRestarting } from "../restarts/index.js";
 export interface SpreadControllerOptions
   extends Pick<FeatureContext, "view" | "models" | "planner"> {
   readonly engine: Pick<Engine, "carryOut">;
+  readonly successors: Pick<FeatureContext["successors"], "ofMoves">;
   /** How long a machine must be unchanged before it gets a replica. */
   readonly stableMs: number;
   /** A monotonic clock in milliseconds; the process's by default. */
@@ -36,24 +38,38 @@ export class SpreadController implements Controller {
   #nextMs = 0;
   /** The inputs of the last search. */
   #searched = "";
+  /** The replica whose next machine is preparing. The search is repeated in each pass meanwhile. */
+  #preparing: string | undefined;
 
   constructor(options: SpreadControllerOptions) {
     this.#options = options;
   }
 
   async run(leadership: number): Promise<undefined> {
-    const { view, planner, engine, now = () => performance.now() } = this.#options;
+    const { view, planner, engine, successors, now = () => performance.now() } = this.#options;
     const time = now();
-    if (time < this.#nextMs) return;
+    const preparing = this.#preparing;
+    this.#preparing = undefined;
+    if (time < this.#nextMs && preparing === undefined) return;
     this.#nextMs = time + INTERVAL_MS;
     const stable = this.#stableMachines(time, leadership);
     for (const [unit, at] of this.#movedAt) if (time - at >= REST_MS) this.#movedAt.delete(unit);
     const inputs = `${view.lastChange} ${this.#movedAt.size} ${[...stable]}`;
-    if (inputs === this.#searched || stable.size === 0 || view.machines.size < 2) return;
+    const hasNews = inputs !== this.#searched || preparing !== undefined;
+    if (!hasNews || stable.size === 0 || view.machines.size < 2) return;
     this.#searched = inputs;
     const actions = planner.current().respread(1, this.#movableReplicas());
     const target = actions.find(({ type }) => type === "schedule");
-    if (target === undefined || !stable.has(target.machine)) return;
+    if (target === undefined || !stable.has(target.machine)) {
+      const isRefused = preparing !== undefined && refusalsOfMove(view, preparing).size > 0;
+      if (isRefused) this.#movedAt.set(preparing, time);
+      return;
+    }
+
+    if (successors.ofMoves(actions, "move").type !== "ready") {
+      this.#preparing = target.unit;
+      return;
+    }
     this.#movedAt.set(target.unit, time);
     await engine.carryOut(actions, leadership);
   }

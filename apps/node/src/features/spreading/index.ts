@@ -9,9 +9,16 @@ export const spreadingFeature: FeatureDefinition = {
   open: async (context) => ({
     start({ engine }) {
       if (engine === undefined) return;
-      const { view, models, planner } = context;
+      const { view, models, planner, successors } = context;
       const stableMs = context.config["rebalance-after"] * 1_000;
-      const controller = new SpreadController({ view, models, planner, engine, stableMs });
+      const controller = new SpreadController({
+        view,
+        models,
+        planner,
+        successors,
+        engine,
+        stableMs,
+      });
       engine.addController("spreading", controller);
     },
   }),

@@ -1,4 +1,3 @@
-import type { PullAhead } from "../../engine/pull-ahead.js";
 import type { FeatureContext } from "../feature.js";
 import type { Volumes } from "../volumes/index.js";
 import type { StandbyGroups } from "./groups.js";
@@ -7,9 +6,17 @@ import type { StandbyGroups } from "./groups.js";
 export interface StandbyContext
   extends Pick<
     FeatureContext,
-    "store" | "member" | "keys" | "view" | "models" | "planner" | "peers" | "machineId" | "log"
+    | "store"
+    | "member"
+    | "keys"
+    | "view"
+    | "models"
+    | "planner"
+    | "successors"
+    | "peers"
+    | "machineId"
+    | "log"
   > {
   readonly volumes: Volumes;
-  readonly pullAhead: PullAhead;
   readonly groups: StandbyGroups;
 }

@@ -42,7 +42,7 @@ export const standbyFeature: FeatureDefinition<Feature, Needs> = {
   open: openStandby,
 };
 
-async function openStandby(given: FeatureContext, { images, volumes }: Needs): Promise<Feature> {
+async function openStandby(given: FeatureContext, { volumes }: Needs): Promise<Feature> {
   const { config, member, store, keys, view, models, planner, peers, machineId } = given;
   const log = given.log.child({ part: "standby" });
   const context: StandbyContext = {
@@ -56,7 +56,7 @@ async function openStandby(given: FeatureContext, { images, volumes }: Needs): P
     machineId,
     log,
     volumes,
-    pullAhead: images.pullAhead,
+    successors: given.successors,
     groups: new StandbyGroups(given),
   };
   let canFence = (): boolean => false;

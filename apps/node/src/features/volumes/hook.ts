@@ -9,6 +9,7 @@ import type {
   PreparedVolume,
 } from "@flotilla/supervisor";
 import type { ContainerVolume, PodSection, UnitModel } from "@flotilla/units";
+import { mayBeCreatedFirst } from "../../agent/stops/host-paths.js";
 import { isConfined } from "../../state/capabilities/confined.js";
 import { claimsOn } from "../../state/data/claims.js";
 import { isSticky, modelOf, tieOf, volumesOf } from "../../state/placement/ties.js";
@@ -92,6 +93,29 @@ export class VolumeHook implements PreparationHook {
       this.#memory.use(unit, wanted);
       const mounts = wanted.map((volume, i) => this.#mount(volume, uses[i]!, request.content));
       return { volumes: await Promise.all(mounts) };
+    }
+  }
+
+  /**
+   * Throws NodeError if a volume that is on this machine has lost its data, or lacks a subpath. It
+   * creates and mounts nothing, so a run that uses the volumes is not disturbed.
+   */
+  async prepareAhead(request: PreparationRequest): Promise<void> {
+    const { view, machineId } = this.#context;
+    for (const { name, subpath, tmpfs } of wantedVolumes(request)) {
+      const home = name === undefined ? undefined : view.records.volume.get(name)?.value;
+      if (name === undefined || tmpfs !== undefined || home?.machine !== machineId) continue;
+      const copy = { name, id: home.id };
+      const isReplaced = activeMove(view, { units: [], volumes: [name] }) !== undefined;
+      if (isReplaced || this.#local.recordOf(copy) === undefined) continue;
+      const root = await this.#local.expect(copy);
+
+      // The start creates the subpaths of a Compose bind mount.
+      if (subpath === undefined || subpath === FILE_ENTRY || projectOfBindVolume(name)) continue;
+      const source = join(await realpath(root), subpath);
+      if (mayBeCreatedFirst(source, request)) continue;
+      if ((await realpath(source).catch(() => undefined)) !== source)
+        throw noSubpath(name, subpath);
     }
   }
 
@@ -246,10 +270,7 @@ export class VolumeHook implements PreparationHook {
     if (mayWrite && isBind && subpath !== undefined && !isLinkedFile)
       await createSubpath(root, subpath);
     if ((await realpath(source).catch(() => undefined)) !== source) {
-      throw conflict(
-        `cannot mount ${subpath} of volume ${copy.name}: it does not exist or is a symbolic link`,
-        "create it in the volume first",
-      );
+      throw noSubpath(copy.name, subpath);
     }
     if (subpath !== undefined)
       return { source, destination, readOnly, populate: false, noLinks: true };
@@ -260,6 +281,13 @@ export class VolumeHook implements PreparationHook {
       populate: mayWrite && volume.copy && tmpfs === undefined,
     };
   }
+}
+
+function noSubpath(volume: string, subpath: string | undefined): Error {
+  return conflict(
+    `cannot mount ${subpath} of volume ${volume}: it does not exist or is a symbolic link`,
+    "create it in the volume first",
+  );
 }
 
 /** Returns the unit's volumes, and an anonymous one for each VOLUME of its image that has no mount. */

@@ -154,6 +154,7 @@ async function openVolumes(
     // Additions to the core.
     capabilities: pool.isAvailable ? ["snapshots"] : [],
     hooks: [machine.hook],
+    aheadHook: { prepare: (request) => machine.hook.prepareAhead(request) },
     resolver: volumeResolver(view),
     beforePlan: (leadership) => binder.run(leadership),
     rolloutGate: converter,
@@ -183,7 +184,7 @@ async function openVolumes(
       relocateRoutes(router, context);
       machine.start(running, context);
 
-      engine?.addController("moves", new MoveController(context, running.pullAhead));
+      engine?.addController("moves", new MoveController(context, daemon.successors));
       engine?.addController("conversions", converter);
     },
     close: () => machine.close(),

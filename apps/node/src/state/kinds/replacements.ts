@@ -1,6 +1,7 @@
+import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
 import { machineTopic, observerTopics, withTemplate } from "../view/topics.js";
-import { type Audience, type FollowedRecord, fields, openCode } from "./kind.js";
+import { type Audience, type FollowedRecord, fields, openCode, type WorkerWrite } from "./kind.js";
 
 /** Why a unit is replaced. Drains, rebalancing and volume moves are all a `move`. */
 export type ReplacementCause = "update" | "restart" | "move" | "shutdown";
@@ -29,8 +30,48 @@ function replacementFollowers({ name }: FollowedRecord<unknown>): Audience {
   return { topics: [machineTopic(machine), ...withTemplate(unit).flatMap(observerTopics)] };
 }
 
+/** The operation that asks for a successor. A `move` is that of a drain, or one that spreads replicas. */
+export type SuccessorCause = "update" | "move" | "rebalance" | "volume-move" | "shutdown";
+
+const successor = fields({
+  cause: openCode<SuccessorCause>(),
+  /** The machine of the run that keeps serving meanwhile. */
+  from: v.string(),
+  /** The file with which the successor will start. */
+  file: fields({ hash: v.string(), content: v.string() }),
+  /** The longest time that the preparation may take. */
+  limitMs: v.number(),
+  phase: v.picklist(["preparing", "ready", "refused"]),
+  /** Why it is refused. The cause is `image` or `unprepared`. */
+  problem: v.exactOptional(fields({ cause: v.string(), message: v.string() })),
+});
+
+type SuccessorRecord = v.InferOutput<typeof successor>;
+
+/** The next machine prepares the successor, and the old one waits for that in a shutdown. */
+function successorFollowers({ name, value }: FollowedRecord<SuccessorRecord>): Audience {
+  const [, machine = ""] = name.split("/");
+  return { topics: [machineTopic(machine), machineTopic(value.from)] };
+}
+
+/** A worker only answers. The file decides which secrets it gets, so it must not choose one. */
+function isAnswer({ record, stored }: WorkerWrite<SuccessorRecord>): boolean {
+  if (stored?.phase !== "preparing") return false;
+  const { problem: _problem, ...answered } = record;
+  return isDeepStrictEqual({ ...answered, phase: stored.phase }, stored);
+}
+
 /** Record kinds for units that are replaced on purpose. See state/rollouts/replacements.ts. */
 export const REPLACEMENT_KINDS = {
+  /** By `UNIT/MACHINE`, with the next machine. It is the first phase: see state/rollouts/successors.ts. */
+  successor: {
+    folder: "successors",
+    schema: successor,
+    writer: "machine",
+    mayWrite: isAnswer,
+    followers: successorFollowers,
+    replans: "unit",
+  },
   /** By `UNIT/MACHINE`, with the machine of the old run. It has no lease, so it outlasts a shutdown. */
   replacement: {
     folder: "replacements",

@@ -12,6 +12,7 @@ export const FailureSchema = fields({
   machine: v.exactOptional(v.string()),
   newerData: v.exactOptional(v.string()),
   keepsProtection: v.exactOptional(v.boolean()),
+  untouched: v.exactOptional(v.boolean()),
 });
 
 const schemas = {

@@ -8,6 +8,7 @@ import {
 } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
 import { podNameOf } from "@flotilla/units/internal";
+import { successorsOf } from "../rollouts/successors.js";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import type { UnseenChanges, ViewChanges } from "../view/view-changes.js";
@@ -21,6 +22,12 @@ import { hasHome, modelOf, waitsFor, withLeaders } from "./ties.js";
 interface Brake {
   tieOf(unit: string): Tie | undefined;
   slowMachines(): readonly string[];
+}
+
+/** Jobs and machines by unit. Undefined removes one. */
+interface UnitChanges {
+  readonly units: ReadonlyMap<string, UnitJob | undefined>;
+  readonly placements: ReadonlyMap<string, string | undefined>;
 }
 
 /**
@@ -91,14 +98,19 @@ export class ClusterPlanner {
   /** Returns each machine's verdict on a job that is to replace a unit's, as if it had no place yet. */
   explainAsNew(job: UnitJob): readonly MachineVerdict[] {
     const { name } = job;
+    const changes = { units: new Map([[name, job]]), placements: new Map([[name, undefined]]) };
+    return this.whatIf(changes, (scheduler) => scheduler.explain(name));
+  }
+
+  /** Reads the scheduler as it would be after changes to units, and then takes them back. */
+  whatIf<T>(changes: UnitChanges, read: (scheduler: Scheduler) => T): T {
     const scheduler = this.current();
-    scheduler.apply({ units: new Map([[name, job]]), placements: new Map([[name, undefined]]) });
+    scheduler.apply(changes);
     try {
-      return scheduler.explain(name);
+      return read(scheduler);
     } finally {
-      scheduler.apply(
-        this.#changesOf(new Set([name]), { machines: new Set(), schedule: new Set() }),
-      );
+      const names = new Set([...changes.units.keys(), ...changes.placements.keys()]);
+      scheduler.apply(this.#changesOf(names, { machines: new Set(), schedule: new Set() }));
     }
   }
 
@@ -122,6 +134,7 @@ export class ClusterPlanner {
       if (schedule.has(name) || this.#graceTie(name) === undefined) names.add(name);
     }
     for (const id of machines) for (const name of view.scheduledOn(id)) names.add(name);
+    for (const name of schedule) if (successorsOf(view, name).length > 0) names.add(name);
     if (ties) {
       const moved = view.constraints.flatMap((rule) => [...(rule.tiedUnits?.(view) ?? [])]);
       for (const name of [...this.#withData, ...moved]) names.add(name);

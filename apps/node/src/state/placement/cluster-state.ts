@@ -4,6 +4,7 @@ import { initFacts, withInitNeed } from "../capabilities/container-init.js";
 import { engineFacts, withEngineNeeds } from "../capabilities/docker-engine.js";
 import { withFacts } from "../capabilities/machine-facts.js";
 import type { Desired, MachineRecord } from "../records.js";
+import { preparedMachineOf, refusalsOfMove } from "../rollouts/successors.js";
 import { isClusterTimer, launchOf, timedRunOf, triggeredBy } from "../runs/launch.js";
 import {
   holdsNothing,
@@ -99,7 +100,8 @@ export function jobOf(
   if (own === undefined || parsed.model === undefined) return undefined;
   const job = underTimer(own, rulingTimer(parsed.model, view, models, timer), view, models);
   const failure = view.failures.get(name)?.value;
-  const failedOn = failure?.launch === launchOf(view, name) ? (failure?.on ?? []) : [];
+  const crashedOn = failure?.launch === launchOf(view, name) ? (failure?.on ?? []) : [];
+  const failedOn = [...crashedOn, ...refusalsOfMove(view, name).keys()];
   const run = runOf(view, name);
   const isNeeded = isNeededByGroup(name, run, parsed, view, models);
   const finished = holdsNothing(run) && !isNeeded;
@@ -111,10 +113,12 @@ export function jobOf(
   const podFile = pod && view.units.get(pod)?.value;
   const priority = podFile ? models.get(pod, podFile).placement.priority : undefined;
   const tie = job.tie ?? (job.fleet.global ? undefined : followerTie(name, view, models));
+  const machine = tie === undefined ? preparedMachineOf(view, name) : undefined;
   return {
     ...(isOver ? withoutReservations(job) : withRequestTime(job, excludesSiblings, view)),
     ...(isOver && (excludesSiblings || isNeeded) && { exited: true }),
     ...(tie && { tie }),
+    ...(machine && { machine }),
     ...(priority === undefined ? {} : { priority }),
     ...(failedOn.length === 0 ? {} : { failedOn }),
     ...(finished ? { finished } : {}),

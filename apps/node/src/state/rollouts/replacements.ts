@@ -1,6 +1,7 @@
 // The one answer to "is this unit being replaced on purpose?". The unit's machine begins a replacement
 // (agent/stops/replacements.ts), and the leader ends it (features/replacements).
 
+import { isRestarting, isServing, readinessOf } from "../readiness.js";
 import type { Records, StateRecord } from "../records.js";
 import { launchOf } from "../runs/launch.js";
 import { runOf } from "../runs/run.js";
@@ -77,10 +78,9 @@ export function successorOf(view: ClusterView, { unit, machine, record }: Replac
 /** Judges a successor or an extra instance by its state. */
 export function conditionOf(state: StateRecord | undefined): Condition {
   if (state === undefined) return "absent";
+  if (isServing(state)) return "healthy";
 
-  const { active, sub, health = "healthy", ended } = state;
-  if (active === "failed" || sub === "auto-restart" || health === "unhealthy") return "failed";
-  if (active === "inactive" && ended !== undefined) return "failed";
-  if (state.awaitsPorts) return "starting";
-  return active === "active" && health === "healthy" ? "healthy" : "starting";
+  const hasEnded = state.active === "inactive" && state.ended !== undefined;
+  const hasFailed = readinessOf(state) === "failed" || isRestarting(state);
+  return hasFailed || hasEnded ? "failed" : "starting";
 }

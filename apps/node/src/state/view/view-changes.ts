@@ -54,7 +54,7 @@ export class ViewChanges {
     const held = this.#units.size + this.#machines.size + this.#schedule.size + this.#states.size;
     if (held >= NAMES_MAX) this.reset();
     if (this.#everything) return;
-    if (replans === "unit") this.#units.add(name);
+    if (replans === "unit") this.#units.add(name.split("/", 1)[0] ?? name);
     else if (replans === "tied") this.#ties = true;
     else if (folder === "machines" || folder === "overrides") this.#machines.add(name);
     else if (folder === "schedule") this.#schedule.add(name);

@@ -10,6 +10,9 @@ import { wayBackHint } from "../reverts/refuse-revert.js";
 import { inTime } from "./await-containers.js";
 import type { Outcome, StepRun } from "./step-run.js";
 
+/** The end of the message of an update that was refused before any stop. */
+export const KEPT_RUNNING = "it keeps running as it was";
+
 /**
  * Waits until the task's rollout has ended, and fails unless it has succeeded. The rollout enforces
  * its own deadlines.
@@ -43,7 +46,8 @@ export function awaitRollout(
   if (phase === (isOwn ? "done" : "reverted")) return { type: "next" };
 
   const isReverted = phase === "reverted";
-  const outcome = isReverted ? rolledBack(hasData) : "the update is stopped";
+  const ofChange = isReverted ? rolledBack(hasData) : "the update is stopped";
+  const outcome = failure?.untouched ? KEPT_RUNNING : ofChange;
   const cause = `cannot update ${service}: ${inWords(reason, failure, service, run)}`;
   const logs = `flotilla compose -p ${project} logs ${service} shows more`;
   // The rollout's reason says why it has kept the new version.
@@ -55,7 +59,7 @@ export function awaitRollout(
     failure: {
       code: "rollout-failed",
       message: isKept ? cause : `${cause}; ${outcome}`,
-      hint: isKept ? `${logs}; ${wayBack}` : logs,
+      ...(!failure?.untouched && { hint: isKept ? `${logs}; ${wayBack}` : logs }),
       ...placeOf(failure),
       replaced: phase !== "failed",
     },
@@ -104,7 +108,7 @@ export function rolledBack(hasData: boolean): string {
 }
 
 /** Puts a rollout's reason in a Compose user's words, with the name of the container. */
-function inWords(
+export function inWords(
   reason: string,
   failure: RolloutFailure | undefined,
   service: string,

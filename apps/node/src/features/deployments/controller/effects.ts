@@ -1,5 +1,4 @@
 import { backgroundTask } from "../../../background-task.js";
-import type { PullAhead } from "../../../engine/pull-ahead.js";
 import { NodeError } from "../../../errors.js";
 import { removeStoreKeys } from "../../container-store/index.js";
 import { type Coordinator, holderOfDeployment } from "../../data/index.js";
@@ -15,7 +14,6 @@ export interface EffectsOptions {
   readonly ownership: Ownership;
   readonly revisions: Projects["revisions"];
   readonly coordinator: Coordinator;
-  readonly pullAhead: PullAhead;
 }
 
 /** Returns the effects on a real cluster. */
@@ -27,7 +25,7 @@ export function clusterEffects(context: FeatureContext, options: EffectsOptions)
   return {
     areRoutesLoading: () => areRoutesLoading(view, routes),
     outdatedProxies: () => outdatedProxies(view, routes),
-    hasPulled: (machine, content) => options.pullAhead.isDone(machine, content),
+    prepareUpdate: (...update) => context.successors.ofUpdate(...update),
     prepareData: (...request) => options.coordinator.prepare(...request),
 
     // A container that has just exited, or whose machine is down, needs no timeout.

@@ -1,5 +1,6 @@
 import type { DeploymentFailure } from "@flotilla/client";
 import type { Compare, RequestOp } from "@flotilla/kv";
+import type { Successors } from "../../../engine/successors/successors.js";
 import type { Origin, Prepared } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
 import type { DataJob, Program, Step, Task } from "../plan/program.js";
@@ -39,8 +40,8 @@ export interface Effects {
   areRoutesLoading(): boolean;
   /** Returns the IDs of the machines whose proxy may be serving earlier routes. */
   outdatedProxies(): readonly string[];
-  /** See `PullAhead.isDone`. */
-  hasPulled(machine: string, content: string): boolean;
+  /** See `Successors.ofUpdate`. */
+  prepareUpdate: Successors["ofUpdate"];
   setStopTimeout(unit: string, machine: string, timeoutMs: number): Promise<void>;
   /** Never rejects. */
   prepareData(job: DataJob, origin: Origin, isTrial: boolean): Promise<Prepared>;

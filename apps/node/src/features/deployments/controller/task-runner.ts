@@ -11,6 +11,7 @@ import type { StoredDeployment } from "../queue/deployment-log.js";
 import type { TaskRecord } from "../records.js";
 import { refuseRevert } from "../reverts/refuse-revert.js";
 import { awaitDependencies } from "./await-dependencies.js";
+import { awaitNewUnits } from "./await-successors.js";
 import { finishDeployment } from "./finish.js";
 import { findLateRestarts } from "./late-restarts.js";
 import type { DeploymentControllerOptions } from "./options.js";
@@ -238,8 +239,13 @@ export class TaskRunner {
       areOthersStarting,
     };
 
-    const delayed = position === 0 ? awaitDependencies(run) : undefined;
+    const delayed = position === 0 ? this.#awaitBeginning(index, run) : undefined;
     return delayed ?? runStep(step, run);
+  }
+
+  /** Delays or refuses a task that would stop containers whose successors could not start. */
+  #awaitBeginning(index: number, run: StepRun): Outcome | undefined {
+    return awaitDependencies(run) ?? awaitNewUnits(this.#program.tasks, index, run);
   }
 
   /**

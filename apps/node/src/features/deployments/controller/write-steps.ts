@@ -23,26 +23,24 @@ import { dropWrites } from "../../data/index.js";
 import { versionOf } from "../../projects/index.js";
 import { isRestarting, newRestart } from "../../restarts/index.js";
 import { homeToContainers } from "../../volumes/index.js";
-import { fileFor } from "../plan/names.js";
 import type { WriteStep } from "../plan/program.js";
 import { putOps } from "../plan/put-ops.js";
 import { STABLE_MS } from "../plan/readiness.js";
 import { isMoving } from "../plan/rollout-phase.js";
 import { inTime } from "./await-containers.js";
+import { awaitNextFiles } from "./await-successors.js";
 import { reconfigure } from "./reconfigure.js";
 import type { Outcome, StepRun } from "./step-run.js";
 
 type StepOf<Type> = Extract<WriteStep, { type: Type }>;
 
-const PULL_POLL_MS = 500;
-
 /** Builds a step's writes from the view. Throws NodeError if the cluster's state forbids them. */
 export function writeStep(step: WriteStep, run: StepRun): Outcome {
   switch (step.type) {
-    case "put":
-      if (step.updateStop && !havePulled(step.units, run))
-        return { type: "wait", ms: PULL_POLL_MS };
-      return { type: "next", writes: step.units.map((unit) => putOps(unit, step, run)) };
+    case "put": {
+      const delayed = step.updateStop && awaitNextFiles(step.units, run);
+      return delayed ?? { type: "next", writes: step.units.map((unit) => putOps(unit, step, run)) };
+    }
     case "reconfigure":
       return reconfigure(step.unit, step.strategy, run);
     case "destroy":
@@ -226,14 +224,4 @@ function beginRestart({ unit, units, awaitLast }: StepOf<"restart">, run: StepRu
     if (NodeError.is(error) && error.code === "not-launched") return { type: "next", skips: true };
     throw error;
   }
-}
-
-/** Has the machines of units fetch the images of their next files, and tells whether all are done. */
-function havePulled(units: readonly string[], { view, files, effects }: StepRun): boolean {
-  const pending = units.flatMap((unit) => {
-    const machines = [...(view.states.get(unit)?.keys() ?? [])];
-    const content = fileFor(files, unit) ?? "";
-    return machines.filter((machine) => !effects.hasPulled(machine, content));
-  });
-  return pending.length === 0;
 }

@@ -80,6 +80,7 @@ function hasStarted(version: Version, view: ClusterView): boolean {
   if (view.units.get(version.unit)?.value.hash === hash) return mayHaveRun(version, view);
 
   const rollout = [...view.rollouts.values()].find(({ value }) => value.hash === hash)?.value;
+  if (rollout?.failure?.untouched) return false;
   const hasFailedEarly = isOneOf(rollout?.failure?.cause ?? "", ["image", "unplaced"]);
   return !(hasFailedEarly && rollout?.units.length === 1);
 }

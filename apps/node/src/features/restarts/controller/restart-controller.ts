@@ -3,6 +3,7 @@ import { Attempts } from "../../../engine/attempts.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { Observer } from "../../../engine/rollouts/observer.js";
+import { NodeError } from "../../../errors.js";
 import { encodeRecord, type StateRecord } from "../../../state/records.js";
 import { launchOf } from "../../../state/runs/launch.js";
 import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
@@ -24,7 +25,13 @@ interface Request {
   /** The revision of the record that named the part. */
   readonly revision: number;
   readonly firstMs: number;
-  answer?: { readonly atMs: number; readonly result?: string; readonly error?: string };
+  answer?: {
+    readonly atMs: number;
+    readonly result?: string;
+    readonly error?: string;
+    /** The machine has left the unit running, because it could not start it again. */
+    readonly isRefused?: boolean;
+  };
 }
 
 const POLL_MS = 250;
@@ -116,7 +123,7 @@ export class RestartController implements Controller {
     const part = record.parts[index]!;
     const known = this.#requests.get(name);
     const request = known?.revision === revision ? known : undefined;
-    const { result, error, atMs = this.#now() } = request?.answer ?? {};
+    const { result, error, isRefused, atMs = this.#now() } = request?.answer ?? {};
     const state = this.#stateOf(part);
     const fail = (cause: string, reason: string): RestartRecord => {
       const machine = this.#machineOf(part);
@@ -130,6 +137,7 @@ export class RestartController implements Controller {
     // It was stopped, or it starts afresh on another machine.
     if (state === undefined) return restarted();
     if (request && request.answer === undefined) return undefined;
+    if (isRefused) return fail("unprepared", `was not restarted: ${error}`);
     if (result === "failed") return fail("failed", "could not be started");
     const isSettled = request === undefined || this.#now() - atMs >= SETTLE_MS;
     if (state.changedAt !== changedAt) {
@@ -157,7 +165,8 @@ export class RestartController implements Controller {
         request.answer = { atMs: this.#now(), result };
       },
       (error: unknown) => {
-        request.answer = { atMs: this.#now(), error: messageOf(error) };
+        const isRefused = NodeError.is(error) && error.reason === "unprepared";
+        request.answer = { atMs: this.#now(), error: messageOf(error), isRefused };
       },
     );
   }

@@ -32,7 +32,7 @@ it.each([
   (primary, type) => {
     const move = { to: "m2", phase: "warming", rounds: 2, failures: 0 };
     const standby = { machine: "m2", unfitMs: 0 };
-    const awaitsImagesOn = (machine) => machine === "m2";
-    expect(nextStep({ primary, move, standby, awaitsImagesOn })).toEqual({ type });
+    const isUnpreparedOn = (machine) => machine === "m2";
+    expect(nextStep({ primary, move, standby, isUnpreparedOn })).toEqual({ type });
   },
 );

@@ -34,8 +34,8 @@ export interface GroupFacts {
   readonly awaitsJob?: boolean;
   /** Tells whether a dependency or a dependant of the units is between two machines. */
   awaitsOtherMove?(): boolean;
-  /** Has a machine fetch the units' images, and tells whether it is still doing so. */
-  awaitsImagesOn?(machine: string): boolean;
+  /** Has a machine prepare the units' starts, and tells whether it has yet to succeed. */
+  isUnpreparedOn?(machine: string): boolean;
   /** A failover or a planned move has just failed, and is not repeated yet. */
   readonly backoff: "failover" | "move" | undefined;
 }
@@ -84,9 +84,9 @@ function moveStep(move: MoveFacts, facts: GroupFacts): StandbyStep {
   if (move.failures >= FAILURES_MAX) return { type: "abandon-move" };
   // A machine that shuts down must ship its last snapshot in time.
   const mayPrepare = move.phase === "warming" && primary !== "leaving";
-  const awaitsImages = mayPrepare && facts.awaitsImagesOn?.(move.to);
+  const isUnprepared = mayPrepare && facts.isUnpreparedOn?.(move.to);
   const awaitsPrecopy = mayPrepare && move.awaitsPrecopy;
-  if (awaitsJob || awaitsImages || awaitsPrecopy) return { type: "none" };
+  if (awaitsJob || isUnprepared || awaitsPrecopy) return { type: "none" };
 
   const isWarm = move.phase === "warming" && move.rounds >= WARM_ROUNDS;
   if (!isWarm || (primary === "draining" && facts.awaitsOtherMove?.())) return { type: "none" };

@@ -1,5 +1,4 @@
 import { hasCapability, messageOf } from "@flotilla/internal";
-import { haveImages } from "../../../engine/pull-ahead.js";
 import { nameOfMachine, wasRemoved } from "../../../state/membership/roster.js";
 import { awaitsOtherMove } from "../../../state/ordering/move-order.js";
 import { delaysDrain } from "../../../state/runs/running-jobs.js";
@@ -48,7 +47,8 @@ export function observe(
     move: moveOf(view, group, states),
     awaitsJob: group.units.some((unit) => delaysDrain(unit, view, context.models)),
     awaitsOtherMove: () => awaitsOtherMove(group.units, view, context.models),
-    awaitsImagesOn: (machine) => !haveImages(context.pullAhead, view, group.units, machine),
+    isUnpreparedOn: (machine) =>
+      context.successors.ofVolumeMove(group.units, machine).type !== "ready",
     backoff: backoffOf(view, group, now),
   };
 }

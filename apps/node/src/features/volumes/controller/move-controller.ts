@@ -1,7 +1,7 @@
 import type { RequestOp } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import { haveImages, NO_PULL_AHEAD, type PullAhead } from "../../../engine/pull-ahead.js";
+import type { Preparation, Successors } from "../../../engine/successors/successors.js";
 import { downMachines } from "../../../state/membership/roster.js";
 import { modelOf, volumesOf } from "../../../state/placement/ties.js";
 import { encodeRecord } from "../../../state/records.js";
@@ -22,11 +22,11 @@ const FAILURE_KEPT_MS = 3_600_000;
 /** Completes or abandons moves and restores. Each takes effect in one transaction. */
 export class MoveController implements Controller {
   readonly #options: VolumeControllerOptions;
-  readonly #pullAhead: PullAhead;
+  readonly #successors: Pick<Successors, "ofVolumeMove"> | undefined;
 
-  constructor(options: VolumeControllerOptions, pullAhead: PullAhead = NO_PULL_AHEAD) {
+  constructor(options: VolumeControllerOptions, successors?: Pick<Successors, "ofVolumeMove">) {
     this.#options = options;
-    this.#pullAhead = pullAhead;
+    this.#successors = successors;
   }
 
   async run(leadership: number): Promise<undefined> {
@@ -68,16 +68,16 @@ export class MoveController implements Controller {
       );
       return Date.now() - failure.at > FAILURE_KEPT_MS ? [...discards, deleteOp(key)] : discards;
     }
+    const preparation = this.#prepare(move);
     const step = nextStep(move, {
+      refusal: preparation.type === "refused" ? preparation.reason : undefined,
       isUp: (machine) => view.machines.has(machine),
       newCopy: (volume) => view.records.volumeCopy.get(copyKey(volume, to))?.value,
       unitsHaveStopped: this.#haveStopped(move),
       workersHaveStopped: this.#haveStopped({ units: move.stopsFirst ?? [], volumes: [] }),
       conversion: this.#conversionOf(move),
       isPrecopied:
-        warmsOnlyForPrecopies(move) &&
-        haveImages(this.#pullAhead, view, move.units, to) &&
-        !awaitsPrecopy(view, move),
+        warmsOnlyForPrecopies(move) && preparation.type === "ready" && !awaitsPrecopy(view, move),
     });
     if (step.type === "wait") return [];
     log.info({ ...step, to, volumes: volumes.map(({ name }) => name) }, "move step");
@@ -100,6 +100,11 @@ export class MoveController implements Controller {
       case "fail":
         return put({ ...move, failure: { reason: step.reason, at: Date.now() } });
     }
+  }
+
+  /** The target prepares the units' starts while they still run. */
+  #prepare({ warming, units, to }: VolumeMove): Preparation {
+    return (warming && this.#successors?.ofVolumeMove(units, to)) || { type: "ready" };
   }
 
   /** A stop before a unit has its new file would be followed by the rollout's own. */

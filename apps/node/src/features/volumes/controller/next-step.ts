@@ -16,6 +16,8 @@ export interface MoveFacts {
    * and `unwanted` if the rollout that asked for them has ended before that.
    */
   readonly conversion?: "early" | "due" | "unwanted" | undefined;
+  /** Why the target cannot start one of the units, which are still running. */
+  readonly refusal?: string | undefined;
   /** The move warms only for precopies, and all of them are made. */
   readonly isPrecopied?: boolean;
 }
@@ -34,6 +36,7 @@ export type MoveStep =
 export function nextStep(move: VolumeMove, facts: MoveFacts): MoveStep {
   const { to, volumes, warming, stopsFirst } = move;
   if (!facts.isUp(to)) return { type: "fail", reason: "the target machine went down" };
+  if (facts.refusal !== undefined) return { type: "fail", reason: facts.refusal };
   let isComplete = facts.unitsHaveStopped && !warming;
   for (const volume of volumes) {
     const { name, previous, fetch } = volume;

@@ -15,7 +15,9 @@ async function start() {
   const plan = () => planMove(cluster, { units: [], volumes: ["uploads"] }, "m3", { force: true });
 
   async function runsAfterStep(hasImages = true): Promise<boolean> {
-    await new MoveController(cluster, { isDone: () => hasImages }).run(leadership);
+    await new MoveController(cluster, {
+      ofVolumeMove: () => ({ type: hasImages ? "ready" : "preparing" }),
+    }).run(leadership);
     return tieOf(modelOf("web.service", view, models), view).machine === "m2";
   }
   return { ...cluster, plan, runsAfterStep };

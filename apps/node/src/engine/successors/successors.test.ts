@@ -1,0 +1,353 @@
+import { mkdtempDisposableSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { startStore } from "@flotilla/kv";
+import { parseUnitName } from "@flotilla/units";
+import { pino } from "pino";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { SuccessorPreparer } from "../../agent/stops/successor-preparer.js";
+import { registryKeys } from "../../state/keys.js";
+import { REPLACEMENT_KINDS } from "../../state/kinds/replacements.js";
+import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
+import { encodeRecord } from "../../state/records.js";
+import { newRollout } from "../../state/rollouts/new-rollout.js";
+import { refusalsOfMove } from "../../state/rollouts/successors.js";
+import { UnitModels } from "../../state/units/unit-models.js";
+import { ClusterView } from "../../state/view/cluster-view.js";
+import { unitHash } from "../../state/writes/registry.js";
+import { DrainController } from "../drains/drain-controller.js";
+import { rebalance } from "../placement/rebalance.js";
+import { RolloutController } from "../rollouts/rollout-controller.js";
+import { ShutdownGate } from "./shutdown-gate.js";
+import { SuccessorController } from "./successor-controller.js";
+import { Successors } from "./successors.js";
+
+const keys = registryKeys("/flotilla/");
+const log = pino({ level: "silent" });
+const WEB = "web.service";
+const STRATEGY = { atOnce: 1, healthyMs: 0, deadlineMs: 60_000, canaries: 0, revert: true };
+const container = (lines = "") => `[Container]\nImage=busybox\n${lines}\n`;
+const reserves = (size) => container(`[X-Flotilla]\nMemory=${size}`);
+
+/** The leader's controllers, and machines that prepare with the given function. Nothing stops by itself. */
+async function startCluster(machines: Record<string, object>) {
+  const member = await startStore();
+  onTestFinished(() => member.stop());
+  const store = member.local;
+  const view = new ClusterView({ store, keys });
+  view.start();
+  onTestFinished(() => view[Symbol.asyncDispose]());
+  const put = async (kind, name, record) =>
+    view.reaches((await store.put(keys.of(kind, name), encodeRecord(kind, record))).revision);
+  const remove = async (kind, name) =>
+    view.reaches((await store.delete(keys.of(kind, name))).revision);
+
+  const clock = { ms: 0 };
+  const models = new UnitModels();
+  const planner = new ClusterPlanner(view, models);
+  const parts = { store, keys, view, models, planner, log, now: () => clock.ms };
+  const world = {
+    ...parts,
+    clock,
+    put,
+    remove,
+    /** Such as `m2 web.service`. */
+    prepared: [],
+    prepare: async (_machine, _unit) => undefined,
+    fetchImages: async (_machine) => undefined,
+    preparers: {},
+  };
+
+  for (const [id, more] of Object.entries(machines)) {
+    const facts = { id, name: id, ip: "", metadata: {}, api: "", version: "", directoryId: id };
+    const abilities = { capabilities: ["successors"], capacity: { memory: 2 ** 30 } };
+    const record = { ...facts, ...abilities, bootId: id, schedulable: true, ...more };
+    await put("machine", id, record);
+    if (!record.capabilities.includes("successors")) continue;
+    const prepare = async ({ name }) => {
+      world.prepared.push(`${id} ${name}`);
+      await world.prepare(id, name);
+    };
+    const aheadHooks = [{ cause: "image", prepare }];
+    world.preparers[id] = new SuccessorPreparer({ ...parts, machineId: id, aheadHooks });
+    onTestFinished(() => world.preparers[id][Symbol.dispose]());
+  }
+
+  let leader = { revision: 0, controllers: [], shutdowns: undefined };
+  async function elect() {
+    await store.delete(keys.engine);
+    const { revision } = await store.put(keys.engine, "m1");
+    await view.reaches(revision);
+    const successors = new Successors(parts);
+    const carryOut = async (actions) => {
+      for (const { type, unit } of actions)
+        if (type === "unschedule") await remove("schedule", unit);
+    };
+    const fetchImages = (machine) => world.fetchImages(machine);
+    const controllers = [
+      new DrainController({ ...parts, successors, carryOut }),
+      new RolloutController({ ...parts, successors }),
+      new SuccessorController({ ...parts, successors, fetchImages }),
+    ];
+    leader = { revision, controllers, shutdowns: new ShutdownGate({ ...parts, successors }) };
+  }
+  await elect();
+
+  /** Returns the actions of the plan that the engine would write. */
+  async function pass() {
+    const actions = leader.shutdowns.admit(planner.current().plan().actions);
+    for (const controller of leader.controllers) await controller.run(leader.revision);
+    return actions;
+  }
+
+  return Object.assign(world, {
+    elect,
+    pass,
+    /** Makes passes, and expects `read` to return a value after one of them. */
+    after: (read) => expect.poll(async () => read(await pass()), { interval: 2 }),
+    async run(unit, content, machine, active = "active") {
+      const hash = unitHash(content);
+      await put("unit", unit, { content, hash });
+      await put("desired", unit, { state: "launched" });
+      if (!content.includes("Global")) await put("schedule", unit, { machine, reason: "" });
+      const state = { load: "loaded", active, sub: "", mainPid: 1, restarts: 0, changedAt: 0 };
+      await put("state", `${unit}/${machine}`, { ...state, hash, launched: true });
+    },
+    rollOut: (name, content) =>
+      put("rollout", name, newRollout(parseUnitName(name), content, STRATEGY, view)),
+    change: (id, more) => put("machine", id, { ...view.machines.get(id).value, ...more }),
+    rollout: (name = WEB) => view.rollouts.get(name).value,
+    fileOf: (unit = WEB) => view.units.get(unit).value.content,
+    placeOf: (unit = WEB) => view.schedule.get(unit)?.value.machine,
+    nextPlaceOf: (unit = WEB) =>
+      planner
+        .current()
+        .plan()
+        .actions.find((action) => action.unit === unit)?.machine,
+  });
+}
+
+const failsOn =
+  (...machines) =>
+  async (machine) => {
+    if (machines.includes(machine)) throw new Error("cannot pull busybox");
+  };
+
+describe("an update", () => {
+  it.for([
+    ["bind source", "Volume=/no/such/path:/data", "unprepared", "cannot mount /no/such/path"],
+    ["device", "AddDevice=/dev/no-such-device", "unprepared", "device /dev/no-such-device"],
+    ["room", "[X-Flotilla]\nMemory=2G", "unplaced", "has no machine"],
+    ["label", "[X-Fleet]\nMachineMetadata=disk=ssd", "unplaced", "disk"],
+  ])("without its %s is refused, and changes no file", async ([, lines, cause, text]) => {
+    const cluster = await startCluster({ m1: {} });
+    await cluster.run(WEB, container(), "m1");
+    const { modRevision } = cluster.view.units.get(WEB);
+    await cluster.rollOut(WEB, container(lines));
+    await cluster.pass();
+    cluster.clock.ms += 3_000;
+
+    await cluster.after(() => cluster.rollout().phase).toBe("reverted");
+    expect(cluster.rollout().reason).toContain(text);
+    expect(cluster.rollout().failure).toMatchObject({ cause, untouched: true });
+    expect(cluster.view.units.get(WEB).modRevision).toBe(modRevision);
+    await cluster.after(() => cluster.view.records.successor.size).toBe(0);
+  });
+
+  it.for([
+    ["a command creates", "Volume=/no/such/path:/data\n[Service]\nExecStartPre=/bin/set-up"],
+    ["a required unit creates", "Volume=/no/such/path:/data\n[Unit]\nWants=set-up.service"],
+    ["the unit owns", "Volume=/var/lib/no-such:/data\n[Service]\nStateDirectory=no-such"],
+    ["the cluster provides", "Volume=/var/run/docker.sock:/var/run/docker.sock"],
+    ["is optional", "AddDevice=-/dev/no-such-device"],
+  ])("needs no path that %s", async ([, lines]) => {
+    const cluster = await startCluster({ m1: {} });
+    await cluster.run(WEB, container(), "m1");
+    await cluster.rollOut(WEB, container(lines));
+    await cluster.after(() => cluster.fileOf()).toBe(container(lines));
+  });
+
+  it("touches no replica if the machine of the last one cannot pull", async () => {
+    const cluster = await startCluster({ m1: {}, m2: {} });
+    cluster.prepare = failsOn("m2");
+    await cluster.run("web@1.service", container(), "m1");
+    await cluster.run("web@2.service", container(), "m2");
+    await cluster.rollOut("web@.service", container("Exec=new"));
+
+    await cluster.after(() => cluster.rollout("web@.service").phase).toBe("reverted");
+    expect(cluster.rollout("web@.service")).toMatchObject({
+      reason: "web@2.service cannot start on m2: cannot pull busybox",
+      failure: { cause: "image", machine: "m2", untouched: true },
+    });
+  });
+
+  it("prepares a global unit on each of its machines", async () => {
+    const cluster = await startCluster({ m1: {}, m2: {} });
+    cluster.prepare = failsOn("m2");
+    const global = (lines) => container(`${lines}\n[X-Fleet]\nGlobal=yes`);
+    for (const machine of ["m1", "m2"]) await cluster.run(WEB, global(""), machine);
+    await cluster.rollOut(WEB, global("Exec=new"));
+    await cluster.after(() => cluster.rollout().phase).toBe("reverted");
+    expect(cluster.rollout().given.files).toEqual({});
+  });
+
+  it("counts the room of the old run, and prepares elsewhere if that is too little", async () => {
+    const cluster = await startCluster({ m1: {}, m2: {} });
+    await cluster.run("db.service", reserves("300M"), "m1");
+    await cluster.run(WEB, reserves("600M"), "m1");
+    await cluster.rollOut(WEB, reserves("700M"));
+    await cluster.after(() => cluster.fileOf()).toBe(reserves("700M"));
+
+    await cluster.remove("rollout", WEB);
+    await cluster.rollOut(WEB, reserves("800M"));
+    await cluster.after(() => cluster.fileOf()).toBe(reserves("800M"));
+    expect(cluster.prepared).toEqual([`m1 ${WEB}`, `m2 ${WEB}`]);
+  });
+
+  it("lets two services swap their ports", async () => {
+    const cluster = await startCluster({ m1: {} });
+    const [first, second] = [81, 82].map((port) => container(`PublishPort=${port}:80`));
+    await cluster.run("a.service", first, "m1");
+    await cluster.run("b.service", second, "m1");
+    await cluster.rollOut("a.service", second);
+    await cluster.rollOut("b.service", first);
+    await cluster
+      .after(() => ["a.service", "b.service"].map(cluster.fileOf))
+      .toEqual([second, first]);
+  });
+
+  it("does not wait for a unit that is out of service", async () => {
+    const cluster = await startCluster({ m1: {} });
+    await cluster.run(WEB, container(), "m1", "failed");
+    await cluster.rollOut(WEB, container("Exec=new"));
+    await cluster.pass();
+    expect([cluster.fileOf(), cluster.prepared]).toEqual([container("Exec=new"), []]);
+  });
+
+  it("is refused if its machine stays silent, also under a new leader", async () => {
+    const cluster = await startCluster({ m1: {} });
+    cluster.prepare = () => new Promise(() => undefined);
+    await cluster.run(WEB, container(), "m1");
+    await cluster.rollOut(WEB, container("Exec=new"));
+    await cluster.pass();
+    await cluster.elect();
+    await cluster.pass();
+    cluster.clock.ms += 66_000;
+
+    await cluster.after(() => cluster.rollout().phase).toBe("reverted");
+    expect(cluster.rollout().reason).toContain("has not answered within 60 s");
+    expect(cluster.prepared).toHaveLength(1);
+  });
+
+  it.for([
+    ["a machine of 0.7.0", { m1: {}, m2: { capabilities: [] } }],
+    ["a worker of a manager of 0.7.0", { m1: { capabilities: [] }, m2: { worker: true } }],
+  ])("has the leader fetch the images for %s", async ([, machines]) => {
+    const cluster = await startCluster(machines);
+    cluster.preparers.m2?.[Symbol.dispose]();
+    cluster.fetchImages = failsOn("m2");
+    await cluster.run(WEB, container(), "m2");
+    await cluster.rollOut(WEB, container("Exec=new"));
+    await cluster.after(() => cluster.rollout().phase).toBe("reverted");
+
+    cluster.fetchImages = failsOn();
+    await cluster.pass();
+    await cluster.rollOut(WEB, container("Exec=new"));
+    await cluster.after(() => cluster.fileOf()).toBe(container("Exec=new"));
+  });
+});
+
+describe("a drain", () => {
+  it("stops a unit only once its next machine is ready, and then places it there", async () => {
+    const cluster = await startCluster({ m1: {}, m2: {}, m3: {} });
+    const pull = Promise.withResolvers();
+    cluster.prepare = () => pull.promise;
+    await cluster.run(WEB, container(), "m1");
+    await cluster.change("m1", { availability: "draining" });
+    await cluster.after(() => cluster.prepared).toEqual([`m2 ${WEB}`]);
+    await cluster.pass();
+    expect(cluster.placeOf()).toBe("m1");
+
+    pull.resolve();
+    await cluster.after(() => cluster.placeOf()).toBeUndefined();
+    // The scheduler would now prefer m3.
+    await cluster.run("other.service", container(), "m2");
+    cluster.clock.ms += 90_000;
+    await cluster.pass();
+    expect(cluster.nextPlaceOf()).toBe("m2");
+  });
+
+  it("leaves a unit that no machine can prepare, says why, and tries again later", async () => {
+    const cluster = await startCluster({ m1: {}, m2: {}, m3: {} });
+    cluster.prepare = failsOn("m2", "m3");
+    await cluster.run(WEB, container(), "m1");
+    await cluster.change("m1", { availability: "draining" });
+    await cluster
+      .after(() => Object.fromEntries(refusalsOfMove(cluster.view, WEB)))
+      .toEqual({ m2: "cannot pull busybox", m3: "cannot pull busybox" });
+    await cluster.pass();
+    expect(cluster.placeOf()).toBe("m1");
+
+    cluster.prepare = failsOn("m2");
+    cluster.clock.ms += 30_000;
+    await cluster.after(() => cluster.placeOf()).toBeUndefined();
+    expect(cluster.nextPlaceOf()).toBe("m3");
+  });
+});
+
+it("a rebalance moves only the units that their next machine has prepared", async () => {
+  const cluster = await startCluster({ m1: {}, m2: {} });
+  const units = ["a", "b", "c", "d"].map((name) => `${name}.service`);
+  for (const unit of units) await cluster.run(unit, container(), "m1");
+  cluster.prepare = async (_machine, unit) => {
+    expect(cluster.placeOf(unit)).toBe("m1");
+    if (unit !== "c.service") throw new Error("cannot pull busybox");
+  };
+
+  const { moves, refused } = await rebalance(10, cluster, new AbortController().signal);
+  expect(moves).toEqual([{ unit: "c.service", from: "m1", to: "m2" }]);
+  expect(refused).toContainEqual({
+    unit: "a.service",
+    reason: "a.service cannot start on m2: cannot pull busybox",
+  });
+  expect(units.map(cluster.placeOf)).toEqual(["m1", "m1", undefined, "m1"]);
+  await expect.poll(() => [...cluster.view.records.successor.keys()]).toEqual(["c.service/m2"]);
+});
+
+it.for(["is ready", "is late"])("a shutdown waits until the next machine %s", async (what) => {
+  const cluster = await startCluster({ m1: {}, m2: {} });
+  const pull = Promise.withResolvers();
+  cluster.prepare = () => pull.promise;
+  await cluster.run(WEB, container(), "m2");
+  await cluster.change("m2", { schedulable: false });
+  const stops = (actions) => actions.some(({ type }) => type === "unschedule");
+  expect([stops(await cluster.pass()), stops(await cluster.pass())]).toEqual([false, false]);
+
+  if (what === "is ready") pull.resolve();
+  else cluster.clock.ms += 20_000;
+  await cluster.after(stops).toBe(true);
+});
+
+it("a restart is refused once a bind source is gone", async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), "successors-"));
+  const cluster = await startCluster({ m1: {} });
+  await cluster.run(WEB, container(`Volume=${directory.path}:/data`), "m1");
+  await cluster.preparers.m1.prepareRestart(WEB);
+
+  rmSync(directory.path, { recursive: true });
+  await expect(cluster.preparers.m1.prepareRestart(WEB)).rejects.toMatchObject({
+    reason: "unprepared",
+    message: expect.stringContaining(`cannot mount ${directory.path} at /data`),
+  });
+});
+
+it("a worker may answer a request, but neither make nor change one", () => {
+  const file = { hash: "1", content: "" };
+  const stored = { cause: "move", from: "m1", file, limitMs: 1, phase: "preparing" };
+  const mayWrite = (record, known) =>
+    REPLACEMENT_KINDS.successor.mayWrite({ record, stored: known, model: undefined });
+  const refused = { ...stored, phase: "refused", problem: { cause: "image", message: "" } };
+  const otherFile = { ...stored, phase: "ready", file: { hash: "1", content: "secret" } };
+  const writes = [[refused, stored], [stored], [otherFile, stored], [stored, refused]];
+  expect(writes.map((write) => mayWrite(...write))).toEqual([true, false, false, false]);
+});
