@@ -7,10 +7,10 @@ import { Deployer } from "../../src/features/deployments/accept/deployer.js";
 import { describeDeployment } from "../../src/features/deployments/api/progress.js";
 import { DeclarationController } from "../../src/features/deployments/controller/declarations.js";
 import { DeploymentController } from "../../src/features/deployments/controller/deployment-controller.js";
+import { VerdictController } from "../../src/features/deployments/controller/verdicts.js";
 import { ProjectReader } from "../../src/features/deployments/plan/project-reader.js";
 import { DeploymentLog } from "../../src/features/deployments/queue/deployment-log.js";
 import { revertGate } from "../../src/features/deployments/reverts/revert-gate.js";
-import { workingGroups } from "../../src/features/deployments/rollback/working-groups.js";
 import { Sweep } from "../../src/features/deployments/sweep/sweep.js";
 import { PodController } from "../../src/features/pods/controller/pod-controller.js";
 import { Confinement } from "../../src/features/projects/confinement/index.js";
@@ -82,7 +82,6 @@ export async function startWorld() {
   const contributed = {
     checkpoints: [],
     restoreChecks: [],
-    workingServices: [(project) => workingGroups(project, parts, clock.ms)],
   };
   const missingPaths = new Set();
   const parts = {
@@ -146,6 +145,7 @@ export async function startWorld() {
       new RestartController({ ...parts, restart }),
       ...more.controllers(),
       new DeclarationController(parts),
+      new VerdictController(parts),
       new DeploymentController({ ...parts, effects }),
     ];
   }

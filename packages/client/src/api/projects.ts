@@ -131,8 +131,13 @@ export interface ProjectRevision {
   readonly withData?: boolean;
   /** Present if the deployment that left this state did not succeed. */
   readonly outcome?: "failed" | "cancelled";
-  /** The services whose version was never seen to work, for example because it was only created. */
+  /** The services whose version is not known to work, for example because it was only created. */
   readonly unconfirmed?: readonly string[];
+  /**
+   * The services whose version has failed soon after its start, or comes only from a deployment
+   * that did not succeed. A rollback without a number deploys no bad or unconfirmed version.
+   */
+  readonly bad?: readonly string[];
   /** The services that refused clients while it was deployed. */
   readonly refusals?: readonly ServiceRefusal[];
   /** Present if the data that it ended with is kept. */

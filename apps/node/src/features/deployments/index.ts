@@ -16,7 +16,6 @@ import {
   type Projects,
   projectsFeature,
   RESTORE_CHECKS,
-  WORKING_SERVICES,
 } from "../projects/index.js";
 import { restartsFeature } from "../restarts/index.js";
 import { scalingFeature } from "../scaling/index.js";
@@ -36,6 +35,7 @@ import { DeploymentController } from "./controller/deployment-controller.js";
 import { clusterEffects } from "./controller/effects.js";
 import { IdlePodController } from "./controller/idle-pods.js";
 import { ManualRunController } from "./controller/manual-runs.js";
+import { VerdictController } from "./controller/verdicts.js";
 import { copyGrants } from "./copies/plan-copy.js";
 import { copyResolver } from "./copies/rules.js";
 import { deploymentFindings } from "./findings.js";
@@ -47,7 +47,6 @@ import { deploymentLeftovers } from "./queue/leftovers.js";
 import { QUEUE_KINDS } from "./queue/queue.js";
 import { DEPLOYMENT_KINDS } from "./records.js";
 import { revertGate } from "./reverts/revert-gate.js";
-import { workingGroups } from "./rollback/working-groups.js";
 import { deploymentRoutes } from "./routes.js";
 import { Sweep } from "./sweep/sweep.js";
 
@@ -190,6 +189,20 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       now,
     });
     engine.addController("declarations", declarations);
+
+    const verdicts = new VerdictController({
+      store,
+      keys,
+      view,
+      models,
+      log,
+      ownership,
+      revisions,
+      deployments,
+      reader,
+      now,
+    });
+    engine.addController("verdicts", verdicts);
     engine.addController("sweep", sweep);
   }
 
@@ -201,9 +214,6 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     },
     contributions: [
       ...checkpoints.contributions,
-      WORKING_SERVICES.contribute((project) =>
-        workingGroups(project, { view, models, ownership, reader }, Date.now()),
-      ),
       RESTORE_CHECKS.contribute((project, revision) =>
         whyNotRestorable(deployer(allResolvers), project, revision),
       ),

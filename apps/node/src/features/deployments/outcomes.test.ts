@@ -228,16 +228,13 @@ describe("a container that restarts while the deployment waits for another", () 
     return { phase, warnings, unconfirmed };
   }
 
-  it.each([0, 3])(
-    "succeeds once it stays up, but is not confirmed, after %i earlier restarts",
-    async (earlier) => {
-      expect(await upWithRestarts((isReady) => (isReady ? earlier + 1 : earlier))).toEqual({
-        phase: "done",
-        warnings: [],
-        unconfirmed: ["worker"],
-      });
-    },
-  );
+  it.each([0, 3])("succeeds once it stays up, after %i earlier restarts", async (earlier) => {
+    expect(await upWithRestarts((isReady) => (isReady ? earlier + 1 : earlier))).toEqual({
+      phase: "done",
+      warnings: [],
+      unconfirmed: [],
+    });
+  });
 
   it("fails the deployment if it keeps crashing", async () => {
     const world = await startWorld();
@@ -260,21 +257,6 @@ describe("a container that restarts while the deployment waits for another", () 
     const { id, plan } = await world.submit(request);
     expect(plan.settled).toBe(false);
     expect((await world.finish(id, () => crashSlowly(world))).failure?.code).toBe("service-failed");
-  });
-
-  it("is not confirmed by another up that finds it between two crashes", async () => {
-    const world = await startWorld();
-    const crashAgain = async () => {
-      const state = world.view.states.get("shop-worker@1.service")?.get("m1").value;
-      const changed = { ...state, health: "healthy", restarts: 2, changedAt: Date.now() };
-      if (state) await world.put("state", "shop-worker@1.service/m1", changed);
-    };
-    const first = await world.submit({ ...up(service("worker")), until: "started" });
-    await world.finish(first.id, crashAgain);
-    await crashAgain();
-    const { id } = await world.submit(up(service("worker"), service("cache")));
-    expect((await world.finish(id, crashAgain)).phase).toBe("done");
-    expect((await world.revisions.stored("shop")).at(-1).unconfirmed).toEqual(["worker"]);
   });
 
   it("is confirmed if it has restarted only before it was ready", async () => {

@@ -128,7 +128,7 @@ const IntentSchema = fields({
  * - `failed`: an `up` was cancelled, or could not make the change that it asked for.
  * - `auto-update`: the same, for an automatic update.
  * - `unsubmitted`: an `up` has ended before it could change anything, such as in its build.
- * - `broken`: an `up` that asked for no change has failed on the version that was deployed already.
+ * - `broken`: release 0.7.0 writes this for `failed`, if the `up` asked for no change.
  * - `unawaited`: an `up` did not wait for the new version, which may have failed afterwards.
  */
 const FailureKindSchema = v.picklist([
@@ -158,8 +158,6 @@ const DeploymentSchema = fields({
   prepares: v.exactOptional(v.array(v.string())),
   /** The failures that were open when it began, by service. See queue/open-failures.ts. */
   failuresBefore: v.exactOptional(v.record(v.string(), FailureKindSchema)),
-  /** The services among those that had come up after all, when it was submitted. */
-  recovered: v.exactOptional(v.array(v.string())),
   /** The progress of each task of its program. Absent until it is submitted. */
   tasks: v.exactOptional(v.array(TaskSchema)),
   failure: v.exactOptional(FailureSchema),

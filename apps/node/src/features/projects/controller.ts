@@ -1,5 +1,6 @@
 import type { ProjectResourceKind } from "@flotilla/client";
 import type { Controller } from "../../engine/engine.js";
+import { claimsByName } from "../../state/data/claims.js";
 import type { FeatureContext } from "../feature.js";
 import { type AdoptionSource, planAdoption } from "./adoption.js";
 import { declaredRestrictions } from "./declaration/read.js";
@@ -67,8 +68,11 @@ export class ProjectController implements Controller {
     const unused = [...view.records.owner].filter(
       ([id, { value, modRevision }]) => this.#isUnused(id, value.project) && isDue(id, modRevision),
     );
+    // A deployment that is still running claims its project, and records its own revision.
+    const claimed = claimsByName(view, "project");
     const open = [...view.records.project].filter(
-      ([name, { value, modRevision }]) => value.deployment && isDue(name, modRevision),
+      ([name, { value, modRevision }]) =>
+        value.deployment && !claimed.has(name) && isDue(name, modRevision),
     );
     const ids = unused.map(([id]) => id);
     await writer.release(ids, leadership);

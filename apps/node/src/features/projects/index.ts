@@ -11,12 +11,7 @@ import { ProjectWriter } from "./project-writer.js";
 import { PROJECT_KINDS } from "./records.js";
 import type { ProjectLeftovers } from "./removal.js";
 import { type ExternalNetworks, type NetworkCheck, resourceRoutes } from "./resource-routes.js";
-import {
-  type CheckpointSource,
-  type RestoreCheck,
-  RevisionLog,
-  type WorkingServices,
-} from "./revisions/revision-log.js";
+import { type CheckpointSource, type RestoreCheck, RevisionLog } from "./revisions/revision-log.js";
 import { Revocations } from "./revocations.js";
 import { projectRoutes } from "./routes.js";
 import { sourceRoute } from "./sources/route.js";
@@ -34,9 +29,10 @@ export {
   changedServices,
   deployedGroups,
   type UnitGroup,
+  unchangedGroups,
   versionOf,
 } from "./revisions/deployed-state.js";
-export { type AmendedRevision, lastGoodState } from "./revisions/last-good.js";
+export { type AmendedRevision, isFit, lastGoodState } from "./revisions/last-good.js";
 export {
   lastFilesKey,
   type RevisionListing,
@@ -48,6 +44,14 @@ export { nameOf } from "./routes.js";
 export { type SourceRecord, sourceInfoOf } from "./sources/records.js";
 export { ProjectSourceSchema } from "./sources/schema.js";
 export { withSourceScope } from "./sources/scope.js";
+export { storedVerdicts } from "./verdicts/store.js";
+export {
+  type DeploymentEvidence,
+  type Evidence,
+  PROOF_MS,
+  withEvidence,
+} from "./verdicts/transitions.js";
+export { runnableGroups, versionId } from "./verdicts/versions.js";
 export type { ExternalNetworks, Ownership, SourceStore };
 
 /** The records of other features that the removal of a project deletes. */
@@ -56,8 +60,6 @@ export const PROJECT_LEFTOVERS: ExtensionPoint<ProjectLeftovers> = new Extension
 export const REVISION_CHECKPOINTS: ExtensionPoint<CheckpointSource> = new ExtensionPoint();
 /** The checks that mark a checkpoint in a project's history as not restorable. */
 export const RESTORE_CHECKS: ExtensionPoint<RestoreCheck> = new ExtensionPoint();
-/** The reports from which revisions learn that a version has worked. */
-export const WORKING_SERVICES: ExtensionPoint<WorkingServices> = new ExtensionPoint();
 
 /** The checks of the external networks that a one-off container joins. */
 export const NETWORK_CHECKS: ExtensionPoint<NetworkCheck> = new ExtensionPoint();
@@ -101,7 +103,6 @@ async function openProjects(
     writer,
     checkpoints: contributed.to(REVISION_CHECKPOINTS),
     restoreChecks: contributed.to(RESTORE_CHECKS),
-    workingServices: contributed.to(WORKING_SERVICES),
   });
   const sources = new SourceStore(context, secrets.sealer, revisions);
   const revocations = new Revocations({ keys, view, ownership, confinement, writer });

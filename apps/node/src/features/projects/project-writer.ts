@@ -1,5 +1,5 @@
 import type { PostDeployment, PostProjectGrants } from "@flotilla/client";
-import type { RequestOp } from "@flotilla/kv";
+import type { Compare, RequestOp } from "@flotilla/kv";
 import { commit } from "../../engine/commit.js";
 import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
@@ -31,6 +31,8 @@ export interface ProjectWriterOptions
 export interface ProjectChange {
   readonly record: ProjectRecord | undefined;
   readonly also?: readonly RequestOp[];
+  /** The conditions of those writes. */
+  readonly compare?: readonly Compare[];
 }
 
 /** How often a change is tried if other changes overtake it. */
@@ -86,10 +88,10 @@ export class ProjectWriter {
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       const known = readOrRefuse(view, "project", name);
       if (known === undefined) throw unknownProject(name);
-      const { record, also = [] } = await change(known.value);
-      if (record === known.value) return;
+      const { record, also = [], compare: conditions = [] } = await change(known.value);
+      if (record === known.value && also.length === 0) return;
       const own = record ? putOp(key, encodeRecord("project", record)) : deleteOp(key);
-      const compare = [unchanged(key, known.modRevision)];
+      const compare = [unchanged(key, known.modRevision), ...conditions];
       const { succeeded, revision } = await store.txn({ compare, success: [own, ...also] });
       await view.reaches(revision);
       if (succeeded) return;

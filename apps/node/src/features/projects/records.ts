@@ -1,6 +1,7 @@
 import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
 import { DeclarationSchema, PolicySchema, ServiceSettingsSchema } from "./declaration/records.js";
+import { VerdictsSchema } from "./verdicts/records.js";
 
 const names = v.array(v.string());
 
@@ -79,6 +80,13 @@ export const PROJECT_KINDS = {
   declaration: {
     folder: "declarations",
     schema: DeclarationSchema,
+    writer: "manager",
+    followers: "managers",
+  },
+  /** By project. */
+  verdicts: {
+    folder: "verdicts",
+    schema: VerdictsSchema,
     writer: "manager",
     followers: "managers",
   },

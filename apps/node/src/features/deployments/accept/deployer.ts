@@ -5,6 +5,7 @@ import { refuseUnaccepted } from "../../../api/acceptance.js";
 import type { Caller } from "../../../api/auth/caller.js";
 import { describeError } from "../../../api/http-errors.js";
 import { NodeError } from "../../../errors.js";
+import type { GuardedWrite } from "../../../state/writes/guarded-writes.js";
 import type { TagDigests } from "../../images/index.js";
 import { waitUntil } from "../../volumes/index.js";
 import { findOffers } from "../checkpoints/offers.js";
@@ -189,7 +190,7 @@ export class Deployer {
     if (stored.record.tasks !== undefined) return this.#submitted(stored);
     refuseEnded(stored);
     try {
-      if (cancels !== undefined) await this.#parts.revisions.catchUp(project, "cancelled");
+      if (cancels !== undefined) await this.#parts.revisions.catchUp(project);
       const planned = await planAsExpected();
       const reserved = { ...planned, id, stored };
       const accepted = await handlerOf(recorded).accept(reserved, this.#parts);
@@ -224,15 +225,18 @@ export class Deployer {
   async cancel(project: string, id: string): Promise<StoredDeployment> {
     const { view, deployments, revisions } = this.#parts;
     await view.refresh();
-    const { record } = deployments.get(project, id);
 
     // One that is switching data must start its containers again. It fails instead, which does that.
     const stored = await deployments.update(project, id, withDataTaskCancelled);
     if (isSwitchingData(stored.record)) return stored;
 
-    if (isActiveDeployment(record) && record.revision)
-      await revisions.catchUp(project, "cancelled");
-    return this.#end(project, id, { phase: "cancelled" });
+    const cancelled = (known: DeploymentRecord): DeploymentRecord | undefined =>
+      isActiveDeployment(known) ? { ...known, phase: "cancelled", endedAt: Date.now() } : undefined;
+    const alongside = (): Promise<GuardedWrite> => {
+      const { record: deployment } = deployments.get(project, id);
+      return revisions.conclusion(project, { deployment, result: { outcome: "cancelled" } });
+    };
+    return deployments.update(project, id, cancelled, { alongside });
   }
 
   #createFolder(project: string): Promise<void> {

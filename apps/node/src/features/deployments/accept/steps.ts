@@ -89,11 +89,7 @@ export async function beginRevision(
   { program, state: { project }, caller }: Admitted,
   { revisions, ownership }: Pick<Parts, "revisions" | "ownership">,
 ): Promise<number | undefined> {
-  if (!makesRevision(program)) {
-    // This may be the last chance to see a version work that no deployment has awaited.
-    await revisions.confirm(project);
-    return undefined;
-  }
+  if (!makesRevision(program)) return undefined;
   await revisions.begin(project, caller.name, program.plan.restores);
   return (ownership.project(project)?.revision ?? 0) + 1;
 }
@@ -169,18 +165,7 @@ export async function submitNewServices(
  * has deferred the start.
  */
 export function handOver(
-  {
-    stored,
-    request,
-    state,
-    program,
-    caller,
-    warnings,
-    existing,
-    revision,
-    recovered = [],
-    update,
-  }: Accepted,
+  { stored, request, state, program, caller, warnings, existing, revision, update }: Accepted,
   isDeferred: boolean,
   {
     deployments,
@@ -200,7 +185,6 @@ export function handOver(
     warnings: [...warnings],
     claims: claimsOfProgram(request.action, program, state, existing),
     ...(request.action === "up" && { intent: intentOf(request, program, state, applied) }),
-    ...(recovered.length > 0 && { recovered }),
     ...(restores && { restores }),
     ...update,
     ...(checkpoint?.revision && { checkpointOf: checkpoint.revision }),

@@ -81,8 +81,7 @@ export class DeploymentController implements Controller {
       const program = await deployments.program(stored);
       if (program === undefined) {
         const failure = { code: "failed", message: "the plan of the deployment is damaged" };
-        await writer.write(stored, { phase: "failed", failure });
-        return undefined;
+        return this.#failBeforeStart(stored, failure, writer);
       }
       tracked.runner = new TaskRunner(program, leadership, this.#options);
     }
@@ -151,8 +150,9 @@ export class DeploymentController implements Controller {
     writer: ProgressWriter,
   ): Promise<number> {
     // Its submission may have created services already.
-    if (stored.record.revision) await this.#options.revisions.catchUp(stored.project, "failed");
-    await writer.write(stored, { phase: "failed", failure });
+    const ending = { deployment: stored.record, result: { outcome: "failed" } } as const;
+    const { compare, success } = await this.#options.revisions.conclusion(stored.project, ending);
+    await writer.write(stored, { phase: "failed", failure }, { compare, writes: [[...success]] });
     return 0;
   }
 }

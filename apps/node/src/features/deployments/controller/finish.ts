@@ -1,24 +1,21 @@
-import type { DeploymentFailure, ProjectRevision, Warning } from "@flotilla/client";
+import type { DeploymentFailure, ProjectRevision } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
-import { NodeError } from "../../../errors.js";
 import { keptFileWarnings } from "../../data/index.js";
-import type { Projects } from "../../projects/index.js";
+import { type DeploymentEvidence, deployedGroups } from "../../projects/index.js";
 import { refusalsOf } from "../api/refusals.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectReader } from "../plan/project-reader.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
-import { confirmRevision } from "../rollback/late-success.js";
-import { workingGroups } from "../rollback/working-groups.js";
 import { publishTags } from "../update/publish-tags.js";
 import { failureSince } from "./await-containers.js";
 import { concludeDeclaration } from "./declarations.js";
 import { findFailedStarts, withdrawOp, withPortHints } from "./failed-starts.js";
-import { findLateRestarts } from "./late-restarts.js";
 import type { DeploymentControllerOptions } from "./options.js";
 import { ProgressWriter } from "./progress-writer.js";
 import { withReverts } from "./reverts.js";
 import { findUndone } from "./undone.js";
+import { readinessOfVersion } from "./version-readiness.js";
 import { versionsAfter } from "./versions.js";
 
 /** The tasks of a deployment, once all have ended. */
@@ -29,8 +26,9 @@ export interface EndedTasks {
 }
 
 /**
- * Ends a deployment whose tasks have all ended: stores the project's declaration, then its revision,
- * and last the deployment's outcome. If that is interrupted, the next pass repeats all of it.
+ * Ends a deployment whose tasks have all ended. It stores the project's declaration, and then the
+ * outcome, the revision and the verdicts in one fenced transaction. If that is interrupted, the
+ * next pass repeats all of it.
  */
 export async function finishDeployment(
   stored: StoredDeployment,
@@ -58,31 +56,32 @@ export async function finishDeployment(
   if (!isConcluded) return;
   const endedAt = Date.now();
   const refusals = refusalsOf({ ...record, tasks, endedAt }, endedAt);
-  const result = { ...(outcome && { outcome }), ...(refusals.length > 0 && { refusals }) };
-  const warnings = await recordRevision(stored, tasks, result, revisions);
-  warnings.push(...keptFileWarnings(options.view, `${project}/${id}`));
-  if (deploysFiles) {
-    if (record.revision === undefined) await revisions.restate(project);
-    await sources.prune(project, stored.modRevision);
-  }
-
-  // Note the versions that work, so that a rollback can return to them.
-  const restarted = [...findLateRestarts(project, program, tasks, reader).values()].flat();
-  const ready = readyContainers(program, tasks).filter(
-    (name) => !restarted.some((unit) => unit.name === name),
-  );
-  const working = workingGroups(project, options, Date.now(), ready);
-  await revisions.confirm(project, working);
-  if (action === "up" && phase === "done") await confirmRevision(project, program, options);
-
+  const warnings = [...keptFileWarnings(options.view, `${project}/${id}`)];
   if (phase === "done") {
     const tagWarnings = await publishTags(project, record.updates ?? [], options);
     warnings.push(...tagWarnings);
   }
 
-  // The new revision has pushed out the oldest. Other actions leave no file unused.
+  // Other actions leave no file unused.
   const freesFiles = deploysFiles || action === "down" || action === "rm";
   if (freesFiles && phase === "done") await options.sweep.afterSuccess(stored);
+
+  const [firstTask] = tasks;
+  const withData = !!record.restores && firstTask?.role === "data" && firstTask.state === "done";
+  const result = {
+    ...(outcome && { outcome }),
+    ...(refusals.length > 0 && { refusals }),
+    ...(withData && { withData }),
+  };
+  const history = await revisions.conclusion(project, {
+    deployment: record,
+    result,
+    deploysFiles,
+    evidence: evidenceOf(stored, program, tasks, options),
+  });
+  if (history.problem !== undefined) {
+    warnings.push(harmless(`warning: cannot record the revision: ${history.problem}`));
+  }
 
   const change: Partial<DeploymentRecord> = {
     tasks,
@@ -100,12 +99,18 @@ export async function finishDeployment(
 
   // The images that a cancelled deployment has built must not reach the next one.
   const writer = new ProgressWriter(options, leadership);
-  const writes = failedStarts.map((unit) => [withdrawOp(unit, stored, options)]);
+  const withdrawals = failedStarts.map((unit) => [withdrawOp(unit, stored, options)]);
+  // Only the last write is certain to be in the transaction of the outcome.
+  const writes = { compare: history.compare, writes: [...withdrawals, [...history.success]] };
   const written =
     phase === "cancelled"
-      ? await writer.write(stored, change, { writes })
-      : await writer.writeWithImages(stored, change, { writes });
-  if (written) log.info({ project, id, action, phase, code: failure?.code }, "deployment ended");
+      ? await writer.write(stored, change, writes)
+      : await writer.writeWithImages(stored, change, writes);
+  if (!written) return;
+  log.info({ project, id, action, phase, code: failure?.code }, "deployment ended");
+
+  // The new revision has pushed out the oldest.
+  if (deploysFiles) await sources.prune(project, stored.modRevision);
 }
 
 /** If no task has failed, fails those whose container was ready and has failed since. */
@@ -124,37 +129,35 @@ function withLateFailures(
   });
 }
 
-/** Records the deployment's revision, if it makes one. Returns a warning if that is too large. */
-async function recordRevision(
-  { project, record }: StoredDeployment,
-  [firstTask]: readonly TaskRecord[],
-  facts: Pick<ProjectRevision, "outcome" | "refusals">,
-  revisions: Projects["revisions"],
-): Promise<Warning[]> {
-  if (record.revision === undefined) return [];
-  const withData = !!record.restores && firstTask?.role === "data" && firstTask.state === "done";
-  const result = { ...facts, ...(withData && { withData }) };
-  try {
-    await revisions.end(project, record.author, record.restores, result);
-    return [];
-  } catch (error) {
-    if (!NodeError.is(error) || error.code !== "bad-request") throw error;
-    return [harmless(`warning: cannot record the revision: ${error.message}`)];
-  }
+/** Returns the deployed versions that are stable, and those that a success has asked for. */
+function evidenceOf(
+  { project, record: { action, intent } }: StoredDeployment,
+  program: Program,
+  tasks: readonly TaskRecord[],
+  options: DeploymentControllerOptions,
+): DeploymentEvidence {
+  const groups = deployedGroups(project, options);
+  const units = options.reader.units(project);
+  const awaited = awaitedContainers(program, tasks);
+  const stable = groups.filter(
+    (group) => readinessOfVersion(group, units, options.view, awaited) === "stable",
+  );
+
+  if (tasks.some(({ failure }) => failure)) return { stable, released: [] };
+  if (action === "rollback") return { stable, released: groups };
+  return { stable, released: groups.filter(({ service }) => intent?.services.includes(service)) };
 }
 
 /**
  * Returns the containers that the services' tasks have found ready. A checkpoint's tasks, which
- * have no service, wait for the old versions. One that ran before and has had restarts may only
- * have been between two crashes.
+ * have no service, wait for the old versions.
  */
-function readyContainers(program: Program, tasks: readonly TaskRecord[]): string[] {
-  return program.tasks.flatMap(({ service, steps }, index) => {
-    const task = tasks[index];
-    if (service === "" || task?.state !== "done") return [];
-    const ready = steps.flatMap((step) =>
-      step.type === "await" && step.until === "ready" ? step.units : [],
-    );
-    return ready.filter((name) => task.action !== "none" || !task.restarts?.[name]);
-  });
+function awaitedContainers(program: Program, tasks: readonly TaskRecord[]): Set<string> {
+  const finished = program.tasks.filter(
+    ({ service }, index) => service !== "" && tasks[index]?.state === "done",
+  );
+  const names = finished
+    .flatMap(({ steps }) => steps)
+    .flatMap((step) => (step.type === "await" && step.until === "ready" ? step.units : []));
+  return new Set(names);
 }

@@ -2,9 +2,9 @@
  * Tracks the failed `up`s that the user has not dealt with yet.
  *
  * An `up` that does not succeed opens a failure for each service that it did not bring up. The
- * failure stays open until the user deploys that service, changes the whole project or rolls back,
- * or a later `up` finds that the service has come up after all. An automatic update that undoes
- * itself leaves no failure.
+ * failure stays open until the user deploys that service, changes the whole project or rolls back.
+ * An automatic update that undoes itself leaves no failure. A verdict cannot take the place of
+ * this: an `up` that fails in its build has no version.
  * Meanwhile a plain rollback undoes only the failed `up`s: see rollback/choose-revision.ts.
  *
  * Only a few deployments are kept, so each record has the failures that were open when it began.
@@ -58,8 +58,7 @@ function afterSuccessfulUp(before: OpenFailures, record: DeploymentRecord): Open
   for (const [service, kind] of before) {
     // An automatic update must not change what the user's next rollback means.
     const mayClose = !record.isUnattended || kind === "auto-update";
-    const isOver = supersedes(intent, service) || record.recovered?.includes(service);
-    if (mayClose && isOver) failures.delete(service);
+    if (mayClose && supersedes(intent, service)) failures.delete(service);
   }
   for (const service of intent.unawaited) {
     if (!failures.has(service)) failures.set(service, "unawaited");
@@ -94,7 +93,5 @@ function afterFailedUp(before: OpenFailures, record: DeploymentRecord): OpenFail
 
 function failureKindOf(record: DeploymentRecord): FailureKind {
   if (record.isUnattended) return "auto-update";
-  if (record.tasks === undefined) return "unsubmitted";
-  const isRepetition = record.intent?.change === "none";
-  return isRepetition && record.phase === "failed" ? "broken" : "failed";
+  return record.tasks === undefined ? "unsubmitted" : "failed";
 }

@@ -85,9 +85,8 @@ it.for([
   const sicken = () => world.put("state", `${unit}/m1`, { ...value, health: "unhealthy" });
   const { id } = await world.submit({ action: "up", services: [web(2), worker(1)] });
   expect((await world.finish(id, sicken)).phase).toBe("failed");
-  // It has recovered for the moment.
-  expect((await world.plan({ action: "rollback" })).restores).toBe(2);
   await sicken();
+  await world.tick();
   expect((await world.plan({ action: "rollback" })).restores).toBe(revision);
 });
 

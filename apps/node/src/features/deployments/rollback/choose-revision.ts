@@ -1,24 +1,26 @@
 import type { Warning } from "@flotilla/client";
 import { harmless, isActiveDeployment } from "@flotilla/client/internal";
 import { NodeError } from "../../../errors.js";
-import type { Projects } from "../../projects/index.js";
+import type { FeatureContext } from "../../feature.js";
 import {
   type AmendedRevision,
   changedServices,
   deployedGroups,
-  hasWorked,
   importServices,
+  isFit,
   lastGoodState,
+  type Projects,
   type StoredRevision,
   type UnitGroup,
+  unchangedGroups,
 } from "../../projects/index.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
 import { type OpenFailures, UNKNOWN_SERVICES } from "../queue/open-failures.js";
-import type { FailureKind } from "../records.js";
 import { refuseMissing } from "./missing-parts.js";
-import { type WorkingGroupsOptions, workingGroups } from "./working-groups.js";
 
-interface Source extends WorkingGroupsOptions, Pick<Projects, "revisions"> {
+interface Source
+  extends Pick<FeatureContext, "view" | "models">,
+    Pick<Projects, "ownership" | "revisions"> {
   readonly deployments: DeploymentLog;
 }
 
@@ -46,7 +48,8 @@ export async function findRevision(
  * Returns the state that a rollback without a number restores. Throws NodeError if there is none.
  *
  * After a failed `up`, that is the last good state, even if the project still has it. Otherwise it
- * is the newest revision that has worked and differs from the deployed one.
+ * is the newest successful revision that differs from the deployed one. Either way, each service
+ * that the rollback gives another version gets a good one.
  */
 export async function defaultRevision(
   project: string,
@@ -56,18 +59,15 @@ export async function defaultRevision(
   const known = await source.revisions.known(project);
   const deployed = deployedGroups(project, source);
   const differing = differingRevisions(known, deployed, leftAlone);
-  const previous = differing.findLast(({ revision }) => hasWorked(revision, known));
+  const staying = (revision: StoredRevision): string[] => [
+    ...leftAlone(revision),
+    ...unchangedGroups(revision.groups, deployed).map(({ service }) => service),
+  ];
+  const previous = differing.findLast((revision) => isFit(revision, known, staying(revision)));
 
-  // If the deployed version itself is broken, the user wants the one before it.
-  const failures = actualFailures(source.deployments.openFailures(project), known);
-  const repaired = previous ? servicesRepairedBy(previous, project, source) : [];
-  const isDeployedVersionBad =
-    failures.every(([, kind]) => kind === "broken") &&
-    failures.some(([service]) => repaired.includes(service));
-
-  if (failures.length > 0 && !isDeployedVersionBad) {
-    const lastGood = lastGoodState(project, finishedRevisions(project, known, source.deployments));
-    const failed = failures.map(([service]) => service);
+  const failed = failedServices(source.deployments.openFailures(project), known);
+  if (failed.length > 0) {
+    const lastGood = undoingState(project, known, failed, staying, source.deployments);
     const further = previous && hasAllParts(project, previous, source) ? previous : undefined;
     if (lastGood) return { ...lastGood, ifUnchanged: nothingToUndo(project, failed, further) };
   } else if (previous !== undefined) return previous;
@@ -85,8 +85,41 @@ export function stateBeforeFailure(
   known: readonly StoredRevision[],
   deployments: DeploymentLog,
 ): StoredRevision | undefined {
-  if (actualFailures(deployments.openFailures(project), known).length === 0) return undefined;
-  return lastGoodState(project, finishedRevisions(project, known, deployments));
+  const failed = failedServices(deployments.openFailures(project), known);
+  if (failed.length === 0) return undefined;
+  const deployed = known.at(-1)?.groups ?? [];
+  const staying = ({ groups }: StoredRevision): string[] =>
+    unchangedGroups(groups, deployed).map(({ service }) => service);
+  return undoingState(project, known, failed, staying, deployments);
+}
+
+/**
+ * Returns the last good state. A service may keep a version that is not good, unless it has
+ * `failed`. If it has no better version, even such a service keeps a bad one.
+ */
+function undoingState(
+  project: string,
+  known: readonly StoredRevision[],
+  failed: readonly string[],
+  staying: LeftAlone,
+  deployments: DeploymentLog,
+): AmendedRevision | undefined {
+  const needsNoVerdict = (revision: StoredRevision): string[] => {
+    // The group of a pod has several services.
+    const hasFailedService = (group: UnitGroup): boolean =>
+      importServices(project, [group]).some(({ spec }) => failed.includes(spec.service));
+    const toRepair = revision.groups.filter(hasFailedService).map(({ service }) => service);
+    return staying(revision).filter((service) => !toRepair.includes(service));
+  };
+  const withBad = (revision: StoredRevision): string[] => [
+    ...needsNoVerdict(revision),
+    ...staying(revision).filter((service) => revision.bad?.includes(service)),
+  ];
+
+  const finished = finishedRevisions(project, known, deployments);
+  return (
+    lastGoodState(project, finished, needsNoVerdict) ?? lastGoodState(project, finished, withBad)
+  );
 }
 
 /** Tells whether the images, secrets and volumes of a revision still exist. */
@@ -117,29 +150,14 @@ function nothingToUndo(
   );
 }
 
-/** Lists the open failures, without those of unawaited versions that have come up. */
-function actualFailures(
-  failures: OpenFailures,
-  known: readonly StoredRevision[],
-): [string, FailureKind][] {
+/** Lists the services with an open failure, without those whose unawaited version is good. */
+function failedServices(failures: OpenFailures, known: readonly StoredRevision[]): string[] {
   const requested = known.filter(({ cause }) => cause !== "found");
-  return [...failures].filter(([service, kind]) => {
-    if (kind !== "unawaited") return true;
+  return [...failures.keys()].filter((service) => {
+    if (failures.get(service) !== "unawaited") return true;
     const lastChange = requested.findLast(({ changed }) => changed.includes(service));
     return lastChange?.unconfirmed?.includes(service) === true;
   });
-}
-
-/** Returns the services that do not work now, and that restoring a revision would change. */
-function servicesRepairedBy(revision: StoredRevision, project: string, source: Source): string[] {
-  const deployed = deployedGroups(project, source);
-  const changed = changedServices(deployed, revision.groups);
-  const working = workingGroups(project, source, Date.now()).map(({ service }) => service);
-  const repaired = deployed.filter(
-    ({ service }) => changed.includes(service) && !working.includes(service),
-  );
-  // The group of a pod has several services.
-  return importServices(project, repaired).map(({ spec }) => spec.service);
 }
 
 /** Leaves out the revision of a running deployment, which the rollback is about to cancel. */

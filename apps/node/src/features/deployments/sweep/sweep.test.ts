@@ -36,6 +36,9 @@ describe("after a deployment", () => {
     const labels = [..."abcdefghijlm"];
     await world.upload(file("key"), "config");
     for (const label of labels) await world.deployWith(label);
+    // The last deployment has pushed out a revision only with its outcome.
+    expect(world.stored()).toEqual([...labels.slice(1), "key"].sort().map(file));
+    await world.sweepFor(20 * MINUTE);
     expect(world.stored()).toEqual([...labels.slice(2), "key"].sort().map(file));
 
     expect((await world.deploy({ action: "rollback", revision: 3 })).phase).toBe("done");

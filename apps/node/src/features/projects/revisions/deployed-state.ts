@@ -119,6 +119,18 @@ export function changedServices(
   return [...new Set(changed.map(({ service }) => service))].sort();
 }
 
+/** Returns those of `groups` whose version `others` have too, with any number of replicas. */
+export function unchangedGroups(
+  groups: readonly UnitGroup[],
+  others: readonly UnitGroup[],
+): UnitGroup[] {
+  const contents = new Map(others.map(({ name, content }) => [name, content]));
+  return groups.filter(({ name, content }) => {
+    const other = contents.get(name);
+    return other !== undefined && (other === content || versionOf(other) === versionOf(content));
+  });
+}
+
 /** Describes the services of a state, including each one in a pod. */
 export function describeServices(groups: readonly UnitGroup[]): RevisionService[] {
   const services = groups.flatMap(({ name, service, content, units }) => {

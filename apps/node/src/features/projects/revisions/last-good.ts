@@ -8,7 +8,7 @@ import { importServices } from "../declaration/from-units.js";
 import { deployedUnit, type ServiceSpec } from "../declaration/records.js";
 import type { UnitGroup } from "./deployed-state.js";
 import type { StoredRevision } from "./revision-log.js";
-import { hasWorked } from "./worked.js";
+import { hasFailed, unfitServices } from "./worked.js";
 
 /** A revision in which some services may have the version of a later one. */
 export interface AmendedRevision extends StoredRevision {
@@ -17,14 +17,16 @@ export interface AmendedRevision extends StoredRevision {
 }
 
 /**
- * Returns the newest revision that has worked, with the working versions that successful
- * deployments have brought since. Returns undefined if no revision has worked.
+ * Returns the newest successful revision whose versions are good, with the good versions that
+ * successful deployments have brought since. Returns undefined if there is no such revision.
+ * `needsNoVerdict` lists the services of a revision that may have any version.
  */
 export function lastGoodState(
   project: string,
   known: readonly StoredRevision[],
+  needsNoVerdict: (revision: StoredRevision) => readonly string[] = () => [],
 ): AmendedRevision | undefined {
-  const base = known.findLast(({ revision }) => hasWorked(revision, known));
+  const base = known.findLast((revision) => isFit(revision, known, needsNoVerdict(revision)));
   if (base === undefined) return undefined;
 
   const laterSuccesses = known.filter(
@@ -35,11 +37,22 @@ export function lastGoodState(
   return state;
 }
 
-/** Gives `state` the services that a later revision has changed, if they were seen to work. */
+/** Tells whether a revision was deployed successfully, and has good versions except of `ignored`. */
+export function isFit(
+  revision: StoredRevision,
+  known: readonly StoredRevision[],
+  ignored: readonly string[],
+): boolean {
+  if (hasFailed(revision.revision, known)) return false;
+  return unfitServices(revision).every((service) => ignored.includes(service));
+}
+
+/** Gives `state` the services that a later revision has changed, if their versions are good. */
 function amend(project: string, state: AmendedRevision, later: StoredRevision): AmendedRevision {
   const oldServices = servicesOf(project, state);
   const newServices = servicesOf(project, later);
-  const working = later.changed.filter((service) => !later.unconfirmed?.includes(service));
+  const unfit = unfitServices(later);
+  const working = later.changed.filter((service) => !unfit.includes(service));
   const taken = withCompanions(working, oldServices, newServices);
 
   // A service that was removed returns if one of the old versions depends on it.

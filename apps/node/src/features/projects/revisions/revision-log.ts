@@ -7,7 +7,9 @@ import { NodeError } from "../../../errors.js";
 import { fields } from "../../../state/kinds/kind.js";
 import { encodeRecord, textOf } from "../../../state/records.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
-import { deleteOp, isThere, noneUnder, putOp } from "../../../state/writes/registry.js";
+import { readOrRefuse } from "../../../state/view/unreadable.js";
+import type { GuardedWrite } from "../../../state/writes/guarded-writes.js";
+import { deleteOp, noneUnder, putOp, unchanged } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import { deployedSpec } from "../declaration/read.js";
 import { type ProjectSpec, ProjectSpecSchema } from "../declaration/records.js";
@@ -15,7 +17,18 @@ import { type ProjectChange, type ProjectWriter, unknownProject } from "../proje
 import type { ProjectRecord } from "../records.js";
 import { resourcesOf } from "../resources.js";
 import { sourcesPrefix } from "../sources/records.js";
-import { runnableGroups, withConfirmations } from "./confirmation.js";
+import { withImported } from "../verdicts/import.js";
+import type { Verdicts } from "../verdicts/records.js";
+import { storedVerdicts, verdictsWrite } from "../verdicts/store.js";
+import {
+  afterDeployment,
+  type DeploymentEvidence,
+  type Evidence,
+  PENDING,
+  withEvidence,
+  withNewVersions,
+} from "../verdicts/transitions.js";
+import { badServices, unconfirmedServices } from "../verdicts/versions.js";
 import {
   changedServices,
   deployedGroups,
@@ -23,10 +36,14 @@ import {
   type StateSource,
   type UnitGroup,
   UnitGroupSchema,
+  unchangedGroups,
 } from "./deployed-state.js";
 import { lastGoodState } from "./last-good.js";
 
-/** A revision with everything that a rollback needs. */
+/**
+ * A revision with everything that a rollback needs. Only {@link RevisionLog.known} gives it the
+ * present verdicts. The stored `unconfirmed` is that of its creation, which release 0.7.0 reads.
+ */
 export interface StoredRevision extends ProjectRevision {
   readonly groups: readonly UnitGroup[];
   /** The named volumes that its units had. */
@@ -48,11 +65,32 @@ type Origin = Pick<
   "author" | "cause" | "restores" | "at" | "outcome" | "withData" | "refusals"
 >;
 
+/** The end of a deployment. */
+export interface Conclusion {
+  /** Its record. It has a `revision` if it has announced one. */
+  readonly deployment: {
+    readonly author: string;
+    readonly revision?: number;
+    readonly restores?: number;
+  };
+  /** The facts that its revision gets. */
+  readonly result: Pick<Origin, "outcome" | "withData" | "refusals">;
+  /** It may have changed the settings or the source of the newest revision. */
+  readonly deploysFiles?: boolean;
+  readonly evidence?: DeploymentEvidence;
+}
+
+/** A change of a project's revisions and verdicts. */
+interface HistoryChange extends ProjectChange {
+  readonly record: ProjectRecord;
+  readonly also: readonly RequestOp[];
+  readonly compare: GuardedWrite["compare"];
+  /** The deployed state is too large to become a revision. */
+  readonly isTooLarge: boolean;
+}
+
 /** Returns the checkpoints of a project, by revision. */
 export type CheckpointSource = (project: string) => ReadonlyMap<number, CheckpointInfo>;
-
-/** Returns those deployed services of a project that work now. */
-export type WorkingServices = (project: string) => readonly UnitGroup[];
 
 /** Returns the reason if the checkpoint of a revision cannot be restored now. */
 export type RestoreCheck = (project: string, revision: number) => Promise<string | undefined>;
@@ -62,9 +100,9 @@ export interface RevisionLogOptions extends StateSource, Pick<FeatureContext, "s
   readonly writer: ProjectWriter;
   readonly checkpoints?: readonly CheckpointSource[];
   readonly restoreChecks?: readonly RestoreCheck[];
-  readonly workingServices?: readonly WorkingServices[];
 }
 
+const NO_EVIDENCE: DeploymentEvidence = { stable: [], released: [] };
 const REVISIONS_MAX = 10;
 /** A revision is one value, and etcd's default --max-request-bytes is 1.5 MiB. */
 const BYTES_MAX = 2 ** 20;
@@ -117,13 +155,18 @@ export class RevisionLog {
     return listing;
   }
 
-  /** Returns the stored revisions, followed by the deployed state if it is not among them yet. */
+  /**
+   * Returns the stored revisions, followed by the deployed state if it is not among them yet. Each
+   * has the present verdicts on its services.
+   */
   async known(project: string): Promise<StoredRevision[]> {
     const stored = await this.stored(project);
     const record = this.#options.ownership.project(project);
     if (record === undefined) throw unknownProject(project);
     const next = this.#next(project, record, stored, originOf(record));
-    return this.#confirmed(project, next ? [...stored, next] : this.#restated(project, stored));
+    const all = next ? [...stored, next] : this.#restated(project, stored);
+    const verdicts = this.#verdicts(project, stored);
+    return all.map((revision) => withVerdicts(revision, verdicts));
   }
 
   /** Like `known`, without the unit files. Unless `isBrief`, it checks each checkpoint. */
@@ -138,22 +181,16 @@ export class RevisionLog {
       }
     });
     await Promise.all(checked);
-    return all.map(
-      ({ groups: _groups, volumes: _volumes, spec: _spec, unconfirmed = [], ...revision }) => {
-        const checkpoint = checkpoints.get(revision.revision);
-        return {
-          ...revision,
-          ...(unconfirmed.length > 0 && { unconfirmed }),
-          ...(checkpoint && { checkpoint }),
-        };
-      },
-    );
+    return all.map(({ groups: _groups, volumes: _volumes, spec: _spec, ...revision }) => {
+      const checkpoint = checkpoints.get(revision.revision);
+      return checkpoint ? { ...revision, checkpoint } : revision;
+    });
   }
 
   /** Records the state that a deployment starts from, and notes its author. */
   begin(project: string, author: string, restores?: number): Promise<void> {
     return this.#options.writer.update(project, async (known) => {
-      const { record = known, also = [] } = await this.#save(project, known, originOf(known));
+      const { record, ...change } = await this.#save(project, known, originOf(known, "cancelled"));
       const isDown = deployedGroups(project, this.#options).length === 0;
       const deployment = {
         author,
@@ -161,77 +198,81 @@ export class RevisionLog {
         ...(isDown && { isDown }),
         ...(restores && { restores }),
       };
-      return { record: { ...record, deployment }, also };
+      return { ...change, record: { ...record, deployment } };
     });
   }
 
-  /** Records the deployed state, unless the newest revision has it. */
-  async end(
-    project: string,
-    author: string,
-    restores?: number,
-    result: Pick<Origin, "outcome" | "withData" | "refusals"> = {},
-  ): Promise<void> {
-    const { writer } = this.#options;
+  /** Records the state that a client has deployed unit by unit, unless the newest revision has it. */
+  async end(project: string, author: string): Promise<void> {
     let isTooLarge = false;
-    await writer.update(project, async (known) => {
-      const deployment = { author, at: Date.now(), ...(restores && { restores }) };
-      const change = await this.#save(project, known, { ...originOf({ deployment }), ...result });
-      isTooLarge = change.also?.length === 0;
+    await this.#options.writer.update(project, async (known) => {
+      const origin = originOf({ deployment: { author, at: Date.now() } });
+      const change = await this.#save(project, known, origin);
+      isTooLarge = change.isTooLarge;
       return change;
     });
-    if (!isTooLarge) return;
-    throw new NodeError("bad-request", `the unit files of project ${project} exceed 1 MiB in all`);
+    if (isTooLarge) throw new NodeError("bad-request", describeTooLarge(project));
   }
 
-  /** Gives the newest revision the present settings and source, if it has the deployed units. */
-  async restate(project: string): Promise<void> {
-    const stored = await this.stored(project);
-    const record = this.#options.ownership.project(project);
-    const next = record && this.#next(project, record, stored, originOf(record));
-    if (next === undefined) await this.#saveRestated(project, stored);
-  }
-
-  /** Records a state that an interrupted `up` or another command has left. */
-  catchUp(project: string, outcome?: Origin["outcome"]): Promise<void> {
+  /** Records the state that a deployment has left which was announced, and will never end. */
+  catchUp(project: string): Promise<void> {
     return this.#options.writer.update(project, (known) =>
-      this.#save(project, known, originOf(known, outcome)),
+      this.#save(project, known, originOf(known, "cancelled")),
     );
   }
 
-  /** Removes the mark of a failed or cancelled revision whose services have come up after all. */
-  markSuccessful(project: string, { outcome: _, ...revision }: StoredRevision): Promise<void> {
-    return this.#rewrite(project, revision);
-  }
-
   /**
-   * Records that the versions in `working`, and those that `workingServices` reports, were seen to work.
-   * Returns the stored revisions.
+   * Returns the write that records a deployment's revision and verdicts, for the transaction of its
+   * outcome. `problem` says why it lacks the revision.
    */
-  async confirm(project: string, working: readonly UnitGroup[] = []): Promise<StoredRevision[]> {
-    const before = await this.stored(project);
-    const after = this.#confirmed(project, before, working);
-    for (const revision of after) {
-      if (!before.includes(revision)) await this.#rewrite(project, revision);
-    }
-    return after;
-  }
-
-  #confirmed(
+  async conclusion(
     project: string,
-    revisions: readonly StoredRevision[],
-    working: readonly UnitGroup[] = [],
-  ): StoredRevision[] {
-    return withConfirmations(revisions, () => [
-      ...working,
-      ...(this.#options.workingServices ?? []).flatMap((list) => list(project)),
-    ]);
+    { deployment, result, deploysFiles = false, evidence = NO_EVIDENCE }: Conclusion,
+  ): Promise<GuardedWrite & { readonly problem?: string }> {
+    const { view, keys } = this.#options;
+    const known = readOrRefuse(view, "project", project);
+    if (known === undefined) throw unknownProject(project);
+
+    const origin = { ...originOf({ deployment: { ...deployment, at: Date.now() } }), ...result };
+    const change = deployment.revision
+      ? await this.#save(project, known.value, origin, evidence)
+      : await this.#amend(project, known.value, deploysFiles, evidence);
+
+    const key = keys.of("project", project);
+    const compare = [unchanged(key, known.modRevision), ...change.compare];
+    const success = [...change.also];
+    if (change.record !== known.value) {
+      success.push(putOp(key, encodeRecord("project", change.record)));
+    }
+    if (change.isTooLarge) return { compare, success, problem: describeTooLarge(project) };
+    return { compare, success };
   }
 
-  async #rewrite(project: string, revision: StoredRevision): Promise<void> {
-    const key = this.#key(project, revision.revision);
-    const success = [putOp(key, encode(revision))];
-    await this.#options.store.txn({ compare: [isThere(key)], success });
+  /** Returns the write that applies evidence on deployed versions, by their IDs, to the verdicts. */
+  async judgement(project: string, evidence: ReadonlyMap<string, Evidence>): Promise<GuardedWrite> {
+    const owner = this.#options.view.lookup("project", project);
+    const stored = await this.stored(project);
+    const verdicts = new Map(this.#verdicts(project, stored));
+    for (const [id, found] of evidence) {
+      verdicts.set(id, withEvidence(verdicts.get(id) ?? PENDING, found));
+    }
+    const { compare, success } = this.#verdictsWrite(project, verdicts, stored);
+    return { compare: [owner.unchanged, ...compare], success };
+  }
+
+  #verdicts(project: string, stored: readonly StoredRevision[]): Verdicts {
+    return withImported(storedVerdicts(project, this.#options.view), stored);
+  }
+
+  /** Only the deployed versions and those of `revisions` keep their verdicts. */
+  #verdictsWrite(
+    project: string,
+    verdicts: Verdicts,
+    revisions: readonly StoredRevision[],
+  ): GuardedWrite {
+    const earlier = revisions.toReversed().flatMap(({ groups }) => groups);
+    const kept = [...deployedGroups(project, this.#options), ...earlier];
+    return verdictsWrite(project, verdicts, kept, this.#options);
   }
 
   #checkpointsOf(project: string): Map<number, CheckpointInfo> {
@@ -245,16 +286,27 @@ export class RevisionLog {
     known: ProjectRecord,
     { readable: stored, unreadable }: RevisionListing,
     added: StoredRevision,
-  ): ProjectChange & { readonly record: ProjectRecord } {
+    verdicts: Verdicts,
+  ): HistoryChange {
     const { keys } = this.#options;
     const { deployment: _, ...rest } = known;
-    const value = encode(added);
-    if (Buffer.byteLength(value) > BYTES_MAX) return { record: rest, also: [] };
+    const value = encode({ ...added, unconfirmed: unconfirmedServices(added.groups, verdicts) });
+    if (Buffer.byteLength(value) > BYTES_MAX) {
+      const { compare, success } = this.#verdictsWrite(project, verdicts, stored);
+      return { record: rest, compare, also: success, isTooLarge: true };
+    }
+
     const first = added.revision - REVISIONS_MAX + 1;
     const checkpoints = this.#checkpointsOf(project);
-    // No number of failed deployments may push out the state that a rollback returns to.
-    const lastGood = lastGoodState(project, [...stored, added]);
-    const needed = [lastGood?.revision, ...(lastGood?.amendments?.values() ?? [])];
+    // No number of failed deployments may push out a state that a rollback returns to. It may or
+    // may not have to replace the deployed versions that are not good.
+    const judged = [...stored, added].map((revision) => withVerdicts(revision, verdicts));
+    const stillDeployed = ({ groups }: StoredRevision): string[] =>
+      unchangedGroups(groups, added.groups).map(({ service }) => service);
+    const lastGood = lastGoodState(project, judged);
+    const needed = [lastGood, lastGoodState(project, judged, stillDeployed)].flatMap((state) =>
+      state ? [state.revision, ...(state.amendments?.values() ?? [])] : [],
+    );
     const isKept = (revision: number): boolean =>
       revision >= first || checkpoints.has(revision) || needed.includes(revision);
     const kept = [...stored, added].filter(({ revision }) => isKept(revision));
@@ -268,13 +320,15 @@ export class RevisionLog {
     const ranges = ends
       .map((end, index) => [(ends[index - 1] ?? -1) + 1, end] as const)
       .filter(([from, to]) => from < to);
+    const { compare, success } = this.#verdictsWrite(project, verdicts, kept);
     const also = [
+      ...success,
       putOp(this.#key(project, added.revision), value),
       ...ranges.map(([from, to]) => deleteRange(this.#key(project, from), this.#key(project, to))),
       ...this.#retain(project, kept, keptUnreadable.length > 0),
       deleteOp(lastFilesKey(keys, project)),
     ];
-    return { record: { ...rest, revision: added.revision }, also };
+    return { record: { ...rest, revision: added.revision }, compare, also, isTooLarge: false };
   }
 
   /**
@@ -311,37 +365,61 @@ export class RevisionLog {
       ...origin,
       services: describeServices(groups),
       changed: changedServices(before, groups),
-      unconfirmed: runnableGroups(groups).map(({ service }) => service),
       groups,
       volumes: [...new Set(volumes.map(({ name }) => name))],
     };
   }
 
-  /** Returns the operations that delete all revisions of a project, and their sources. */
+  /** Returns the operations that delete all revisions of a project, with their sources and verdicts. */
   deletions(project: string): RequestOp[] {
     return [
       deletePrefix(this.#key(project)),
       deletePrefix(sourcesPrefix(this.#options.keys, project)),
       deleteOp(this.#options.keys.of("retained", project)),
+      deleteOp(this.#options.keys.of("verdicts", project)),
       deleteOp(lastFilesKey(this.#options.keys, project)),
     ];
   }
 
-  async #save(project: string, known: ProjectRecord, origin: Origin): Promise<ProjectChange> {
-    const stored = await this.confirm(project);
+  /** Returns the change that records the deployed state, and ends the announced deployment. */
+  async #save(
+    project: string,
+    known: ProjectRecord,
+    origin: Origin,
+    evidence: DeploymentEvidence = NO_EVIDENCE,
+  ): Promise<HistoryChange> {
+    const listing = await this.read(project);
+    const stored = listing.readable;
     const next = this.#next(project, known, stored, origin);
     if (next === undefined) {
-      await this.#saveRestated(project, stored);
       const { deployment, ...rest } = known;
-      return { record: deployment === undefined ? known : rest };
+      return this.#amend(project, deployment ? rest : known, true, evidence);
     }
-    const { unreadable } = await this.read(project);
-    return this.#append(project, known, { readable: stored, unreadable }, next);
+
+    const hasFailed = origin.outcome !== undefined;
+    const before = withNewVersions(this.#verdicts(project, stored), next.groups, hasFailed);
+    return this.#append(project, known, listing, next, afterDeployment(before, evidence));
   }
 
-  async #saveRestated(project: string, stored: readonly StoredRevision[]): Promise<void> {
-    const last = this.#restated(project, stored).at(-1);
-    if (last !== stored.at(-1) && last !== undefined) await this.#rewrite(project, last);
+  /** Returns the change of the verdicts and of the newest revision, for a change that adds none. */
+  async #amend(
+    project: string,
+    record: ProjectRecord,
+    restates: boolean,
+    evidence: DeploymentEvidence,
+  ): Promise<HistoryChange> {
+    const stored = await this.stored(project);
+    const verdicts = afterDeployment(this.#verdicts(project, stored), evidence);
+    const { compare, success } = this.#verdictsWrite(project, verdicts, stored);
+    const also = [...success];
+
+    const isDeployed = restates && !this.#next(project, record, stored, originOf(record));
+    const last = isDeployed ? this.#restated(project, stored).at(-1) : undefined;
+    const amended = last && withLateSuccess(last, evidence.released);
+    if (amended !== undefined && amended !== stored.at(-1)) {
+      also.push(putOp(this.#key(project, amended.revision), encode(amended)));
+    }
+    return { record, compare, also, isTooLarge: false };
   }
 
   /** Settings can change while the units stay the same. They then belong to the newest revision. */
@@ -365,14 +443,37 @@ export class RevisionLog {
     const isSame = !hasEnded && changedServices(before, groups).length === 0;
     if (groups.length === 0 || isSame) return undefined;
     const spec = deployedSpec(project, this.#options);
-    const built = { ...this.#build(known, stored, groups, origin), spec };
-    return this.#confirmed(project, [...stored, built]).at(-1);
+    return { ...this.#build(known, stored, groups, origin), spec };
   }
 
   #key(project: string, revision?: number): string {
     const number = revision?.toString().padStart(10, "0") ?? "";
     return `${this.#options.keys.privatePrefix}project-revisions/${project}/${number}`;
   }
+}
+
+/** Gives a revision the present verdicts on its services. */
+function withVerdicts(stored: StoredRevision, verdicts: Verdicts): StoredRevision {
+  const { unconfirmed: _, ...revision } = stored;
+  const unconfirmed = unconfirmedServices(revision.groups, verdicts);
+  const bad = badServices(revision.groups, verdicts);
+  return {
+    ...revision,
+    ...(unconfirmed.length > 0 && { unconfirmed }),
+    ...(bad.length > 0 && { bad }),
+  };
+}
+
+/** Removes the outcome of a failed revision if a successful deployment has repeated its changes. */
+function withLateSuccess(last: StoredRevision, released: readonly UnitGroup[]): StoredRevision {
+  const { outcome, ...successful } = last;
+  if (outcome === undefined || released.length === 0) return last;
+  const changed = last.groups.filter(({ service }) => last.changed.includes(service));
+  return unchangedGroups(changed, released).length === changed.length ? successful : last;
+}
+
+function describeTooLarge(project: string): string {
+  return `the unit files of project ${project} exceed 1 MiB in all`;
 }
 
 /** A revision that would be too large with its declaration is stored without it. */

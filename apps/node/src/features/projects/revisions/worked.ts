@@ -1,17 +1,13 @@
-import { runnableGroups } from "./confirmation.js";
+// Reads the verdicts that `RevisionLog.known` has put on a project's revisions.
 import type { StoredRevision } from "./revision-log.js";
 
 /**
- * Tells whether a revision has worked: its deployment did not fail, and each of its services was seen to
- * work in that version. Rollbacks return to such a revision, and retention keeps its checkpoint.
+ * Tells whether a revision has worked: its deployment did not fail, and each service that it was
+ * meant to run has a good version. Retention keeps the checkpoint of such a revision.
  */
 export function hasWorked(revision: number, known: readonly StoredRevision[]): boolean {
   const own = known.find((one) => one.revision === revision);
-  const earlier = known.filter((one) => one.revision < revision);
-  // A service that has never worked says nothing about a revision that was not meant to run it.
-  const counts = (service: string): boolean =>
-    earlier.some((one) => isConfirmed(service, one)) || (own !== undefined && runs(service, own));
-  return !hasFailed(revision, known) && !own?.unconfirmed?.some(counts);
+  return !hasFailed(revision, known) && !own?.unconfirmed?.some((service) => runs(service, own));
 }
 
 /** Tells whether the deployment of a revision failed or was cancelled. */
@@ -21,15 +17,14 @@ export function hasFailed(revision: number, known: readonly StoredRevision[]): b
   return deployed?.outcome !== undefined;
 }
 
-function isConfirmed(service: string, { groups, unconfirmed = [] }: StoredRevision): boolean {
-  return (
-    runnableGroups(groups).some((one) => one.service === service) && !unconfirmed.includes(service)
-  );
+/** Returns the services of a revision whose version no default rollback may deploy. */
+export function unfitServices({ unconfirmed = [], bad = [] }: StoredRevision): string[] {
+  return [...unconfirmed, ...bad];
 }
 
 /**
- * A revision is meant to run the services that it has changed, and those without a profile, even if it has
- * only created them. If the profiles are unknown, a service that is launched counts as having none.
+ * A revision is meant to run the services that it has changed, and those without a profile, even if
+ * it has only created them. If the profiles are unknown, a launched service counts as having none.
  */
 function runs(service: string, { groups, changed, spec }: StoredRevision): boolean {
   if (changed.includes(service)) return true;

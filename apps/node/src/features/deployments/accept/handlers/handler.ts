@@ -35,8 +35,6 @@ export interface Admitted extends Reserved {
 export interface Accepted extends Admitted {
   /** The revision that it records at its end. */
   readonly revision?: number | undefined;
-  /** The services of a failed `up` that have come up after all. */
-  readonly recovered?: string[];
   /** The fields that only the record of an update has. */
   readonly update?: Pick<DeploymentRecord, "updates" | "lastWorked">;
 }

@@ -19,8 +19,6 @@ export const lifecycleHandler: Handler<LifecycleRequest> = {
   async accept(reserved, parts) {
     const admitted = withPlanWarnings(await check(reserved, parts));
     await storeProgram(admitted, parts);
-    // This may be the last chance to see a version work that no deployment has awaited.
-    await parts.revisions.confirm(admitted.state.project);
     return admitted;
   },
 };

@@ -38,8 +38,6 @@ export const removalHandler: Handler<DownRequest | RemoveRequest> = {
     await keepStoredFiles(admitted, parts);
     if (copy) await saveCopy(project, copy, parts);
     await storeProgram(admitted, parts);
-    // This is the last chance to see a version work that no deployment has awaited.
-    await parts.revisions.confirm(project);
     await declare(admitted, parts);
     return admitted;
   },

@@ -5,7 +5,10 @@ import { desireOp, unchanged } from "../../../../state/writes/registry.js";
 import {
   changesDeclaration,
   checkDefinitions,
+  deployedGroups,
   loadDeclaration,
+  storedVerdicts,
+  versionId,
   withWritablePaths,
 } from "../../../projects/index.js";
 import { withData, withShorterRetention } from "../../checkpoints/plan/index.js";
@@ -15,9 +18,9 @@ import { type PlanRequest, planDeployment } from "../../plan/index.js";
 import type { Program } from "../../plan/program.js";
 import { afterStopping, type UnattendedUp, withFinishedStopped } from "../../plan/request.js";
 import { newVolumeHomes } from "../../plan/volume-homes.js";
+import { servicesOfTasks } from "../../queue/open-failures.js";
 import { unawaitedFailures } from "../../queue/unawaited-failures.js";
 import { historyOf, lastWorkedOf } from "../../rollback/failed-images.js";
-import { markRevisionSuccessful } from "../../rollback/late-success.js";
 import { versionsOf } from "../../update/versions.js";
 import type { Parts } from "../parts.js";
 import { recordKind, refuseOtherKind } from "../project-kind.js";
@@ -103,9 +106,6 @@ export const upHandler: Handler<UnattendedUp> = {
     const sourceWarnings = await storeSource(admitted, parts.sources);
 
     // Close the present revision before anything changes.
-    const recovered = makesRevision(admitted.program)
-      ? await markRevisionSuccessful(admitted.state, parts)
-      : [];
     const update = await describeUpdate(admitted, parts);
     const revision = await beginRevision(admitted, parts);
 
@@ -115,7 +115,6 @@ export const upHandler: Handler<UnattendedUp> = {
     return {
       ...admitted,
       revision,
-      recovered,
       ...(update && { update }),
       warnings: [...admitted.warnings, ...sourceWarnings],
     };
@@ -153,7 +152,10 @@ function withClientFacts(
   const isAwaited = (given.until ?? "ready") === "ready";
   const closesFinding = unawaitedFailures(parts.deployments.list(project), parts.view).size > 0;
   const mustSubmit =
-    isRestated || closesFinding || parts.deployments.needsSubmission(project, isAwaited);
+    isRestated ||
+    closesFinding ||
+    (isAwaited && releasesVersion(project, program, parts)) ||
+    parts.deployments.needsSubmission(project, isAwaited);
   const homes = newVolumeHomes(program, parts);
   const plan = {
     ...program.plan,
@@ -164,6 +166,15 @@ function withClientFacts(
     ...(given.update && { updates: given.update.images }),
   };
   return { ...program, plan };
+}
+
+/** Tells whether an `up` asks for a deployed version that only a failed deployment has brought. */
+function releasesVersion(project: string, { tasks }: Program, parts: Parts): boolean {
+  const verdicts = storedVerdicts(project, parts.view);
+  const services = servicesOfTasks(tasks);
+  return deployedGroups(project, parts).some(
+    (group) => services.includes(group.service) && verdicts.get(versionId(group))?.isFromFailure,
+  );
 }
 
 /** Returns the images and the way back of an update. Returns undefined for any other `up`. */

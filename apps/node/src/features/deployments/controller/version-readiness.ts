@@ -1,0 +1,57 @@
+import { isOneOf } from "@flotilla/internal";
+import { failureCauseOf, readinessOf } from "../../../state/readiness.js";
+import { isActive } from "../../../state/rollouts/rollout-history.js";
+import { recentCrashesOf } from "../../../state/runs/recent-crashes.js";
+import type { ClusterView } from "../../../state/view/cluster-view.js";
+import { type UnitGroup, versionOf } from "../../projects/index.js";
+import type { Container, ProjectUnit } from "../plan/project-reader.js";
+
+/** The other causes, such as an image that cannot be pulled, say nothing about the program. */
+const PROGRAM_FAILURES = ["failed", "unhealthy", "crash-loop"] as const;
+
+/**
+ * Combines the readiness of the containers that have a deployed version. It is `failed` if any has
+ * failed, and `stable` if all launched replicas have that version, and are stable or have completed.
+ * `units` are those of the project. `awaited` names the ones that a deployment has found ready.
+ */
+export function readinessOfVersion(
+  group: UnitGroup,
+  units: readonly ProjectUnit[],
+  view: ClusterView,
+  awaited: ReadonlySet<string> = new Set(),
+): "stable" | "failed" | "none" {
+  const version = versionOf(group.content);
+  const instances = units.filter(({ name }) => Object.hasOwn(group.units, name));
+  const updated = instances.filter(({ content }) => versionOf(content) === version);
+  const launched = units.filter(
+    ({ name, pod = name, role, desired }) =>
+      role === "container" && desired === "launched" && updated.some((unit) => unit.name === pod),
+  );
+  if (launched.some((unit) => hasFailed(unit, view))) return "failed";
+
+  const rollout = view.rollouts.get(group.name)?.value;
+  const isRollingOut = updated.length < instances.length || (rollout && isActive(rollout));
+  if (isRollingOut || launched.length === 0) return "none";
+  return launched.every((unit) => awaited.has(unit.name) || isStable(unit)) ? "stable" : "none";
+}
+
+/** The crashes that `doctor` reports count too, or a quick fix could replace the version unnoticed. */
+function hasFailed(unit: ProjectUnit, view: ClusterView): boolean {
+  return upToDateContainers(unit).some(({ state }) => {
+    if (state === undefined || readinessOf(state) === "stable") return false;
+    const hasCrashed = recentCrashesOf(view, unit.name, state) !== undefined;
+    return hasCrashed || isOneOf(failureCauseOf(state), PROGRAM_FAILURES);
+  });
+}
+
+function isStable(unit: ProjectUnit): boolean {
+  const stable = upToDateContainers(unit).filter(({ state }) =>
+    isOneOf(readinessOf(state), ["stable", "completed"]),
+  );
+  return stable.length === unit.containers.length;
+}
+
+/** A machine reports on the previous file until it has loaded the present one. */
+function upToDateContainers({ containers, hash }: ProjectUnit): Container[] {
+  return containers.filter(({ state }) => state?.hash === hash);
+}
