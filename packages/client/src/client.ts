@@ -27,6 +27,7 @@ import type {
   Route,
   Routes,
 } from "./api/routes.js";
+import type { JobRuns, RunsQuery } from "./api/runs.js";
 import type { NewToken, PostToken, TokenInfo } from "./api/tokens.js";
 import type {
   Explanation,
@@ -191,6 +192,11 @@ export class Client {
   /** Lists all units, sorted by name. */
   units(options?: CallOptions): Promise<UnitInfo[]> {
     return this.#call("GET /flotilla/v1/units", options);
+  }
+
+  /** Lists jobs with their recent runs and their next times. */
+  runs(query: RunsQuery = {}, options?: CallOptions): Promise<JobRuns[]> {
+    return this.#call("GET /flotilla/v1/runs", { ...options, query: { ...query } });
   }
 
   /** Lists the states of units on machines. */

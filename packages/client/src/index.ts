@@ -141,7 +141,16 @@ export type {
   Route,
   Routes,
 } from "./api/routes.js";
-export type { FailedRun, JobInputs, StoppedRun, SucceededRun, UnitRun } from "./api/runs.js";
+export type {
+  FailedRun,
+  JobInputs,
+  JobRun,
+  JobRuns,
+  RunsQuery,
+  StoppedRun,
+  SucceededRun,
+  UnitRun,
+} from "./api/runs.js";
 export type * from "./api/scaling.js";
 export type {
   KeyRotation,

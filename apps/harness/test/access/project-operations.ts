@@ -132,6 +132,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "GET /events": listing("$P-web.service", "after=1&follow=false"),
   "GET /audit": listing("$P-web.service", "limit=5000"),
   "GET /units": listing("$P-web.service"),
+  "GET /runs": listing(),
   "GET /states": listing("$P-web.service"),
   "GET /services": listing(),
   "GET /services/:name": named("-api", { fails: "not-allowed" }),

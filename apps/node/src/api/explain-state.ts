@@ -1,7 +1,6 @@
 import { NEEDS, namedBy } from "@flotilla/units";
 import { retryAt } from "../engine/retries/next-retry.js";
-import { nextOf } from "../engine/timers/next-elapse.js";
-import { pastOf } from "../engine/timers/timer-past.js";
+import { nextElapseOf } from "../engine/timers/timer-past.js";
 import { awaitedDependencies } from "../state/ordering/dependencies.js";
 import {
   completedJobsBefore,
@@ -47,8 +46,7 @@ export function explainState(
     return undefined;
   const starts = model.timer.unit;
   if (!view.units.has(starts)) return `it starts ${starts}, which is not in the cluster`;
-  const past = pastOf(timer, starts, view);
-  const next = nextOf(name, model.timer, past, Date.now());
+  const next = nextElapseOf(name, view, models, Date.now());
   if (next !== undefined) return `it elapses next at ${time(next)}`;
   const bases = model.timer.triggers.map(({ base }) => base);
   if (bases.includes("unit-inactive")) return `it waits for ${starts} to finish`;

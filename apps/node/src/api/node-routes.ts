@@ -35,6 +35,7 @@ import { reloadRoutes } from "./reload-routes.js";
 import { reportRoutes } from "./report-routes.js";
 import { rolloutRoutes } from "./rollout-routes.js";
 import { Router } from "./router.js";
+import { runRoutes } from "./run-routes.js";
 import { storeGuard } from "./store-guard.js";
 import { tokenRoutes } from "./token-routes.js";
 import type { UnitExtension } from "./unit-extension.js";
@@ -147,6 +148,7 @@ export class NodeRoutes {
       sendJson(response, 200, await doctor.run(signal));
     });
     downMachineRoutes(router, { store, keys, view });
+    runRoutes(router, { view, models });
     rebalanceRoute(router, { store, keys, view, models, planner });
     eventRoutes(router, { store, keys, view, events, times: this.#options.eventTimes });
     machineRoutes(router, {

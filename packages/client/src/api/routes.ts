@@ -30,6 +30,7 @@ import type { ProjectRoutes } from "./projects.js";
 import type { Reports } from "./reports.js";
 import type { PutRollingRestart, RollingRestartInfo } from "./restarts.js";
 import type { PutRollout, RolloutInfo, RolloutRevision } from "./rollouts.js";
+import type { JobRuns, RunsQuery } from "./runs.js";
 import type { ScalingRoutes } from "./scaling.js";
 import type { SecretRoutes } from "./secrets.js";
 import type { StoreRoutes } from "./stores.js";
@@ -240,6 +241,8 @@ export interface Routes
   };
   /** Explains a unit's placement, or why it has no machine. */
   "GET /flotilla/v1/units/:name/explain": { role: "read"; gives: Explanation };
+  /** Lists the jobs with their recent runs and their next times, sorted by name. */
+  "GET /flotilla/v1/runs": { role: "read"; query: RunsQuery; gives: JobRuns[] };
   /** Lists the states of units on machines, sorted by name and then machine. */
   "GET /flotilla/v1/states": { role: "read"; gives: UnitStateInfo[] };
   /**

@@ -67,3 +67,40 @@ export interface FailedRun {
   /** `never`: the failure is recorded. `if-moved`: only its machine knows. `soon`: it is being retried. */
   readonly repeats: "never" | "if-moved" | "soon";
 }
+
+/** One run of a job. Times are milliseconds since the epoch. */
+export interface JobRun {
+  /**
+   * What has started it. `command` is a request for the unit itself, `deploy` any other deployment than a
+   * rollback, and `cluster` a controller. Releases up to 0.7.0 recorded no cause.
+   */
+  readonly cause: "command" | "deploy" | "rollback" | "timer" | "cluster" | "unknown";
+  /** `stopped` is by request, and `interrupted` by the loss of its machine. */
+  readonly status: "waiting" | "running" | "succeeded" | "failed" | "interrupted" | "stopped";
+  readonly requestedAt?: number;
+  /** The ID of its machine. `startedAt` and `endedAt` are by that machine's clock. */
+  readonly machine?: string;
+  readonly startedAt?: number;
+  readonly endedAt?: number;
+  /** A signal counts as 128 plus its number. */
+  readonly exitCode?: number;
+}
+
+/** A job with its recent runs. */
+export interface JobRuns {
+  readonly unit: string;
+  /** Present if it is part of a Compose project or of a folder. */
+  readonly compose?: { readonly project: string; readonly service: string };
+  /** When a timer starts it next, in milliseconds since the epoch. */
+  readonly nextAt?: number;
+  /** Newest first. */
+  readonly runs: readonly JobRun[];
+}
+
+/** Selects jobs. Default: all. */
+export interface RunsQuery {
+  /** Only the jobs of this project or folder. */
+  readonly project?: string;
+  /** Only this job, the instances of this template, or the job that this timer starts. */
+  readonly unit?: string;
+}

@@ -83,6 +83,10 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
   withFormat(compose.command("history"))
     .description("list the project's revisions with their authors, times and images")
     .action(action(async () => (await import("./history.js")).history));
+  withFormat(compose.command("runs [services...]"))
+    .description("list the recent runs of jobs with their results, and their next times")
+    .addOption(new Option("--json", "same as -o json").implies({ output: "json" }))
+    .action(action(async () => (await import("./runs.js")).runs));
   withFormat(compose.command("checkout <folder>"))
     .description("write the project's Compose, env, secret and config files to a folder")
     .option("--revision <number>", "revision whose files to write (default: the present state)")

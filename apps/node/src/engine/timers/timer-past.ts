@@ -1,9 +1,25 @@
 import { isOneOf } from "@flotilla/internal";
+import { modelOf } from "../../state/placement/ties.js";
 import type { TimerRecord } from "../../state/records.js";
 import { launchOf } from "../../state/runs/launch.js";
 import { isClosed, isCompletedJob, runOf } from "../../state/runs/run.js";
+import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import type { TimerPast } from "./next-elapse.js";
+import { nextOf, type TimerPast } from "./next-elapse.js";
+
+/** Returns when a cluster-wide timer elapses next, or undefined if it is stopped or has no such time. */
+export function nextElapseOf(
+  name: string,
+  view: ClusterView,
+  models: UnitModels,
+  now: number,
+): number | undefined {
+  const record = view.timers.get(name)?.value;
+  const timer = modelOf(name, view, models)?.timer;
+  if (timer === undefined || record === undefined) return undefined;
+  if (record.launch !== launchOf(view, name)) return undefined;
+  return nextOf(name, timer, pastOf(record, timer.unit, view), now);
+}
 
 /** Returns the past events of a timer that starts the unit `starts`. */
 export function pastOf(timer: TimerRecord, starts: string, view: ClusterView): TimerPast {

@@ -38,6 +38,7 @@ import { AutoscaleNote } from "./autoscale.js";
 import { Endpoints } from "./endpoints.js";
 import { Placement } from "./placement.js";
 import { Revisions, RolloutNote, useRollout } from "./revisions.js";
+import { Runs } from "./runs.js";
 import { Status } from "./status.js";
 
 /** The page of a Compose service or container, of a template with its instances, or of one unit. */
@@ -57,6 +58,7 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
     ? { project: compose.project, service: compose.service }
     : { unit: name, ...(compose && isOfComposeFile && { project: compose.project }) };
   const use = <ResourceUse of={of} live={instances} />;
+  const runs = <Runs name={name} />;
   const file = <File name={name} instances={instances} />;
   const faulty = instances.find(({ condition }) => condition.fault !== undefined);
   const actions = [
@@ -86,11 +88,13 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
             <>
               {faulty && <Fault unit={faulty} />}
               <Instances instances={instances} project={compose?.project} />
+              {runs}
               {use}
             </>
           ) : (
             <>
               <Status unit={example} />
+              {runs}
               <Endpoints units={instances} />
               {use}
               {(!isSingleServer.value || example.unplaced) && <Placement name={name} />}

@@ -66,6 +66,19 @@ it("refuses a limited caller whose project's name belongs to a folder", async ()
   await expect(client.units()).rejects.toMatchObject({ status: 403 });
 });
 
+it("lists only the runs of the project's own jobs", async () => {
+  const jobs = ["bank-web@1.service", "shop-a-web@1.service", "shop-web@1.service"];
+  const router = new Router().on("GET /flotilla/v1/runs", ({ response }) =>
+    sendJson(
+      response,
+      200,
+      jobs.map((unit) => ({ unit, runs: [] })),
+    ),
+  );
+  const client = await limitedClient(router);
+  expect(await client.runs()).toEqual([{ unit: "shop-web@1.service", runs: [] }]);
+});
+
 it("conceals the units of others in the scheduler's reasons and in errors", async () => {
   const router = new Router()
     .on("GET /flotilla/v1/units/:name/explain", ({ response }) => {

@@ -110,6 +110,9 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
     show: (all, scope) =>
       all.filter(({ name }) => scope.hasUnit(name)).map((unit) => show.unit(unit, scope)),
   },
+  "GET /flotilla/v1/runs": {
+    show: (all, scope) => all.filter(({ unit }) => scope.hasUnit(unit)),
+  },
   "GET /flotilla/v1/states": {
     show: (all, scope) => all.filter(({ name }) => scope.hasUnit(name)),
   },
