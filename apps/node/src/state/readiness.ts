@@ -11,6 +11,11 @@ export type Problem = NonNullable<StateRecord["problem"]>;
 /** The exit codes for a program that cannot be executed, and a missing mount or device. */
 export const SET_UP_FAILED: readonly number[] = [203, 226];
 
+/** A program without a health check must stay up this long to be `stable`. */
+export const STABLE_MS = 1_000;
+/** A unit that has been restarted must stay up this long, unless its crashes call for more. */
+export const RECOVERED_MS = 10_000;
+
 /** Returns a machine's verdict on a unit. A unit that no machine has reported yet is `starting`. */
 export function readinessOf(state: StateRecord | undefined): Readiness {
   if (state === undefined) return "starting";
@@ -44,6 +49,16 @@ export function isTimedByMachine(state: StateRecord | undefined): boolean {
 
 /** With Compose's default pauses, this many crashes take as long as the agent's `LOOP`. */
 const LOOP_CRASHES = 7;
+
+/**
+ * Returns how long a reader must see a unit up before it may trust `stable`, in milliseconds. It is 0 unless
+ * the unit's machine does not measure that. `isKnown` says that the unit has been running for a while.
+ */
+export function unmeasuredMsOf(state: StateRecord, isKnown: boolean): number {
+  if (isTimedByMachine(state)) return 0;
+  if (state.restarts > 0) return RECOVERED_MS;
+  return isKnown || state.health === "healthy" ? 0 : STABLE_MS;
+}
 
 function derivedReadiness(state: StateRecord): Readiness {
   const { active, health = "healthy" } = state;

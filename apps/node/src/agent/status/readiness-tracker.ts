@@ -1,5 +1,5 @@
 import type { UnitStatus } from "@flotilla/supervisor";
-import { failureCauseOf, readinessOf } from "../../state/readiness.js";
+import { failureCauseOf, RECOVERED_MS, readinessOf, STABLE_MS } from "../../state/readiness.js";
 import type { StateRecord } from "../../state/records.js";
 import { staysDown } from "../host/unit-status.js";
 import { type CrashHistory, CrashStreaks } from "./crash-streaks.js";
@@ -12,10 +12,6 @@ import {
   type Verdict,
 } from "./judge-readiness.js";
 
-/** A program without a health check must stay up this long. */
-const STABLE_MS = 1_000;
-/** A unit that has been restarted must stay up this long, unless its crashes call for more. */
-const RECOVERED_MS = 10_000;
 /** The longest time that crashes add without being a loop. */
 const RECOVERED_MS_MAX = 60_000;
 

@@ -85,6 +85,22 @@ describe("the queue", () => {
   });
 });
 
+it.each([
+  ["its job has migrated the data", { version: 2, lines: "Image=localhost/other" }, "failed"],
+  ["its job has its image", {}, "failed"],
+  ["an unchanged job of another image has run", { lines: "Image=localhost/other" }, "done"],
+])("decides on an unhealthy new version if %s", async (_, job, phase) => {
+  const world = await startWorld();
+  const data = "Volume=shop_data:/data";
+  const lines = `${job.lines ?? ""}\n${data}`;
+  const services = (version: number, act: string) => [
+    service("prepare", { job: true, lines, version: Math.min(version, job.version ?? 1) }),
+    web(version, { act, lines: data, needs: { prepare: "completed" } }),
+  ];
+  await world.up(services(1, "serve"));
+  expect((await world.up(services(2, "migrate"))).phase).toBe(phase);
+});
+
 describe("rollback", () => {
   it("keeps the version that worked after an up that undid its own changes", async () => {
     const world = await startWorld();

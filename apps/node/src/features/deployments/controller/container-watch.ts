@@ -3,12 +3,13 @@ import {
   failureCauseOf,
   isRestarting,
   isServing,
-  isTimedByMachine,
   readinessOf,
+  STABLE_MS,
+  unmeasuredMsOf,
 } from "../../../state/readiness.js";
 import type { StateRecord } from "../../../state/records.js";
 import type { Container } from "../plan/project-reader.js";
-import { STABLE_MS, UNPLACED, UNPLACED_MS } from "../plan/readiness.js";
+import { UNPLACED, UNPLACED_MS } from "../plan/readiness.js";
 
 /** What a step does about one container. `failed` has a reason that follows the container's name. */
 export type Decision =
@@ -29,8 +30,6 @@ const RESTARTS_MAX = 4;
 const OTHERS_MS = 20_000;
 /** How long a container in a crash loop gets to settle. */
 const LOOP_MS = 60_000;
-/** How long a restarted container must stay up, if its machine does not measure that. */
-const RECOVERED_MS = 10_000;
 
 /** What a deployment asks of one container. */
 export interface WatchOptions {
@@ -168,12 +167,9 @@ export class ContainerWatch {
   #monitorMsOf(state: StateRecord): number {
     const { isKnown, monitorMs = 0 } = this.#options;
     const askedMs = isKnown ? 0 : monitorMs;
-    const readiness = readinessOf(state);
 
     // A unit that has stopped with a dependency may return with it.
-    if (readiness === "stopped") return Math.max(askedMs, STABLE_MS);
-    if (isTimedByMachine(state)) return askedMs;
-    if (state.restarts > 0) return Math.max(askedMs, RECOVERED_MS);
-    return isKnown || state.health === "healthy" ? askedMs : Math.max(askedMs, STABLE_MS);
+    if (readinessOf(state) === "stopped") return Math.max(askedMs, STABLE_MS);
+    return Math.max(askedMs, unmeasuredMsOf(state, isKnown));
   }
 }

@@ -1,7 +1,7 @@
 import type { UpRequest, Warning } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
-import { isTimedByMachine, readinessOf } from "../../../state/readiness.js";
+import { readinessOf, unmeasuredMsOf } from "../../../state/readiness.js";
 import { compareService } from "./compare-service.js";
 import { describeChange, describeRegrouped } from "./describe-change.js";
 import { isJob } from "./is-job.js";
@@ -236,5 +236,5 @@ function isStable({ status, state }: Container, member: Member): boolean {
   if (status === "completed") return true;
   const isCurrent = status === "running" || status === "healthy";
   if (isJob(member) || !isCurrent || readinessOf(state) !== "stable") return false;
-  return isTimedByMachine(state) || state?.restarts === 0;
+  return state !== undefined && unmeasuredMsOf(state, true) === 0;
 }

@@ -1,10 +1,7 @@
-// The times that the leader adds to the machines' verdicts on their units.
+export { STABLE_MS } from "../../../state/readiness.js";
 
 /** The reason for a container that no machine can take. */
 export const UNPLACED = "cannot be placed";
 
 /** How long a container may lack a machine. One may be about to register, or to get room. */
 export const UNPLACED_MS = 10_000;
-
-/** The shortest time for which a container without a health check is monitored. */
-export const STABLE_MS = 1_000;
