@@ -160,8 +160,9 @@ export class ProgressLines {
     const seconds = Math.round((service?.deadlineMs ?? 0) / 1_000);
     const limit = `the time limit is ${seconds} s`;
     if (status === "restarting" && restarts >= RESTARTS_MAX) {
+      const reason = "it may be waiting for another service";
       const event = { container, what: "keep exiting" };
-      return this.#once(`${name}: keeps exiting; ${limit}`, { journalOf: unit, event });
+      return this.#once(`${name}: keeps exiting; ${reason}`, { journalOf: unit, event });
     }
     if (status === "unhealthy" && service?.patient) {
       const reason = "it may be migrating data in a volume";

@@ -96,6 +96,7 @@ export class UnitReadiness {
   #isRetry(name: string, launch: string): boolean {
     const { view } = this.#context;
     const hasLeftForFailure = view.records.departure.get(name)?.value.from[0]?.cause === "failure";
-    return hasLeftForFailure && view.failures.get(name)?.value.launch === launch;
+    const failure = view.failures.get(name)?.value;
+    return hasLeftForFailure && failure?.launch === launch && failure.isUnprepared !== true;
   }
 }

@@ -49,3 +49,13 @@ describe("a unit that keeps failing on its machine", () => {
     expect(nextRetry(undefined, record, 1_000)).toEqual({ type: "forget" });
   });
 });
+
+it("notes whether the latest failure was one of the preparation", () => {
+  const unprepared = { launch: "a", gaveUpOn: "m1", isUnprepared: true, unplaced: false };
+  const noted = nextRetry(unprepared, undefined, 0).record;
+  const left = nextRetry(unprepared, noted, 1_000).record;
+  expect(left).toMatchObject({ on: ["m1"], isUnprepared: true });
+
+  const crashed = { ...unprepared, gaveUpOn: "m2", isUnprepared: false };
+  expect(nextRetry(crashed, left, 2_000).record.isUnprepared).toBeUndefined();
+});

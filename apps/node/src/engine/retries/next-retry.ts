@@ -6,6 +6,8 @@ export interface FailingUnit {
   readonly launch: string;
   /** The unit's current machine, if that has given up on it. */
   readonly gaveUpOn: string | undefined;
+  /** That machine could not prepare it. */
+  readonly isUnprepared?: boolean;
   /** The unit is unscheduled, and no machine fits. */
   readonly unplaced: boolean;
 }
@@ -28,12 +30,16 @@ export function nextRetry(
   now: number,
 ): Retry {
   if (unit === undefined) return known === undefined ? { type: "wait", ms: undefined } : FORGET;
-  const { launch, gaveUpOn, unplaced } = unit;
+  const { launch, gaveUpOn, isUnprepared, unplaced } = unit;
   const record = known?.launch === launch ? known : undefined;
   if (gaveUpOn !== undefined && record?.waitsOn !== gaveUpOn) {
     const count = (record?.count ?? 0) + 1;
     const noted = { launch, count, at: now, waitsOn: gaveUpOn, on: record?.on ?? [] };
-    return { type: "write", record: noted, leaves: false };
+    return {
+      type: "write",
+      record: isUnprepared ? { ...noted, isUnprepared } : noted,
+      leaves: false,
+    };
   }
   if (record === undefined) return known === undefined ? { type: "wait", ms: undefined } : FORGET;
   const { waitsOn, ...rest } = record;

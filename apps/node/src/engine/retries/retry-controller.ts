@@ -104,12 +104,11 @@ export class RetryController implements Controller {
     const machine = view.schedule.get(name)?.value.machine;
     const state = machine === undefined ? undefined : view.states.get(name)?.get(machine)?.value;
     const isOver = state !== undefined && this.#isOver(name, state);
-    const needsRetry =
-      (isOver && this.#mayLeave(name, machine ?? "")) ||
-      this.#isBetterElsewhere(name, machine ?? "");
+    const isUnprepared = this.#isBetterElsewhere(name, machine ?? "");
+    const needsRetry = isUnprepared || (isOver && this.#mayLeave(name, machine ?? ""));
     const gaveUpOn = needsRetry && !stoppedDependency(name, view, models) ? machine : undefined;
     const unplaced = machine === undefined && planner.current().plan().waiting.includes(name);
-    return { launch, gaveUpOn, unplaced };
+    return { launch, gaveUpOn, isUnprepared, unplaced };
   }
 
   #mayLeave(name: string, machine: string): boolean {

@@ -91,6 +91,7 @@ it.each([
   ["an unchanged job of another image has run", { lines: "Image=localhost/other" }, "done"],
 ])("decides on an unhealthy new version if %s", async (_, job, phase) => {
   const world = await startWorld();
+  world.tags.digestOf = (image) => (image.includes("other") ? undefined : world.tags.base);
   const data = "Volume=shop_data:/data";
   const lines = `${job.lines ?? ""}\n${data}`;
   const services = (version: number, act: string) => [

@@ -113,6 +113,8 @@ const schemas = {
     at: v.number(),
     /** The machine where the failed unit stays until its retry is due. */
     waitsOn: v.exactOptional(v.string()),
+    /** The latest machine could not prepare the unit, so its program has not failed. */
+    isUnprepared: v.exactOptional(v.boolean()),
     /** Machines that are excluded from retries for now. */
     on: v.array(v.string()),
   }),

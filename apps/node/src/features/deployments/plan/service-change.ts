@@ -1,6 +1,7 @@
 import type { ServicePlan, UpRequest } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { withContainers } from "../../../state/units/pods.js";
+import { FORCED } from "./compare-service.js";
 import { conditionsOf, isLive, type ProjectState } from "./project-state.js";
 import { dependenciesOf, type Member, type Wanted } from "./wanted.js";
 
@@ -100,7 +101,8 @@ function hasMigrationJob(wanted: Wanted, earlier: readonly ServiceChange[]): boo
   return jobs.some(({ wanted: job, plan, hasData }) => {
     const image = job.model.container?.image;
     const hasSameImage = image !== undefined && images.includes(image);
-    return hasData && (hasSameImage || deploysNewVersion(plan));
+    const hasChanged = deploysNewVersion(plan) && !plan.changed.includes(FORCED);
+    return hasData && (hasSameImage || hasChanged);
   });
 }
 
