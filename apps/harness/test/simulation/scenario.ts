@@ -38,6 +38,8 @@ export interface Scenario {
   readonly machines: number;
   /** The CLI runs on the first machine, and so uses bind mounts in place. */
   readonly isLocal: boolean;
+  /** How far clocks are ahead, by `laptop`, `m1` and so on. By default, the seed decides. */
+  readonly clockOffsetsMs?: Readonly<Record<string, number>>;
   /** By directory, which is also the project's name. */
   readonly projects: Readonly<Record<string, Project>>;
   /** Unit files in the directory `units`, by name. */

@@ -35,6 +35,7 @@ function* simplerSteps(step: Step): Generator<Step> {
 function* simplerSetups(scenario: Scenario): Generator<Scenario> {
   const { machines, isLocal, projects, steps } = scenario;
   if (machines > 1) yield { ...scenario, machines: 1 };
+  if (scenario.clockOffsetsMs === undefined) yield { ...scenario, clockOffsetsMs: {} };
   if (isLocal) yield { ...scenario, isLocal: false };
   for (const name of Object.keys(projects).length > 1 ? Object.keys(projects) : []) {
     yield {

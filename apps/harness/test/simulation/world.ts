@@ -1,6 +1,7 @@
 // Runs the steps of a scenario on a simulated cluster, and lets the promises watch.
 import { EventEmitter } from "node:events";
 import { Applications } from "./application.js";
+import { clockOffsetsOf } from "./clock-offsets.js";
 import { Cluster, DATA_DIRECTORY, type Machine } from "./cluster.js";
 import { Command } from "./command.js";
 import { damageRecords } from "./damage.js";
@@ -79,6 +80,14 @@ export class World extends EventEmitter {
       onRoutesChange: () => this.emit("routes"),
       log: this.#log,
     });
+    const offsets = clockOffsetsOf(scenario);
+    for (const host of this.kernel.hosts) {
+      host.clockOffsetMs = offsets[host.name] ?? 0;
+      if (host.clockOffsetMs === 0) continue;
+      const text = `The clock of ${host.name} is off by ${host.clockOffsetMs / 1_000} s`;
+      this.transcript.comment(text);
+      this.#log?.(text);
+    }
     this.applications.on("start", ({ project }) => {
       for (const command of this.running) command.hasStartedContainer ||= command.concerns(project);
     });

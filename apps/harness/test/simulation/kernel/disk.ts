@@ -1,6 +1,5 @@
 // A computer's files, in memory. Every write is durable at once.
 import { posix } from "node:path";
-import type { Clock } from "./clock.js";
 
 const BLOCK_BYTES = 4_096;
 const LINKS_MAX = 20;
@@ -54,16 +53,21 @@ export function sizeOf(node: Inode): number {
   return bytes;
 }
 
+interface WallClock {
+  /** Milliseconds since the epoch. */
+  readonly wall: number;
+}
+
 export class Disk {
   readonly totalBytes = 20 * 2 ** 30;
   /** Called with the path of each change. */
   onChange: (path: string) => void = () => {};
-  readonly #clock: Clock;
+  readonly #clock: WallClock;
   readonly #root: Inode;
   #inodes = 1_000;
   #isFull = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: WallClock) {
     this.#clock = clock;
     this.#root = this.#inode("directory");
   }

@@ -103,7 +103,7 @@ function processOf(slot: Slot) {
 export function globalsOf(slot: Slot) {
   const kernel = () => slot.process.host.kernel;
   const clear = (timer?: Timer) => timer?.close();
-  const now = () => kernel().clock.wall;
+  const now = () => slot.process.host.wall;
 
   function SimulatedDate(...args) {
     return args.length === 0 ? new Date(now()) : new Date(...args);

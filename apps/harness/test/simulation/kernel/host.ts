@@ -46,13 +46,20 @@ export class Host {
   readonly environment: Record<string, string> = { PATH: "/usr/bin", HOME: "/root" };
   isOn = false;
   bootedAt = 0;
+  /** How far its clock is ahead of the simulation's. */
+  clockOffsetMs = 0;
 
   constructor(kernel: Kernel, name: string, address: string) {
     this.kernel = kernel;
     this.name = name;
     this.address = address;
-    this.disk = new Disk(kernel.clock);
+    this.disk = new Disk(this);
     kernel.hosts.push(this);
+  }
+
+  /** The date by its own clock, in milliseconds since the epoch. */
+  get wall(): number {
+    return this.kernel.clock.wall + this.clockOffsetMs;
   }
 
   powerOn(): void {

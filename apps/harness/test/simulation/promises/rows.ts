@@ -177,6 +177,12 @@ export function watchRows(world: World): void {
     faultAt = clock.wall;
   });
 
+  // A checkpoint is dated by the clock of the leader that took it.
+  const leaderOffsets = new Set<number>();
+  for (const event of ["fault", "end"]) {
+    world.on(event, () => leaderOffsets.add(world.cluster.leader?.clockOffsetMs ?? 0));
+  }
+
   world.on("begin", (command: Command) => {
     for (const dataset of datasets.values()) {
       const { isExcluded } = world.files[dataset.project]?.services[dataset.name] ?? {};
@@ -216,6 +222,8 @@ export function watchRows(world: World): void {
     if (revision === undefined || others.length > 0 || command.sawFault) return;
     const history = await world.history(command.project);
     const at = history.find((one) => one.revision === Number(revision))?.checkpoint?.at;
+    const earliest = at - Math.max(...leaderOffsets);
+    const latest = at - Math.min(...leaderOffsets);
     const taker = world.commands.findLast(({ output }) =>
       output.includes(`Checkpoint of revision ${revision}:`),
     );
@@ -227,8 +235,8 @@ export function watchRows(world: World): void {
       if (seenAt < command.beganAt || isUnread || skips.some((line) => line.includes(dataset.name)))
         continue;
       const rows = rowsOf(dataset.text).map((row) => ({ row, ...written.get(row) }));
-      const late = rows.find((one) => one.writer?.startedAt > at && one.at < command.beganAt);
-      if (late && rows[0].at < at) {
+      const late = rows.find((one) => one.writer?.startedAt > latest && one.at < command.beganAt);
+      if (late && rows[0].at < earliest) {
         world.report(
           `4/a data rollback left ${kindOf(dataset)} data`,
           `${dataset} still has "${late.row}"`,

@@ -9,8 +9,20 @@ export const EVERY_TWO_MINUTES = "*:0/2";
 const PERIODS_MS = { "@hourly": 3_600_000, [EVERY_TWO_MINUTES]: 120_000 };
 /** A run that was repeated after a failure, and an elapse that came late, may follow each other. */
 const OWED_MAX = 2;
-/** A machine needs a moment to record the end of a run. */
-const RECORDING_MS = 1_000;
+/** A run has not finished until its machine has recorded that, which takes a moment. */
+export const RECORDING_MS = 100;
+/** If a new leader's clock is further ahead than this, it may cut a period too short for a run. */
+const JUMP_MS_MAX = 30_000;
+
+/** The cluster's date is that of its leader. It does not go back, or an elapse would come twice. */
+function calendarOf(world: World): () => number {
+  const { cluster } = world;
+  let date = cluster.machines[0].wall;
+  return () => {
+    date = Math.max(date, cluster.leader?.wall ?? date);
+    return date;
+  };
+}
 
 class Job {
   /** The runs that may still complete. */
@@ -39,19 +51,20 @@ export function watchTimers(
 ): void {
   const { clock, applications } = world;
   const jobs = new Map<string, Job>();
+  const date = calendarOf(world);
   for (const [project, { services }] of Object.entries(projects)) {
     for (const [service, { schedule }] of Object.entries(services)) {
-      if (schedule) jobs.set(`${project} ${service}`, new Job(PERIODS_MS[schedule], clock.wall));
+      if (schedule) jobs.set(`${project} ${service}`, new Job(PERIODS_MS[schedule], date()));
     }
   }
   for (const name of Object.keys(units).filter((one) => one.endsWith(".timer"))) {
-    jobs.set(name.replace(/timer$/, "service"), new Job(PERIODS_MS[EVERY_TWO_MINUTES], clock.wall));
+    jobs.set(name.replace(/timer$/, "service"), new Job(PERIODS_MS[EVERY_TWO_MINUTES], date()));
   }
 
   function follow(name: string, task: Task): void {
     const job = jobs.get(name);
     if (job === undefined) return;
-    if (job.owed(clock.wall) === 0) {
+    if (job.owed(date()) === 0) {
       world.report("3/a scheduled job ran without an elapse", `${name} on ${task.host.name}`);
     }
     let wasStopped = false;
@@ -61,7 +74,7 @@ export function watchTimers(
     });
     task.once("end", () => {
       if (wasStopped || task.signal !== undefined || !task.host.isOn) return;
-      job.owed(clock.wall, -1);
+      job.owed(date(), -1);
       job.last = { at: clock.wall, task };
     });
   }
@@ -72,7 +85,8 @@ export function watchTimers(
   });
   world.on("fault", () => {
     for (const job of jobs.values()) {
-      if (job.last && clock.wall - job.last.at < RECORDING_MS) job.owed(clock.wall, 1);
+      const isUnrecorded = job.last && clock.wall - job.last.at < RECORDING_MS;
+      job.owed(date(), isUnrecorded ? 1 : 0);
     }
   });
   world.on("begin", ({ verb, project, argv }: Command) => {
@@ -80,20 +94,28 @@ export function watchTimers(
       const [owner, service] = name.split(" ");
       const namesJob = (word: string) => word === service || word === `${owner}-${service}-1`;
       const asksForRun = verb === "compose restart" || argv.some(namesJob);
-      if (owner === project && asksForRun) job.owed(clock.wall, 1);
+      if (owner === project && asksForRun) job.owed(date(), 1);
     }
   });
-  if (keepsSchedules) void watchElapses(world, jobs);
+  if (keepsSchedules) void watchElapses(world, jobs, date);
 }
 
 /** Each period must see the end of a run. The first is left for setting the timers up. */
-async function watchElapses(world: World, jobs: ReadonlyMap<string, Job>): Promise<void> {
+async function watchElapses(world: World, jobs: ReadonlyMap<string, Job>, date: () => number): Promise<void> {
   const { clock } = world;
   const periodMs = PERIODS_MS[EVERY_TWO_MINUTES];
-  await clock.sleep(periodMs);
+  const period = () => Math.floor(date() / periodMs);
+
+  async function awaitElapse(): Promise<void> {
+    const current = period();
+    while (period() === current) await clock.sleep(500);
+  }
+
+  await awaitElapse();
   for (;;) {
     const elapsedAt = clock.wall;
-    await clock.sleep(periodMs);
+    await awaitElapse();
+    if (clock.wall - elapsedAt < periodMs - JUMP_MS_MAX) continue;
     for (const [name, { last }] of jobs) {
       if ((last?.at ?? 0) < elapsedAt) world.report("3/an elapse had no run", name);
     }
