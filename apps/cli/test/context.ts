@@ -21,6 +21,7 @@ export function contextOf(
     api: {
       downMachines: async () => [],
       machines: async () => [],
+      projects: { list: async () => [] },
       rollout: async () => undefined,
       ...api,
     },

@@ -170,7 +170,7 @@ async function deploy(context: Context, file: string, options: DeployOptions): P
     });
   }
   const strategy = strategyOf(options);
-  refuseFolderMember(await context.api.findUnit(unit.name.name));
+  await refuseFolderMember(context.api, unit);
   await warnOfIdleLinks(context, singleDrafts(unit, content));
   await rollOut(context, unit.name.name, { content, ...strategy }, options);
 }

@@ -96,7 +96,7 @@ async function requestOf(
       const unit = unitArgument(only(names, verb));
       const content = readDeployedFile(unit);
       if (content === undefined) throw new CliError(`there is no file ${unit.path}`);
-      refuseFolderMember(await context.api.findUnit(unit.name.name));
+      await refuseFolderMember(context.api, unit);
       return { deploy: { name: unit.name.name, content } };
     }
     case "scale": {

@@ -26,9 +26,11 @@ import {
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import type { Draft } from "../folder-compiler/draft.js";
+import { claimingFolder } from "../folder-plan/claimed-units.js";
 import { companionsOf } from "../folder-plan/companions.js";
 import { folderOf } from "../folder-plan/deployed.js";
 import { singleDrafts, warnOfIdleLinks } from "../folder-plan/idle-links.js";
+import type { PreparedFolder } from "../folder-plan/prepare.js";
 import { findTemplateSource, instanceContent } from "../unit-files/instance-content.js";
 import { podFileOf } from "../unit-files/pod-files.js";
 import { isSameFile } from "../unit-files/same-file.js";
@@ -36,7 +38,7 @@ import { type UnitArgument, unitArgument } from "../unit-files/unit-argument.js"
 import { isContainerPath, readTemplateFile, readUnitFile } from "../unit-files/unit-source.js";
 import { confirmStop } from "./confirm-stop.js";
 import { reportStarts } from "./report-starts.js";
-import { unappliedEdit } from "./unapplied-edit.js";
+import { prepareSilently, unappliedEdit } from "./unapplied-edit.js";
 
 export interface DesireOptions extends WaitOptions {
   readonly block: boolean;
@@ -149,7 +151,8 @@ async function put(
   options: PutOptions,
 ): Promise<UnitInfo> {
   const { name } = unit.name;
-  const { body, known, unapplied } = await putRequest(context, unit, desired, options);
+  const { body, known, unapplied, folder } = await putRequest(context, unit, desired, options);
+  await provideFolder(context, folder);
   if (unapplied !== undefined) context.failures.push(unapplied);
   if (options.replace && known !== undefined && known.content === body.content) {
     await context.output.say(`Found same Unit(${name}) in Registry, nothing to do\n`);
@@ -168,6 +171,13 @@ async function put(
     : await putAccepted(context, name, { ...body, ...(again && { again }) });
   options.files.push(...singleDrafts(unit, body.content ?? known?.content ?? ""));
   return printWarnings(context, result);
+}
+
+/** Sends the variables, uploads and volumes that a folder's unit needs. */
+async function provideFolder(context: Context, folder: PreparedFolder | undefined): Promise<void> {
+  if (folder === undefined) return;
+  await context.consent.require(folder.consequences);
+  await folder.provide();
 }
 
 /** Writes a unit, once the consequences of its file are accepted. */
@@ -191,7 +201,8 @@ async function putFirstInstance(
   template: UnitArgument,
   options: PutOptions,
 ): Promise<UnitInfo> {
-  const { body } = await putRequest(context, template, "inactive", options);
+  const { body, folder } = await putRequest(context, template, "inactive", options);
+  await provideFolder(context, folder);
   const { name, prefix } = template.name;
   await putAccepted(context, name, body);
   context.note(
@@ -211,6 +222,8 @@ export interface PutRequest {
   readonly known: UnitDetail | undefined;
   /** The error to end with, because the request leaves out an edit of the local files. */
   readonly unapplied?: CliError | undefined;
+  /** The folder that the content is from, if the request creates one of its units. */
+  readonly folder?: PreparedFolder;
 }
 
 /**
@@ -229,6 +242,9 @@ export async function putRequest(
   const known = await context.api.findUnit(unit.name.name);
   const file = readUnitFile(unit);
   if (known === undefined) {
+    const hasFile = (file ?? readTemplateFile(unit)) !== undefined;
+    const ofFolder = hasFile ? await folderUnitRequest(context, unit, desired) : undefined;
+    if (ofFolder !== undefined) return ofFolder;
     if (file === undefined) return newInstanceRequest(context, unit, desired);
     return { body: { content: file, desired, replace }, known };
   }
@@ -251,6 +267,20 @@ export async function putRequest(
   const fix = isBusy ? `${VERBS[known.desired]} --replace` : "--replace";
   const unapplied = await unappliedEdit(context, unit, known, fix);
   return { body: { desired: wanted }, known, unapplied };
+}
+
+/** Returns the request that creates a unit as its folder would, if a folder has claimed it. */
+async function folderUnitRequest(
+  context: Context,
+  unit: UnitArgument,
+  desired: DesiredState,
+): Promise<PutRequest | undefined> {
+  const directory = await claimingFolder(context.api, unit);
+  if (directory === undefined) return undefined;
+
+  const folder = await prepareSilently(context, directory);
+  const wanted = folder.units.find(({ name }) => name === unit.name.name);
+  return wanted && { body: { content: wanted.content, desired }, known: undefined, folder };
 }
 
 async function newInstanceRequest(

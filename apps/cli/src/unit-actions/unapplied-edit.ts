@@ -2,13 +2,15 @@
 
 import { existsSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
-import type { UnitDetail } from "@flotilla/client";
+import type { Client, UnitDetail } from "@flotilla/client";
 import { serviceNameOf } from "@flotilla/units";
 import type { UnitContext } from "../cluster-units/outcome.js";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
 import { folderNameOf, isDirectory } from "../folder-compiler/listing.js";
+import { claimingFolder } from "../folder-plan/claimed-units.js";
 import { folderOf } from "../folder-plan/deployed.js";
+import type { PreparedFolder } from "../folder-plan/prepare.js";
 import { dropInsOf, isIncluded } from "../unit-files/local-drop-ins.js";
 import { isSameFile } from "../unit-files/same-file.js";
 import { type UnitArgument, unitArgument } from "../unit-files/unit-argument.js";
@@ -34,9 +36,10 @@ export async function unappliedEdit(
   if (local === undefined)
     return known.name === unit.name.name ? strayDropIn(unit, known) : undefined;
 
-  if (folderOf(known) !== undefined) {
+  const folder = folderOf(known);
+  if (folder !== undefined) {
     const isEdited = await isEditedInFolder(context, known, unit.path);
-    return isEdited ? differs(known, unit.path, folderHint(known)) : undefined;
+    return isEdited ? differs(known, unit.path, folderHint(folder)) : undefined;
   }
   if (isSameFile(known, local)) return undefined;
 
@@ -59,10 +62,15 @@ async function isEditedInFolder(
     directory = parent;
   }
 
+  const { units } = await prepareSilently(context, directory);
+  return units.find(({ name }) => name === (known.pod ?? known.name))?.isEdited ?? true;
+}
+
+/** Compiles a folder for a command on one of its units, without the warnings about the others. */
+export async function prepareSilently(context: Context, directory: string): Promise<PreparedFolder> {
   const { prepareFolder } = await import("../folder-plan/prepare.js");
   const silent = { ...context, note: () => undefined, warn: () => undefined };
-  const { units } = await prepareFolder(silent, directory, { replace: false });
-  return units.find(({ name }) => name === (known.pod ?? known.name))?.isEdited ?? true;
+  return prepareFolder(silent, directory, { replace: false });
 }
 
 /** Adds a failure for each argument whose local file differs from the cluster's, for commands that send none. */
@@ -79,16 +87,25 @@ export async function reportUnappliedEdits(
 }
 
 /** Throws if a unit belongs to a folder. Alone, its file would lose its paths, networks and placement. */
-export function refuseFolderMember(known: UnitDetail | undefined): void {
-  if (known === undefined || folderOf(known) === undefined) return;
-  throw new CliError(`cannot deploy ${known.name} alone: it belongs to a folder`, {
+export async function refuseFolderMember(api: Client, unit: UnitArgument): Promise<void> {
+  const folder = await ownerOf(api, unit);
+  if (folder === undefined) return;
+  throw new CliError(`cannot deploy ${unit.name.name} alone: it belongs to a folder`, {
     code: "unit-differs",
-    hint: folderHint(known),
+    hint: folderHint(folder),
   });
 }
 
-function folderHint(known: UnitDetail): string {
-  return `run flotilla deploy with the directory of the folder ${folderOf(known)}`;
+/** Returns the name of the folder that has a unit, or has claimed it. */
+async function ownerOf(api: Client, unit: UnitArgument): Promise<string | undefined> {
+  const known = await api.findUnit(unit.name.name);
+  if (known !== undefined) return folderOf(known);
+  const directory = await claimingFolder(api, unit);
+  return directory && folderNameOf(directory);
+}
+
+function folderHint(folder: string): string {
+  return `run flotilla deploy with the directory of the folder ${folder}`;
 }
 
 function differs({ name }: UnitDetail, path: string, hint: string): CliError {
