@@ -63,6 +63,11 @@ export const TIMER_SITUATIONS: Record<string, Scenario> = {
     { type: "restart-leader" },
     wait(70),
   ]),
+  "the clock of the next leader is minutes behind": {
+    ...scenarioOf(1, [wait(135), { type: "restart-leader" }, wait(240)]),
+    machines: 2,
+    clockOffsetsMs: { m2: -200_000 },
+  },
   "each machine is drained while timers wait": scenarioOf(1, [
     wait(135),
     ...MACHINES.flatMap(drain),

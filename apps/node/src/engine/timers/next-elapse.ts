@@ -2,8 +2,10 @@ import { createHash } from "node:crypto";
 import { nextDate, type TimerSection, type TimerTrigger } from "@flotilla/units";
 import type { TimerRecord } from "../../state/records.js";
 
-/** The tolerated clock skew, in milliseconds. */
+/** A run's times count unless they are further in the future than this, in milliseconds. */
 const CLOCKS_MS = 60_000;
+/** Machines may differ by this much. A leader that set such a record back would repeat its elapse. */
+const SUPPORTED_SKEW_MS = 5 * 60_000;
 
 /** A timer's past events, in milliseconds since the epoch. */
 export interface TimerPast {
@@ -72,7 +74,7 @@ function timeOf(
 export function setBack(record: TimerRecord, now: number): TimerRecord | undefined {
   const { activatedAt, elapsedAt, job } = record;
   const ahead = Math.max(activatedAt, elapsedAt ?? 0, job?.startedAt ?? 0) - now;
-  if (ahead <= CLOCKS_MS) return undefined;
+  if (ahead <= SUPPORTED_SKEW_MS) return undefined;
   return {
     ...record,
     activatedAt: activatedAt - ahead,
