@@ -67,7 +67,10 @@ async function isEditedInFolder(
 }
 
 /** Compiles a folder for a command on one of its units, without the warnings about the others. */
-export async function prepareSilently(context: Context, directory: string): Promise<PreparedFolder> {
+export async function prepareSilently(
+  context: Context,
+  directory: string,
+): Promise<PreparedFolder> {
   const { prepareFolder } = await import("../folder-plan/prepare.js");
   const silent = { ...context, note: () => undefined, warn: () => undefined };
   return prepareFolder(silent, directory, { replace: false });

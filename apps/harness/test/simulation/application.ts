@@ -21,10 +21,12 @@ done
 if [ "$ROLE" = job ]; then exit; fi
 mkdir -p /www/admin; echo "$(hostname) $VERSION.$SETTING" | tee /www/index.html >/www/admin/index.html
 httpd -p 8080 -h /www; touch /ready
+if [ "$fault" = late-crash ]; then pause 12; exit 1; fi
 while :; do add "row $(date +%s)"; pause 2; done
 `;
 
 const ROW_MS = 2_000;
+const LATE_CRASH_MS = 12_000;
 const BALLAST_BYTES = 300 * 2 ** 20;
 
 /** One run of the program. */
@@ -126,6 +128,7 @@ export class Applications extends EventEmitter {
     if (role === "job") return 0;
     container.isServing = true;
     this.emit("serving", container);
+    if (fault === "late-crash") return await task.sleep(LATE_CRASH_MS).then(() => 1);
     for (;;) {
       if (!task.isFrozen) this.#add(container, "row");
       await task.sleep(ROW_MS);

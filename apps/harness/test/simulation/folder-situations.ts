@@ -25,6 +25,7 @@ const SITE = {
   db: server(1),
   web: server(2, { requires: ["anchor", "db"] }),
 };
+const WITH_JOB = { anchor: server(0), job: server(1, { kind: "job" }) };
 
 export const FOLDER_SITUATIONS: Record<string, Scenario> = {
   "a server has stopped with a crashing dependency, and the folder is rolled back": {
@@ -39,6 +40,43 @@ export const FOLDER_SITUATIONS: Record<string, Scenario> = {
       write({ ...SITE, db: server(1, { version: 2, crashes: true }) }),
       command("deploy ./", false),
       command(`compose -p ${FOLDER_NAME} rollback`, true),
+    ],
+  },
+  "a file that a failed deploy has undone is started singly, and then deleted": {
+    seed: 1,
+    machines: 3,
+    isLocal: false,
+    projects: {},
+    steps: [
+      // The removal of a unit makes the failure undo the whole deployment.
+      write({ ...SITE, old: server(4) }),
+      command("deploy ./", true),
+      write({
+        ...SITE,
+        db: server(1, { version: 2, crashes: true }),
+        extra: server(3, { requires: ["db"] }),
+      }),
+      command("deploy ./", false),
+      command("start extra", true),
+      write(SITE),
+      command("deploy ./", true),
+    ],
+  },
+  "a deploy is repeated while a server that wants a job keeps crashing": {
+    seed: 4,
+    machines: 1,
+    isLocal: false,
+    projects: {},
+    steps: [
+      write({ ...WITH_JOB, old: server(4) }),
+      command("deploy ./", true),
+      command(`compose -p ${FOLDER_NAME} stop`, true),
+      write({
+        ...WITH_JOB,
+        extra: server(3, { crashes: true, requires: ["anchor"], wants: ["job"] }),
+      }),
+      command("deploy ./", false),
+      command("deploy ./", false),
     ],
   },
   "a deploy is repeated while an unchanged server keeps crashing": {

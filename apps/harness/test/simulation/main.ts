@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { generate } from "./generate.js";
 import { generateFolders } from "./generate-folders.js";
+import { generateReleases } from "./generate-releases.js";
 import { generateTimers } from "./generate-timers.js";
 import { isKnown } from "./known-failures.js";
 import { Product } from "./product.js";
@@ -20,6 +21,7 @@ const USAGE = `Usage: npm run simulate -w @flotilla/harness -- [options]
   --steps N        the number of steps of each seed (default 30)
   --timers         generate scenarios of timers and faults instead of projects and commands
   --folders        generate scenarios of a folder of units instead
+  --releases       generate scenarios of failing releases, rollbacks and a job instead
   --scenario FILE  run a saved scenario, or a list of them, instead of seeds
   --kind TEXT      fail on the kinds that contain this text, also known ones, and on no others
   --no-shrink      print failures without shrinking them
@@ -36,6 +38,7 @@ const OPTIONS = {
   steps: { type: "string", default: "30" },
   timers: { type: "boolean" },
   folders: { type: "boolean" },
+  releases: { type: "boolean" },
   scenario: { type: "string" },
   kind: { type: "string" },
   "no-shrink": { type: "boolean" },
@@ -72,7 +75,8 @@ function readScenarios(file: string): Scenario[] {
   }
 }
 
-function generatorOf({ timers, folders }) {
+function generatorOf({ timers, folders, releases }) {
+  if (releases) return generateReleases;
   if (timers) return generateTimers;
   return folders ? generateFolders : generate;
 }

@@ -7,8 +7,11 @@ export const MAX_LOSS_SECONDS = 30;
 /** The bcrypt hash of "secret". */
 const USERS = "admin:$2b$04$Hai7qQL/f5l.x3b.C90/kOhyX2l97pp0zelcVzlkC9omQG28BOq.i\n";
 
-/** `unready` never passes its health check, but stores the requests of the server that it `uses`. */
-export type Fault = "crash" | "hang" | "exit-137" | "unready";
+/**
+ * `unready` never passes its health check, but stores the requests of the server that it `uses`.
+ * `late-crash` serves for some seconds after each start. An image with `missing-layer` cannot be fetched.
+ */
+export type Fault = "crash" | "late-crash" | "hang" | "exit-137" | "unready" | "missing-layer";
 export type DataKind =
   | "plain"
   | "named"

@@ -6,12 +6,14 @@ import { watchDeclarations } from "./promises/declarations.js";
 import { watchDeployments } from "./promises/deployments.js";
 import { watchFolders } from "./promises/folders.js";
 import { watchHints } from "./promises/hints.js";
+import { watchJobs } from "./promises/jobs.js";
 import { watchReboots } from "./promises/reboots.js";
 import { watchRequests } from "./promises/requests.js";
 import { watchRows } from "./promises/rows.js";
 import { watchServing } from "./promises/serving.js";
 import { watchTimers } from "./promises/timers.js";
 import { watchUpgrades } from "./promises/upgrades.js";
+import { watchVersions } from "./promises/versions.js";
 import type { Scenario } from "./scenario.js";
 import { World } from "./world.js";
 
@@ -36,6 +38,8 @@ const WATCHERS = [
   watchCheckpoints,
   watchUpgrades,
   watchReboots,
+  watchJobs,
+  watchVersions,
   watchHints,
   watchConsequences,
   watchDeclarations,

@@ -16,6 +16,12 @@ it(`runs scheduled jobs once for each elapse with ${SEED}`, LIMIT, async () => {
   expect(status, text).toBe(0);
 });
 
+it(`survives failing releases with ${SEED}`, LIMIT, async () => {
+  const seeds = byDepth({ small: "--seeds=4", full: "--seeds=40" });
+  const { status, text } = await simulate(["--releases", SEED, seeds, "--no-shrink"]);
+  expect(status, text).toBe(0);
+});
+
 it(`leaves a folder as its first start would with ${SEED}`, LIMIT, async () => {
   const seeds = byDepth({ small: "--seeds=4", full: "--seeds=40" });
   const { status, text } = await simulate(["--folders", SEED, seeds, "--no-shrink"]);

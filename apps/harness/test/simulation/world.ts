@@ -32,7 +32,8 @@ export interface Failure {
 
 /**
  * Emits `begin` and `end` with a command, `fault` when a machine or daemon stops or starts, `routes` when a
- * proxy may answer differently, `program` with the process of a plain unit, and `stepped` after each step.
+ * proxy may answer differently, `program` with the process of a plain unit, `stepped` after each step, and
+ * `rested` if nothing is left to do before a reboot.
  */
 export class World extends EventEmitter {
   readonly kernel: Kernel;

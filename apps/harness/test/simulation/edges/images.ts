@@ -4,7 +4,7 @@ import { buffer } from "node:stream/consumers";
 import type { Process } from "../kernel/host.js";
 import { entriesOf } from "./ustar.js";
 
-interface Image {
+export interface Image {
   readonly Env: readonly string[];
   readonly Volumes: Record<string, object>;
 }
@@ -32,6 +32,8 @@ export class Registry {
   readonly blobs = new Map<string, string>();
   /** Called if no machine and no registry has an image that a machine needs. */
   onMissing: (digest: string) => void = () => {};
+  /** Called if a machine cannot get or store an image. */
+  onFetchFailure: (image: Image) => void = () => {};
 
   publish(reference: string, dockerfile: string): void {
     const content = JSON.stringify(imageOf(dockerfile));
@@ -89,7 +91,14 @@ export function imagesEdge(daemon: Process, registry: Registry, hostOf, JobError
       if (disk.find(path)) return;
       const content = this.#contentOf(image);
       await daemon.sleep(PULL_MS);
-      disk.write(path, content);
+      try {
+        if (content.includes("IMAGE_FAULT=missing-layer"))
+          throw new JobError("not-found", `the registry lacks a layer of ${image.digest}`);
+        disk.write(path, content);
+      } catch (error) {
+        registry.onFetchFailure(JSON.parse(content));
+        throw error;
+      }
     }
 
     describeJob({ image }) {

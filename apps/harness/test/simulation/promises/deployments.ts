@@ -208,6 +208,8 @@ export function watchDeployments(world: World): void {
         }
       }
       const now = describe(serversOf(project));
+      // A version that crashes later is no longer one to return to. versions.ts checks that.
+      if (serversOf(project).some(({ task }) => task.env.FAULT ?? task.env.IMAGE_FAULT)) continue;
       const isNew = now !== earlier.at(-1);
       // A deployment that changed only a job or a route is a revision that `describe` cannot tell apart.
       if (isNew) worked.set(project, [...earlier, now]);

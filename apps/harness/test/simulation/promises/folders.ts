@@ -66,6 +66,13 @@ export function watchFolders(world: World): void {
   async function checkDeploy(command: Command): Promise<void> {
     const { folder, servers } = began.get(command);
     const isBroken = startedIn(folder).some((stem) => folder[stem].crashes);
+    if (command.succeeded && isBroken && world.folder === folder) {
+      lastGood = undefined;
+      // `start` waits for no health.
+      if (command.verb === "deploy")
+        world.report("4/deploy succeeded in a crash loop", command.output);
+      return;
+    }
     if (command.succeeded) {
       lastGood = folder;
       hasFailed = false;

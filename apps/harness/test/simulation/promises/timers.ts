@@ -101,7 +101,11 @@ export function watchTimers(
 }
 
 /** Each period must see the end of a run. The first is left for setting the timers up. */
-async function watchElapses(world: World, jobs: ReadonlyMap<string, Job>, date: () => number): Promise<void> {
+async function watchElapses(
+  world: World,
+  jobs: ReadonlyMap<string, Job>,
+  date: () => number,
+): Promise<void> {
   const { clock } = world;
   const periodMs = PERIODS_MS[EVERY_TWO_MINUTES];
   const period = () => Math.floor(date() / periodMs);
