@@ -82,6 +82,7 @@ export class MachineUnits {
     // Observe the units.
     this.#runs = new RunRecorder({
       runs: runLog,
+      machineId,
       view,
       supervisor,
       launchOf: (name) => context.loadedUnit(name)?.launch,

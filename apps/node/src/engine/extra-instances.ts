@@ -2,6 +2,7 @@ import type { Compare, RequestOp } from "@flotilla/kv";
 import type { RegistryKeys } from "../state/keys.js";
 import { encodeRecord, type UnitRecord } from "../state/records.js";
 import { EXTRA_RUN_PREFIX, type ExtraMark, markedInstance } from "../state/rollouts/surge.js";
+import { withNewRun } from "../state/runs/start-run.js";
 import { nextFile } from "../state/units/next-file.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
 import { destroyOps, putOp, unchanged } from "../state/writes/registry.js";
@@ -27,6 +28,7 @@ export function startExtra(
   const unit = markedInstance(known, view) ?? nextInstance(template, view);
   // The store's revision makes the run unique without randomness.
   const run = `${EXTRA_RUN_PREFIX}${view.revision}`;
+  const launched = withNewRun(undefined, { id: run, cause: "cluster" });
   return {
     mark: { unit, run },
     compare: [
@@ -35,7 +37,7 @@ export function startExtra(
     ],
     success: [
       putOp(keys.unit(unit), encodeRecord("unit", nextFile(view, unit, file))),
-      putOp(keys.desired(unit), encodeRecord("desired", { state: "launched", run })),
+      putOp(keys.desired(unit), encodeRecord("desired", launched)),
     ],
   };
 }

@@ -2,6 +2,7 @@ import type { UnitModels } from "../state/units/unit-models.js";
 import { DrainController } from "./drains/drain-controller.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import { ExitController } from "./exits/exit-controller.js";
+import { RunHistory } from "./exits/run-history.js";
 import type { FailoverBrake } from "./failover/failover-brake.js";
 import { LeftoverStates } from "./failover/leftover-states.js";
 import { parseAhead } from "./parse-ahead.js";
@@ -63,6 +64,8 @@ export function startEngine(options: StartEngineOptions): Engine {
   // First, so that a drain never moves a run that has just ended.
   const exits = new ExitController({ store, keys, view, models, log: logOf("exits") });
   engine.addController("exits", exits);
+  const history = new RunHistory({ store, keys, view, models, log: logOf("exits") });
+  engine.addController("run history", history);
   const drains = new DrainController({ view, planner, models, successors, carryOut });
   engine.addController("drains", drains);
   const rollouts = new RolloutController({

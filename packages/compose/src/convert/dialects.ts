@@ -26,7 +26,9 @@ export type Addition =
   /** The address of `host_binding_ipv4` in published ports. */
   | "host-binding"
   /** LogDriver=none, for the logging driver `none`. */
-  | "no-log";
+  | "no-log"
+  /** Restart=no, for a file that says so. Such a service stays stopped if its machine goes down. */
+  | "no-restart";
 
 /** The way in which a converter writes units. */
 export interface Dialect {
@@ -39,7 +41,7 @@ export interface Dialect {
 /** The dialect of new and changed services. */
 export const CURRENT_DIALECT: Dialect = { format: 5, lacks: [] };
 
-const SINCE_0_7: readonly Addition[] = ["no-log"];
+const SINCE_0_7: readonly Addition[] = ["no-log", "no-restart"];
 const SINCE_0_6: readonly Addition[] = [
   ...SINCE_0_7,
   "network-labels",

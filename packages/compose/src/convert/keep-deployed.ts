@@ -38,6 +38,11 @@ const NOTICES: Partial<Record<Addition, KeyNotice>> = {
     key: "logging",
     message: `its output is stored despite the driver none, ${UNTIL}`,
   },
+  "no-restart": {
+    level: "warn",
+    key: "restart",
+    message: `it starts again after a reboot despite this policy, ${UNTIL}`,
+  },
   "policy-per-mount": {
     level: "warn",
     key: "volumes",

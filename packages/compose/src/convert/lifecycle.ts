@@ -1,5 +1,5 @@
 import { hasFixedAddress } from "./addresses.js";
-import { replicasOf, type ServiceContext, sortedEntries } from "./context.js";
+import { replicasOf, type ServiceContext, sortedEntries, useAddition } from "./context.js";
 import { unitStem } from "./names.js";
 import { needsOwnMachine } from "./placement.js";
 import { durationMs } from "./process.js";
@@ -44,14 +44,22 @@ export function writeHealth({ service, mode, dialect, unit }: ServiceContext): v
 }
 
 /** Converts `restart` and `deploy.restart_policy`, which takes precedence. */
-export function writeRestart({ service, mode, unit }: ServiceContext): void {
+export function writeRestart(context: ServiceContext): void {
+  const { service, mode, unit } = context;
   const policy = service.deploy?.restart_policy;
   const path = policy ? ["deploy", "restart_policy"] : ["restart"];
   const [condition = "", count] = policy
     ? [policy.condition ?? "any", policy.max_attempts]
     : (service.restart ?? "no").split(":");
   if (mode === "job") unit.raw("Service.Type", "oneshot");
-  if (condition === "no" || condition === "none") return;
+  if (condition === "no" || condition === "none") {
+    // A job is never resumed, and a service without a policy always is.
+    const isStated = policy !== undefined || service.restart !== undefined;
+    const isService = mode !== "job";
+    if (isStated && isService && useAddition(context, "no-restart"))
+      unit.raw("Service.Restart", "no");
+    return;
+  }
   const attempts = Number(count ?? 0);
   if (!/^(any|always|unless-stopped|on-failure)$/.test(condition) || !Number.isInteger(attempts)) {
     const hint = "use no, always, unless-stopped or on-failure[:N]";

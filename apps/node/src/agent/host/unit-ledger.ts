@@ -56,6 +56,11 @@ export class UnitLedger<Entry> {
     return this.#entries.get(unit);
   }
 
+  /** Returns a copy of all entries. */
+  entries(): [unit: string, entry: Entry][] {
+    return [...this.#entries];
+  }
+
   /** Replaces a unit's entry, or deletes it. The file follows in the background. */
   set(unit: string, entry: Entry | undefined): void {
     if (JSON.stringify(entry) === JSON.stringify(this.#entries.get(unit))) return;

@@ -2,16 +2,18 @@ import { constants } from "node:os";
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
 import type { RunReport } from "../../state/kinds/runs.js";
 import { conditionsOf } from "../../state/ordering/start-conditions.js";
+import { asInterrupted, INTERRUPTED } from "../../state/runs/interrupted-run.js";
 import {
   launchOf as currentLaunch,
   hashOfLaunch,
+  hasRecordedRuns,
   isSameRun,
   timedRunOf,
 } from "../../state/runs/launch.js";
 import { hasBegun, recordedRunOf } from "../../state/runs/run.js";
 import type { ParsedUnit } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import { unitStatus } from "../host/unit-status.js";
+import { staysDown, unitStatus } from "../host/unit-status.js";
 import { gaveUp } from "../status/gave-up.js";
 import { wasInterrupted } from "./interruption.js";
 import type { RunLog } from "./run-log.js";
@@ -19,12 +21,10 @@ import type { RunLog } from "./run-log.js";
 /** How a launch has ended. */
 export type Exit = NonNullable<RunReport["exit"]>;
 
-/** Docker reports this code for a container that was running when its host went down. */
-const INTERRUPTED: Exit = { code: 255, failed: true };
-
 /** The parts of the daemon that {@link RunRecorder} uses. */
 export interface RunRecorderOptions {
   readonly runs: RunLog;
+  readonly machineId: string;
   readonly view: ClusterView;
   readonly supervisor: LocalSupervisor;
   /** Returns the launch that the agent has started a unit for. */
@@ -34,8 +34,8 @@ export interface RunRecorderOptions {
 }
 
 /**
- * Records how the jobs of timers, and the containers of `compose` and `run`, start and end, so that a
- * reboot or a move repeats no command that has finished. Other units follow systemd, and start at each boot.
+ * Records how jobs, and the containers of `compose` and `run`, start and end, so that a reboot repeats no
+ * job, and a move no command that has finished. Other units follow systemd, and start at each boot.
  */
 export class RunRecorder implements Disposable {
   readonly #options: RunRecorderOptions;
@@ -46,9 +46,16 @@ export class RunRecorder implements Disposable {
     this.#stopListening = options.supervisor.onChange((status) => this.#observe(status));
   }
 
-  /** Records the units that were adopted, which may have ended while no flotillad ran. */
+  /** Records the units that were adopted, which may have ended while no flotillad ran, and the lost ones. */
   observeAll(): void {
-    for (const status of this.#options.supervisor.list()) this.#observe(status);
+    const { runs, supervisor } = this.#options;
+    for (const status of supervisor.list()) this.#observe(status);
+
+    for (const [unit, run] of runs.entries()) {
+      const status = run.endsWithMachine ? unitStatus(supervisor, unit) : undefined;
+      const isLost = run.endsWithMachine && (status === undefined || staysDown(status));
+      if (isLost) runs.set(unit, asInterrupted(run));
+    }
   }
 
   /** Returns this machine's record of a launch. */
@@ -77,8 +84,10 @@ export class RunRecorder implements Disposable {
 
   /** Makes an exit the status of a unit that the agent does not start. */
   restore(unit: string, launch: string, exit: Exit): void {
-    this.#options.runs.set(unit, { launch, exit });
-    this.#options.supervisor.control?.(unit)?.restoreExit(exit);
+    const { runs, supervisor } = this.#options;
+    const known = this.#known(unit).find((run) => isSameRun(run.launch, launch));
+    runs.set(unit, { ...startOf(known), launch, exit });
+    supervisor.control?.(unit)?.restoreExit(exit);
   }
 
   /** Call this before each start. The start must wait for the promise, if there is one. */
@@ -91,11 +100,18 @@ export class RunRecorder implements Disposable {
     return runs.synced();
   }
 
-  /** Call this with the hash of a unit's file when it is loaded, and without when it is unloaded. */
+  /** Call this with the hash of a unit's file when it is loaded or stopped, and without when it is unloaded. */
   loaded(unit: string, hash: string | undefined): void {
-    const { runs, view, parsed } = this.#options;
-    const { launch, exit } = runs.get(unit) ?? {};
-    if (launch === undefined) return;
+    const { runs, view, machineId, launchOf, parsed } = this.#options;
+    const run = runs.get(unit);
+    if (run === undefined) return;
+    const { launch, exit, endsWithMachine } = run;
+
+    if (endsWithMachine && launchOf(unit) === undefined) {
+      // A drain or a pause only postpones the run.
+      const isShuttingDown = view.machines.get(machineId)?.value.schedulable === false;
+      runs.set(unit, isShuttingDown ? asInterrupted(run) : { ...startOf(run), launch });
+    }
     if (hash === undefined) {
       // Each one-off has a new name, so their entries would pile up.
       if (!unit.includes("@") && !view.desired.has(unit)) runs.set(unit, undefined);
@@ -109,7 +125,9 @@ export class RunRecorder implements Disposable {
   hasFinished(unit: string): boolean {
     const { supervisor, parsed } = this.#options;
     const status = unitStatus(supervisor, unit);
-    return status !== undefined && this.#containerExit(status, parsed(unit)) !== undefined;
+    const file = parsed(unit);
+    if (status === undefined || file === undefined || !followsDocker(file)) return false;
+    return this.#exitOf(status, file, false) !== undefined;
   }
 
   [Symbol.dispose](): void {
@@ -128,43 +146,66 @@ export class RunRecorder implements Disposable {
   }
 
   #observe(status: UnitStatus): void {
-    const { runs, launchOf, parsed } = this.#options;
-    const { name, mainPid, hasFinished, isSettingUp, active } = status;
+    const { runs, machineId, launchOf, parsed } = this.#options;
+    const { name, mainPid, hasFinished, isSettingUp, active, startedAt } = status;
     const isRunning = mainPid > 0 && !isSettingUp && active !== "deactivating";
     const launch = isRunning || hasFinished ? launchOf(name) : undefined;
     const file = launch === undefined ? undefined : parsed(name);
     if (launch === undefined || file === undefined) return;
     const isTimed = this.#isTimed(name, launch);
-    if (!isTimed && !file.isComposeService && !file.isOneOff) return;
-    const exit = isTimed ? this.#timedExit(status, file) : this.#containerExit(status, file);
+    if (!isTimed && !hasRecordedRuns(file)) return;
+
     const known = this.recordOf(name, launch);
+    const exit = this.#exitOf(status, file, isTimed);
+    // The supervisor repeats an exit that it was given, but knows nothing else about that run.
+    if (exit !== undefined && known?.exit?.code === exit.code) return;
+
+    const isJob = isTimed || isOneshot(file);
+    const endsWithMachine = !resumes(file, isJob);
+    const start = { launch, machine: machineId, ...(startedAt && { startedAt }) };
     // Most starts need no record. One that repeats a launch replaces its exit: `flotilla restart` does.
-    const isNeeded = known || file.isOneOff || conditionsOf(file.model).length > 0;
-    if (exit !== undefined) runs.set(name, { launch, exit });
-    else if (isRunning && isNeeded) runs.set(name, { launch });
+    const hasWaited = conditionsOf(file.model).length > 0;
+    if (exit !== undefined) runs.set(name, { ...start, exit });
+    else if (!isRunning) return;
+    else if (endsWithMachine) runs.set(name, { ...start, endsWithMachine });
+    else if (isJob) runs.set(name, start);
+    else if (known || file.isOneOff || hasWaited) runs.set(name, { launch });
   }
 
-  #containerExit(status: UnitStatus, file: ParsedUnit | undefined): Exit | undefined {
-    const isRecorded = file?.model?.container && (file.isComposeService || file.isOneOff);
-    return isRecorded ? this.#exitIn(status, file) : undefined;
-  }
-
-  /** A job whose Restart= asks for another attempt gets it from the cluster. */
-  #timedExit(status: UnitStatus, file: ParsedUnit): Exit | undefined {
-    return gaveUp(status, file.model) ? undefined : this.#exitIn(status, file);
-  }
-
-  #exitIn(status: UnitStatus, file: ParsedUnit): Exit | undefined {
+  /** Returns how a unit has ended, unless it is going to start again. */
+  #exitOf(status: UnitStatus, file: ParsedUnit, isTimed: boolean): Exit | undefined {
     const { view, parsed } = this.#options;
-    const { hasFinished, exitCode, exitSignal, active } = status;
+    const { hasFinished, exitCode, exitSignal, active, stateChangedAt: at } = status;
     const { model } = file;
     if (!hasFinished || model === undefined) return undefined;
+    // A job whose Restart= asks for another attempt gets it from the cluster.
+    if ((isTimed || !followsDocker(file)) && gaveUp(status, model)) return undefined;
 
-    const pod = model.container?.pod && parsed(model.container.pod.unit)?.model;
-    if (wasInterrupted(status, model, pod, view) && !startsOnce(file)) return undefined;
     const code = exitCode ?? 128 + (constants.signals[exitSignal as NodeJS.Signals] ?? 0);
-    return { code, failed: active === "failed" };
+    const exit = { code, failed: active === "failed", at };
+    const pod = model.container?.pod && parsed(model.container.pod.unit)?.model;
+    if (!wasInterrupted(status, model, pod, view)) return exit;
+    return resumes(file, isTimed || isOneshot(file)) ? undefined : { ...exit, interrupted: true };
   }
+}
+
+/** Returns the machine and the time of a run's start. */
+function startOf(run: RunReport | undefined): Pick<RunReport, "machine" | "startedAt"> {
+  const { machine, startedAt } = run ?? {};
+  return { ...(machine && { machine }), ...(startedAt && { startedAt }) };
+}
+
+function isOneshot({ model }: ParsedUnit): boolean {
+  return model?.service?.type === "oneshot" && !model.service.remainAfterExit;
+}
+
+function followsDocker({ model, isComposeService, isOneOff }: ParsedUnit): boolean {
+  return model?.container !== undefined && (isComposeService === true || isOneOff === true);
+}
+
+/** Tells whether a unit starts again after its machine has interrupted it. A job needs a restart policy. */
+function resumes({ model, isOneOff, forbidsRestart }: ParsedUnit, isJob: boolean): boolean {
+  return model?.service?.restart !== "no" || !(isJob || isOneOff || forbidsRestart);
 }
 
 /** As in Docker, a one-off without a restart policy is not started again even if it was interrupted. */

@@ -57,6 +57,7 @@ function machine(script: string, sections: string) {
     }
     const recorder = new RunRecorder({
       runs,
+      machineId: "m",
       view,
       supervisor,
       parsed: () => file,

@@ -5,7 +5,7 @@ import { startImageState } from "../../../test/support/image-state.js";
 import { PodController } from "../../features/pods/controller/pod-controller.js";
 import { runOf, startsAgain } from "../../state/runs/run.js";
 import { requestOf } from "../../state/units/pods.js";
-import { desireOp } from "../../state/writes/registry.js";
+import { requestOp } from "../../state/writes/registry.js";
 import { ExitController } from "./exit-controller.js";
 
 const UNIT = "shop-app@1.service";
@@ -106,7 +106,12 @@ it("records a pod's run so that its containers take it for no request to start",
   await pods.run(leadership);
   expect(view.desired.get(UNIT).value.state).toBe("loaded");
   await view.reaches(
-    (await store.txn({ compare: [], success: [desireOp(state, pod, "launched")] })).revision,
+    (
+      await store.txn({
+        compare: [],
+        success: [requestOp(state, pod, "launched", { cause: "command" })],
+      })
+    ).revision,
   );
   await pods.run(leadership);
   expect(view.desired.get(UNIT).value.state).toBe("launched");

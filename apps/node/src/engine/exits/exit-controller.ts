@@ -5,7 +5,9 @@ import type { RegistryKeys } from "../../state/keys.js";
 import type { RunReport } from "../../state/kinds/runs.js";
 import { modelOf } from "../../state/placement/ties.js";
 import { encodeRecord, type Records, type StateRecord } from "../../state/records.js";
-import { isBatch, launchOf, timedRunOf } from "../../state/runs/launch.js";
+import { hasRecordedRuns, isBatch, launchOf, timedRunOf } from "../../state/runs/launch.js";
+import { currentRunOf } from "../../state/runs/run-record.js";
+import { asSingleRun, isJobOnDemand } from "../../state/runs/start-run.js";
 import { unconfirmedContainers } from "../../state/units/pods.js";
 import type { ParsedUnit, UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -26,9 +28,8 @@ export interface ExitControllerOptions {
 }
 
 /**
- * Copies how the jobs of timers, and the containers of `compose` and `run`, have started and ended from
- * their states to their desired records. A state goes with its machine, so they would run again after a
- * failover.
+ * Copies how jobs, and the containers of `compose` and `run`, have started and ended from their states
+ * to their desired records. A state goes with its machine, so they would run again after a failover.
  */
 export class ExitController implements Controller {
   readonly #options: ExitControllerOptions;
@@ -64,7 +65,10 @@ export class ExitController implements Controller {
     if (!state || !known || !file || launch === undefined) return undefined;
     const parsed = models.get(name, file);
     const isTimed = timedRunOf(view, name) !== undefined;
-    if (!isTimed && !parsed.isComposeService && !parsed.isOneOff) return undefined;
+    // A manager of 0.7.0 leaves this mark to the leader.
+    const isUnmarked = !isTimed && currentRunOf(view, name)?.cause === "unknown";
+    if (isUnmarked && isJobOnDemand(view, name)) return asSingleRun(known);
+    if (!isTimed && !hasRecordedRuns(parsed)) return undefined;
     const { exited: _exited, lastRun: _lastRun, ...rest } = known;
     const lastRun = isTimed
       ? timedRun(parsed, state, launch, known.lastRun)
@@ -107,7 +111,9 @@ function lastRunOf(
   // A job that has completed has its own record.
   const isCompleted = isBatch(model) && run.exit?.failed === false;
   // A version that was rolled back has the same launch if it is deployed again.
-  return isCompleted || run.launch !== launch ? { launch: run.launch } : run;
+  if (!isCompleted && run.launch === launch) return run;
+  const { exit: _exit, skipsWaits: _skips, endsWithMachine: _ends, ...start } = run;
+  return start;
 }
 
 /** Every end closes the run of a timer's job, unless the cluster is going to retry it. */
@@ -121,13 +127,14 @@ function timedRun(
   const isKnown = known?.launch === launch;
   if (reported?.exit) return reported;
   // `flotilla restart` opens it again.
-  if (state.ended !== launch) return isKnown ? (reported ?? known) : known;
+  if (state.ended !== launch) return reported ?? known;
   if (state.gaveUp || state.unprepared || (isKnown && known.exit)) return known;
   // A oneshot is also inactive if another unit has stopped it, or has prevented its restart.
   const isUnfinished = model?.service?.type === "oneshot" && !state.done;
   // There is no exit code if the program never ran.
   const failed = isUnfinished || !isExit(state, launch);
-  return { launch, exit: { code: Number(failed), failed } };
+  const { endsWithMachine: _ends, ...start } = reported ?? { launch };
+  return { ...start, exit: { code: Number(failed), failed } };
 }
 
 /** Tells whether a unit is a Compose container that may exit, and is neither a job nor in a pod. */

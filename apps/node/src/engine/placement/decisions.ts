@@ -3,6 +3,7 @@ import type { Action } from "@flotilla/scheduler";
 import type { RegistryKeys } from "../../state/keys.js";
 import { recordDeparture } from "../../state/placement/departures.js";
 import { encodeRecord } from "../../state/records.js";
+import { interruptRun } from "../../state/runs/interrupted-run.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { unreadableOfMachine, unreadableOfUnit } from "../../state/view/unreadable.js";
 import { GUARDS_MAX, type GuardedWrite, guardedLimits } from "../../state/writes/guarded-writes.js";
@@ -101,8 +102,13 @@ function isFrozen({ unit, machine }: Action, view: ClusterView): boolean {
 function unschedule(action: Action, { view, keys }: DecisionContext): Decision {
   const key = keys.schedule(action.unit);
   const known = view.schedule.get(action.unit)?.modRevision ?? 0;
-  const success = [deleteOp(key), ...recordDeparture({ view, keys }, action, Date.now())];
-  return { actions: [action], compare: [unchanged(key, known)], success };
+  const departure = recordDeparture({ view, keys }, action, Date.now());
+  const interruption = interruptRun({ view, keys }, action.unit, action.machine);
+  return {
+    actions: [action],
+    compare: [unchanged(key, known), ...(interruption?.compare ?? [])],
+    success: [deleteOp(key), ...departure, ...(interruption?.success ?? [])],
+  };
 }
 
 /**

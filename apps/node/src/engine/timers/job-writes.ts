@@ -8,6 +8,7 @@ import { isOfLastElapse } from "../../state/placement/timer-rules.js";
 import { encodeRecord, type Records, type TimerRecord } from "../../state/records.js";
 import { startsWithPod, timedRunOf } from "../../state/runs/launch.js";
 import { runOf } from "../../state/runs/run.js";
+import { asSingleRun, withNewRun } from "../../state/runs/start-run.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { GuardedWrite } from "../../state/writes/guarded-writes.js";
@@ -44,8 +45,9 @@ export function elapse(timer: ActiveTimer, now: number, context: JobContext): Ti
   const isRunning = machine !== undefined && runOf(view, unit, machine).type === "running";
   if (isRunning || !view.units.has(unit)) return { record };
   const run = randomUUID();
-  const timed = mayBeTimed(unit, context) && { timed: { run, timer: timer.name } };
-  const launch = putDesired(unit, { state: "launched", run, ...timed }, context);
+  const launched = withNewRun(view.desired.get(unit)?.value, { id: run, cause: "timer" });
+  const desired = mayBeTimed(unit, context) ? asSingleRun(launched, timer.name) : launched;
+  const launch = putDesired(unit, desired, context);
   const move = machine === undefined ? undefined : leave(timer, machine, now, context);
   return {
     record: { ...record, job: { run } },
@@ -66,14 +68,16 @@ export function adoptRun(
   context: JobContext,
 ): TimerWrite | undefined {
   const { view } = context;
-  const { state, run = "" } = view.desired.get(unit)?.value ?? {};
-  if (state !== "launched" || record.job?.run === run || !view.units.has(unit)) return undefined;
+  const desired = view.desired.get(unit)?.value;
+  const run = desired?.run ?? "";
+  if (desired?.state !== "launched" || record.job?.run === run || !view.units.has(unit))
+    return undefined;
   const isElapse = isOfLastElapse(unit, name, view);
   if (isElapse && !view.schedule.has(unit) && !view.states.has(unit)) return undefined;
   const needsMark = timedRunOf(view, unit) === undefined && mayBeTimed(unit, context);
   return {
     record: { ...record, job: { run, ...(!isElapse && { startedAt: now }) } },
-    job: needsMark ? putDesired(unit, { timed: { run } }, context) : undefined,
+    job: needsMark ? putDesired(unit, asSingleRun(desired), context) : undefined,
   };
 }
 
@@ -99,17 +103,16 @@ function mayBeTimed(unit: string, { view, models }: JobContext): boolean {
 
 function putDesired(
   unit: string,
-  change: Partial<Records["desired"]>,
+  record: Records["desired"],
   { keys, view }: JobContext,
 ): GuardedWrite {
   const known = view.desired.get(unit);
-  const record = encodeRecord("desired", { state: "launched", ...known?.value, ...change });
   return {
     compare: [
       unchanged(keys.unit(unit), view.units.get(unit)?.modRevision ?? 0),
       unchanged(keys.desired(unit), known?.modRevision ?? 0),
     ],
-    success: [putOp(keys.desired(unit), record)],
+    success: [putOp(keys.desired(unit), encodeRecord("desired", record))],
   };
 }
 

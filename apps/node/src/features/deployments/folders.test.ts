@@ -3,9 +3,8 @@ import { describe, expect, it } from "vitest";
 import { service, startWorld, TENANT } from "../../../test/support/deployment-world.js";
 import { folderUnit } from "../../../test/support/folder-units.js";
 import { stoppedDependency } from "../../state/ordering/stopped-dependency.js";
-import { timedRunOf } from "../../state/runs/launch.js";
+import { currentRunOf } from "../../state/runs/run-record.js";
 import { planAdoption } from "../projects/adoption.js";
-import { ManualRunController } from "./controller/manual-runs.js";
 
 const container = (name: string, lines = "", more = {}) =>
   folderUnit(`${name}.service`, `[Container]\nImage=localhost/base\n${lines}`, more);
@@ -74,37 +73,32 @@ describe("a job that follows its group", () => {
 
   async function deployed(unit) {
     const world = await startWorld();
-    world.more.controllers = () => [new ManualRunController(world)];
-    await world.changeLeader();
     await world.up([container("app"), unit]);
     return world;
   }
-  async function runsOnce(world) {
-    await new ManualRunController(world).run(world.view.engine.modRevision);
-    return timedRunOf(world.view, "job.service") !== undefined;
-  }
+  const runsOnce = (world) => currentRunOf(world.view, "job.service").once;
 
   it("runs once if a command starts it", async () => {
     const world = await deployed(job({ onDemand: true }));
     await world.deploy({ action: "start", services: ["job"] });
-    expect(await runsOnce(world)).toBe(true);
+    expect(runsOnce(world)).toBe(true);
   });
 
   it("runs at each boot once the folder starts it, also after a run by hand", async () => {
     const world = await deployed(job({ onDemand: true }));
     await world.deploy({ action: "start", services: ["job"] });
-    expect(await runsOnce(world)).toBe(true);
+    expect(runsOnce(world)).toBe(true);
 
     await world.up([container("app"), job()]);
     expect(launched(world)).toContain("job.service");
-    expect(await runsOnce(world)).toBe(false);
+    expect(runsOnce(world)).toBe(false);
   });
 
   it("counts as a service with RemainAfterExit=", async () => {
     const world = await deployed(job({ onDemand: true }, "[Service]\nRemainAfterExit=yes"));
     await world.deploy({ action: "start", services: ["job"] });
     expect(launched(world)).toContain("job.service");
-    expect(await runsOnce(world)).toBe(false);
+    expect(runsOnce(world)).toBe(false);
   });
 });
 

@@ -34,11 +34,11 @@ import { DeclarationController } from "./controller/declarations.js";
 import { DeploymentController } from "./controller/deployment-controller.js";
 import { clusterEffects } from "./controller/effects.js";
 import { IdlePodController } from "./controller/idle-pods.js";
-import { ManualRunController } from "./controller/manual-runs.js";
 import { VerdictController } from "./controller/verdicts.js";
 import { copyGrants } from "./copies/plan-copy.js";
 import { copyResolver } from "./copies/rules.js";
 import { deploymentFindings } from "./findings.js";
+import { isJobOnDemand } from "./jobs-on-demand.js";
 import { ProjectReader } from "./plan/project-reader.js";
 import { holdController } from "./protection/holds.js";
 import { reservedRoutes } from "./protection/reserve-routes.js";
@@ -81,7 +81,7 @@ interface Needs extends Readonly<Record<string, Feature>> {
 export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
   name: "deployments",
   kinds: { ...DEPLOYMENT_KINDS, ...QUEUE_KINDS },
-  constraint: deploymentClaims,
+  constraint: { ...deploymentClaims, isJobOnDemand },
   needs: {
     backups: backupsFeature,
     containerStore: containerStoreFeature,
@@ -153,8 +153,6 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     engine.addController("route closures", closures);
     const idlePods = new IdlePodController({ store, keys, view, models, log, deployments });
     engine.addController("idle pods", idlePods);
-    const manualRuns = new ManualRunController({ store, keys, view, models, log, deployments });
-    engine.addController("manual runs", manualRuns);
 
     const effects = clusterEffects(context, { ownership, revisions, coordinator });
     const controller = new DeploymentController({

@@ -7,6 +7,7 @@ import { commit } from "../../engine/commit.js";
 import { NodeError } from "../../errors.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
+import { withNewRun } from "../../state/runs/start-run.js";
 import { nextFile } from "../../state/units/next-file.js";
 import { refusePodContainer } from "../../state/units/pods.js";
 import {
@@ -220,7 +221,8 @@ export class Scaler {
   #creation(name: string, content: string): GuardedWrite {
     const { keys, view } = this.#options;
     refuseUnreadable(unreadableOfUnit(view, name));
-    const desired = encodeRecord("desired", { state: "launched", run: randomUUID() });
+    const launched = withNewRun(undefined, { id: randomUUID(), cause: "cluster" });
+    const desired = encodeRecord("desired", launched);
     return {
       compare: [unchanged(keys.unit(name), 0)],
       success: [this.#putFile(name, content), putOp(keys.desired(name), desired)],

@@ -50,6 +50,8 @@ export const RunReportSchema = fields({
   launch: v.string(),
   machine: v.exactOptional(v.string()),
   startedAt: v.exactOptional(v.number()),
+  /** It is in progress, and must not start again if its machine goes down. */
+  endsWithMachine: v.exactOptional(v.boolean()),
   /** Present once its command has ended permanently. A signal counts as 128 plus its number. */
   exit: v.exactOptional(
     fields({
@@ -103,7 +105,7 @@ const schemas = {
       }),
     ),
   }),
-  /** A job's runs before its current one, newest first. */
+  /** A job's latest runs that have ended, newest first. */
   pastRuns: fields({ runs: v.array(RunSchema) }),
   failure: fields({
     launch: v.string(),

@@ -47,6 +47,8 @@ export interface PlacementConstraint extends ClaimSource {
   addsMachines?(view: ClusterView): boolean;
   /** Tells whether a template is `start-first`. Undefined if the feature does not know it. */
   startsFirst?(template: string, view: ClusterView): boolean | undefined;
+  /** Tells whether a unit is a job that only commands start, although its file lets it run at each boot. */
+  isJobOnDemand?(unit: string, view: ClusterView): boolean;
   /** Returns the units that may be tied although their files declare no data. */
   tiedUnits?(view: ClusterView): Iterable<string>;
   /** Tells whether the feature has yet to install an anonymous volume that it has filled for the unit. */

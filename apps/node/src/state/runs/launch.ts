@@ -1,5 +1,6 @@
 import type { UnitModel } from "@flotilla/units";
 import type { Records } from "../records.js";
+import type { ParsedUnit } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 
 export { ONE_OFF_LABEL } from "@flotilla/internal/compose";
@@ -43,6 +44,11 @@ export function isSameRun(a: string, b: string): boolean {
 export function isBatch({ service, fleet }: UnitModel): boolean {
   const once = service?.type === "oneshot" && !service.remainAfterExit;
   return once && !fleet.global && fleet.machineOf.length === 0;
+}
+
+/** Tells whether the start and end of every run of a unit are recorded. Other units start at each boot. */
+export function hasRecordedRuns({ isComposeService, isOneOff, model }: ParsedUnit): boolean {
+  return isComposeService === true || isOneOff === true || (model !== undefined && isBatch(model));
 }
 
 /** Whether a timer elapses once for the whole cluster. With Global=, each machine has its own. */

@@ -4,7 +4,7 @@
 import type { Run } from "../kinds/runs.js";
 import type { Records } from "../records.js";
 import type { ClusterView } from "../view/cluster-view.js";
-import { runOfLaunch } from "./launch.js";
+import { launchOf, runOfLaunch, timedRunOf } from "./launch.js";
 
 export type { Run, RunCause, RunResult } from "../kinds/runs.js";
 
@@ -36,7 +36,16 @@ export function currentRunOf(view: ClusterView, unit: string): Run | undefined {
 export function runsOf(view: ClusterView, unit: string): readonly Run[] {
   const current = currentRunOf(view, unit);
   const past = view.records.pastRuns.get(unit)?.value.runs ?? [];
-  return current === undefined ? past : [current, ...past];
+  if (current === undefined) return past;
+  const isKept = current.outcome !== undefined && past.some((run) => isSameAttempt(run, current));
+  return isKept ? past : [current, ...past];
+}
+
+/** Tells whether a kept run is the current one. A new file or `flotilla restart` repeats a run under its ID. */
+export function isSameAttempt(kept: Run, current: Run): boolean {
+  if (kept.id !== current.id) return false;
+  if (kept.startedAt && current.startedAt) return kept.startedAt === current.startedAt;
+  return kept.outcome?.endedAt === current.outcome?.endedAt;
 }
 
 function progressOf(
@@ -44,8 +53,11 @@ function progressOf(
   unit: string,
   { state, run, lastRun, exited }: Records["desired"],
 ): Pick<Run, "machine" | "startedAt" | "outcome"> {
+  // A new file starts a launched unit again, so the results of its earlier files no longer count.
+  const started = lastRun && runOfLaunch(lastRun.launch) === run ? lastRun.launch : undefined;
+  const current = timedRunOf(view, unit) ? undefined : (launchOf(view, unit) ?? started);
   const isOwn = (launch: string | undefined): boolean =>
-    launch !== undefined && runOfLaunch(launch) === run;
+    launch !== undefined && runOfLaunch(launch) === run && launch === (current ?? launch);
   const report = isOwn(lastRun?.launch) ? lastRun : undefined;
   const finished = view.finished.get(unit)?.value;
   const start = {
@@ -55,7 +67,7 @@ function progressOf(
 
   if (finished && isOwn(finished.launch)) {
     const outcome = { result: "succeeded", exitCode: 0, endedAt: finished.at } as const;
-    return { ...start, machine: finished.machine, outcome };
+    return { ...start, ...(finished.machine && { machine: finished.machine }), outcome };
   }
   if (report?.exit) {
     const { code, failed, interrupted, at } = report.exit;

@@ -47,6 +47,8 @@ export interface ParsedUnit {
   readonly isScaled?: boolean;
   /** It is a service of a Compose file, so its runs end as under Docker. Other units follow systemd. */
   readonly isComposeService?: boolean;
+  /** Its Compose file says `restart: no`, so it stays stopped if its machine goes down. */
+  readonly forbidsRestart?: boolean;
   /** It is a container of `flotilla run`, `compose run` or `docker run`. */
   readonly isOneOff?: boolean;
   /** Its facts, unless a program has written the file itself. */
@@ -127,6 +129,7 @@ function parseUncached(name: string, content: string): ParsedUnit {
   const isScaled = file.values("X-Folder", "Template").length > 0 && !name.includes("@.");
   const ofComposeFile = project && service ? { project, service } : undefined;
   const compose = folder ? { project: folder, service: serviceOfFolderUnit(name) } : ofComposeFile;
+  const forbidsRestart = ofComposeFile && file.values("Service", "Restart").at(-1) === "no";
   const sites = sitesOf(model);
   const fixedNames = model?.pod
     ? model.pod.containers.flatMap((one) => fixedNameOf(one.model, parseUnitFile(one.content)))
@@ -140,6 +143,7 @@ function parseUncached(name: string, content: string): ParsedUnit {
     ...(composeSection && { composeSection }),
     ...(compose && { compose }),
     ...(ofComposeFile && { isComposeService: true }),
+    ...(forbidsRestart && { forbidsRestart }),
     ...(containerName && { containerName }),
     ...(fixedNames.length > 0 && { fixedNames }),
     ...(folder && { folder }),

@@ -13,9 +13,9 @@ import {
   type TokenRecord,
 } from "../records.js";
 import { unitWithKeptVersion } from "../rollouts/kept-version.js";
-import { runOf, startsAgain } from "../runs/run.js";
+import { requestedRecord, type Start } from "../runs/start-run.js";
 import { nextFile } from "../units/next-file.js";
-import { checkPodChange, newRequest, refusePodContainer } from "../units/pods.js";
+import { checkPodChange, refusePodContainer } from "../units/pods.js";
 import { refuseDashboardUnit } from "../units/reserved-units.js";
 import { unitHash } from "../units/unit-hash.js";
 import type { ClusterView } from "../view/cluster-view.js";
@@ -163,14 +163,14 @@ export class Registry {
     { fencing, again = false }: ChangeOptions,
     also: (known: ReturnType<ClusterView["units"]["get"]>) => RequestOp[],
   ): Promise<void> {
+    const source = { keys: this.#keys, view: this.#view };
     for (let attempt = 1; ; attempt++) {
       refuseUnreadable(unreadableOfUnit(this.#view, name));
       const known = this.#view.units.get(name);
       const wanted = this.#view.desired.get(name);
-      const writes = [
-        ...also(known),
-        desireOp({ keys: this.#keys, view: this.#view }, name, desired, { again }),
-      ];
+      const fileWrites = also(known);
+      const start = { cause: "command", again, hasNewFile: fileWrites.length > 0 } as const;
+      const writes = [...fileWrites, requestOp(source, name, desired, start)];
       const fence = fencing?.();
       const result = await this.#store.txn({
         compare: [
@@ -292,22 +292,24 @@ export class Registry {
   }
 }
 
-/**
- * Builds the write of a desired state. Launching a unit that is not launched, or is down, starts a
- * new run; repeating the request does not.
- */
-export function desireOp(
+/** Builds the write of a request for a desired state. See {@link requestedRecord}. */
+export function requestOp(
   { keys, view }: Omit<RegistryOptions, "store">,
   name: string,
   state: Desired,
-  { again = false }: Pick<ChangeOptions, "again"> = {},
+  start: Omit<Start, "id">,
 ): RequestOp {
-  const known = view.desired.get(name)?.value;
-  const isNewRun =
-    state === "launched" && (known?.state !== "launched" || startsAgain(runOf(view, name), again));
-  const id = randomUUID();
-  const record = { ...known, state, ...(isNewRun && { run: id }), ...newRequest(name, id) };
+  const record = requestedRecord(view, name, state, { ...start, id: randomUUID() });
   return putOp(keys.desired(name), encodeRecord("desired", record));
+}
+
+/** Builds the write of a desired state that starts no run, and so needs no cause. */
+export function desireOp(
+  source: Omit<RegistryOptions, "store">,
+  name: string,
+  state: Exclude<Desired, "launched">,
+): RequestOp {
+  return requestOp(source, name, state, { cause: "cluster" });
 }
 
 /** Returns the operations that delete all records of a unit or template. */

@@ -154,7 +154,11 @@ export async function submitNewServices(
     .flatMap(({ units, file = "" }) =>
       units.map((unit) => ({
         compare: [isThere(key), unchanged(keys.unit(unit), 0)],
-        success: putOps(unit, { desired: "inactive", file }, { keys, view, files, id }),
+        success: putOps(
+          unit,
+          { desired: "inactive", file },
+          { keys, view, files, id, cause: "deploy" },
+        ),
       })),
     );
   await writer.commit(writes);

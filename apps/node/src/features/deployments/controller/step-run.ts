@@ -1,6 +1,7 @@
 import type { DeploymentFailure } from "@flotilla/client";
 import type { Compare, RequestOp } from "@flotilla/kv";
 import type { Successors } from "../../../engine/successors/successors.js";
+import type { RunCause } from "../../../state/runs/run-record.js";
 import type { Origin, Prepared } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
 import type { DataJob, Program, Step, Task } from "../plan/program.js";
@@ -62,6 +63,8 @@ export interface StepRun
   /** The same for every repetition of the step, and different for every other step. */
   readonly id: string;
   readonly origin: Origin;
+  /** The cause of the runs that the step starts. */
+  readonly cause: RunCause;
   readonly task: Task;
   readonly files: Program["files"];
   readonly memory: StepMemory;

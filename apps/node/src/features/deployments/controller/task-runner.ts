@@ -1,6 +1,7 @@
 import type { DeploymentFailure } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
+import type { RunCause } from "../../../state/runs/run-record.js";
 import { awaitsFiles } from "../../data/index.js";
 import { refuseUnconfined } from "../accept/admission.js";
 import { usesStaged } from "../accept/staged-images.js";
@@ -41,6 +42,7 @@ interface Pass {
 /** A task, with the files that its steps write and those that must pass the project's limits. */
 interface Work extends Pick<Program, "files" | "runs"> {
   readonly task: Task;
+  readonly cause: RunCause;
   /** Present if the steps are those of a revert that must not begin. */
   readonly refusal?: DeploymentFailure | undefined;
 }
@@ -149,14 +151,15 @@ export class TaskRunner {
     const program = this.#program;
     const { files, runs } = program;
     const revert = dueRevert(task, tasks);
-    if (revert === undefined) return { task, files, runs };
+    if (revert === undefined) return { task, files, runs, cause: causeOf(stored) };
 
     const isAboutToBegin = tasks[index]?.step === 0 && gateOf(task, tasks) === "open";
     const refusal = isAboutToBegin
       ? refuseRevert(stored.project, task, { program, tasks }, this.#options)
       : undefined;
     // As with a rollout, the way back is open whatever the project's limits are now.
-    return { task: { ...task, steps: revert.steps }, files: revert.files, runs: [], refusal };
+    const reverting = { ...task, steps: revert.steps };
+    return { task: reverting, files: revert.files, runs: [], cause: "rollback", refusal };
   }
 
   /** Takes a task's steps until it ends or must wait. Resolves to false if a write was overtaken. */
@@ -194,7 +197,7 @@ export class TaskRunner {
   /** Evaluates a step against the view. The caller commits the writes that it returns. */
   #attemptStep(
     { stored, tasks }: { readonly stored: StoredDeployment; readonly tasks: readonly TaskRecord[] },
-    { task, files, runs, refusal }: Work,
+    { task, files, runs, cause, refusal }: Work,
     index: number,
     position: number,
   ): Outcome {
@@ -232,6 +235,7 @@ export class TaskRunner {
       project,
       id: `${id}.${name}`,
       origin: { deployment: `${project}/${id}`, term: this.#leadership },
+      cause,
       task,
       files,
       memory,
@@ -291,4 +295,10 @@ function mayTakeStep(pass: Pass, index: number, task: Task): boolean {
     return false;
   }
   return true;
+}
+
+/** Returns the cause of the runs that a deployment starts. */
+function causeOf({ record: { action } }: StoredDeployment): RunCause {
+  if (action === "start" || action === "restart") return "command";
+  return action === "rollback" ? "rollback" : "deploy";
 }

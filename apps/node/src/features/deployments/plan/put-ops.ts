@@ -2,9 +2,10 @@ import type { RequestOp } from "@flotilla/kv";
 import { podNameOf } from "@flotilla/units/internal";
 import { encodeRecord } from "../../../state/records.js";
 import { isBatch } from "../../../state/runs/launch.js";
-import { runOf, startsAgain } from "../../../state/runs/run.js";
+import type { RunCause } from "../../../state/runs/run-record.js";
+import { requestedRecord, withNewRun, withRunOf } from "../../../state/runs/start-run.js";
 import { nextFile } from "../../../state/units/next-file.js";
-import { checkPodChange, newRequest, podOf } from "../../../state/units/pods.js";
+import { checkPodChange, podOf } from "../../../state/units/pods.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/view/unreadable.js";
 import { putOp, unitHash } from "../../../state/writes/registry.js";
@@ -19,6 +20,7 @@ interface PutContext extends Pick<FeatureContext, "keys" | "view"> {
   readonly files: Program["files"];
   /** Names the runs that the step starts. It is the same for every repetition of the step. */
   readonly id: string;
+  readonly cause: RunCause;
   /** Set if several steps share a transaction: all units that they rewrite or destroy. */
   readonly replaced?: ReadonlySet<string>;
 }
@@ -57,12 +59,12 @@ export function putOps(unit: string, step: PutStep, context: PutContext): Reques
 function completedOps(
   unit: string,
   content: string,
-  { desired: state, completedFor }: PutStep,
+  { completedFor }: PutStep,
   at: number,
-  { keys, view, id }: PutContext,
+  { keys, view, id, cause }: PutContext,
 ): RequestOp[] {
   const launch = `${unitHash(content)}/${id}`;
-  const desired = { ...view.desired.get(unit)?.value, state, run: id };
+  const desired = withNewRun(view.desired.get(unit)?.value, { id, cause });
   const { model } = parseUnit(unit, content);
   if (model === undefined || !isBatch(model)) {
     return [putOp(keys.desired(unit), encodeRecord("desired", { ...desired, exited: launch }))];
@@ -86,23 +88,19 @@ function desiredOp(
   unit: string,
   content: string,
   { desired: state, again, hasRun, skipsWaits, forgetsRun, updateStop }: PutStep,
-  { keys, view, id }: PutContext,
+  { keys, view, id, cause }: PutContext,
 ): RequestOp {
-  const wanted = view.desired.get(unit)?.value;
-  const { run, ...withoutRun } = wanted ?? {};
-  const isNewRun =
-    state === "launched" &&
-    (again || wanted?.state !== "launched" || startsAgain(runOf(view, unit)));
-  const lastRun = { launch: `${unitHash(content)}/${id}`, ...(skipsWaits && { skipsWaits }) };
-  // The run is named after the step, so repeating the step does not run a job twice.
-  const record = {
-    ...(forgetsRun ? withoutRun : wanted),
-    state,
-    ...newRequest(unit, id),
-    ...(isNewRun && { run: id }),
-    ...(isNewRun && hasRun && { lastRun }),
-    ...(updateStop && { updateStop: { ...updateStop, run: run ?? "" } }),
-  };
+  const known = view.desired.get(unit)?.value;
+  const hasNewFile = unitHash(content) !== view.units.get(unit)?.value.hash;
+  let record = requestedRecord(view, unit, state, { id, cause, hasNewFile });
+  if (again && state === "launched") record = withRunOf(view, unit, record, { id, cause });
+
+  if (hasRun && record.run !== known?.run) {
+    const lastRun = { launch: `${unitHash(content)}/${id}`, ...(skipsWaits && { skipsWaits }) };
+    record = { ...record, lastRun };
+  }
+  if (updateStop) record = { ...record, updateStop: { ...updateStop, run: known?.run ?? "" } };
+  if (forgetsRun) delete record.run;
   return putOp(keys.desired(unit), encodeRecord("desired", record));
 }
 
@@ -146,7 +144,7 @@ function containerRunOps(
   pod: string,
   content: string,
   { begun = [], exited = [] }: Pick<PutStep, "begun" | "exited">,
-  { keys, view, id }: Pick<PutContext, "keys" | "view" | "id">,
+  { keys, view, id, cause }: PutContext,
 ): RequestOp[] {
   const names = [...begun, ...exited];
   const model = names.length === 0 ? undefined : parseUnit(pod, content).model;
@@ -158,13 +156,10 @@ function containerRunOps(
     const file = containerFile(container, model, { content, hash: unitHash(content) }, view);
     const end = exited.includes(name) && { exit: { code: 0, failed: false } };
     const lastRun = { launch: `${file.hash}/${id}`, ...end };
-    const run = { state: "launched", run: id, lastRun } as const;
+    const launched = withNewRun(view.desired.get(name)?.value, { id, cause });
     return [
       putOp(keys.unit(name), encodeRecord("unit", nextFile(view, name, file))),
-      putOp(
-        keys.desired(name),
-        encodeRecord("desired", { ...view.desired.get(name)?.value, ...run }),
-      ),
+      putOp(keys.desired(name), encodeRecord("desired", { ...launched, lastRun })),
     ];
   });
 }

@@ -5,6 +5,7 @@ import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord } from "../../../state/records.js";
+import { withNewRun } from "../../../state/runs/start-run.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { unreadableOfUnit } from "../../../state/view/unreadable.js";
 import { deleteOp, putOp, unchanged, unitHash } from "../../../state/writes/registry.js";
@@ -38,7 +39,8 @@ export class ProxyUnitController implements Controller {
     if (unreadableOfUnit(view, INGRESS_UNIT) !== undefined) return;
     if (!isNeeded && !view.canReadAll()) return;
     const content = caddyUnit();
-    const desired = encodeRecord("desired", { state: "launched", run: randomUUID() });
+    const launched = withNewRun(undefined, { id: randomUUID(), cause: "cluster" });
+    const desired = encodeRecord("desired", launched);
     const success = isNeeded
       ? [
           putOp(

@@ -6,13 +6,14 @@ import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord } from "../../../state/records.js";
+import { currentRunOf } from "../../../state/runs/run-record.js";
 import { nextFile } from "../../../state/units/next-file.js";
 import { podOf } from "../../../state/units/pods.js";
 import type { UnitModels } from "../../../state/units/unit-models.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { TrackedNames } from "../../../state/view/tracked-names.js";
 import { unreadableOfUnit } from "../../../state/view/unreadable.js";
-import { desireOp, destroyOps, putOp, unchanged } from "../../../state/writes/registry.js";
+import { destroyOps, putOp, requestOp, unchanged } from "../../../state/writes/registry.js";
 import { confirmations, containerChanges } from "./container-records.js";
 
 /** The parts of the daemon that {@link PodController} uses. */
@@ -76,9 +77,10 @@ export class PodController implements Controller {
     const { keys, view, models } = this.#options;
     const changes = containerChanges(pod, view, models);
     if (changes.length === 0) return this.#confirm(pod, leadership);
+    const cause = currentRunOf(view, pod)?.cause ?? "unknown";
     const success = changes.flatMap(({ name, file, desired }) => [
       ...(file ? [putOp(keys.unit(name), encodeRecord("unit", nextFile(view, name, file)))] : []),
-      ...(desired ? [desireOp({ keys, view }, name, desired)] : []),
+      ...(desired ? [requestOp({ keys, view }, name, desired, { cause })] : []),
     ]);
     await this.#write(leadership, [pod, ...changes.map(({ name }) => name)], success);
   }

@@ -1,0 +1,23 @@
+import { startsWithPod } from "../../state/runs/launch.js";
+import { isFromFolder, parseUnit } from "../../state/units/unit-models.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
+import { isOnDemand } from "../projects/index.js";
+import { isJob } from "./plan/is-job.js";
+
+/**
+ * Tells whether a unit is a folder's job that the folder does not start. It follows its group through
+ * MachineOf=, so it is no batch job. The settings of a deployment in progress count already.
+ */
+export function isJobOnDemand(unit: string, view: ClusterView): boolean {
+  const content = view.units.get(unit)?.value.content ?? "";
+  if (!isFromFolder(content)) return false;
+
+  const { model, compose } = parseUnit(unit, content);
+  if (model === undefined || compose === undefined) return false;
+  if (!isJob({ model }) || startsWithPod(model) || model.fleet.machineOf.length === 0) return false;
+
+  const { applied, pending } = view.records.declaration.get(compose.project)?.value ?? {};
+  const stated = pending?.settings[model.container?.pod?.unit ?? unit];
+  const spec = applied?.services.find((service) => service.unit === unit);
+  return isOnDemand(compose.service, stated ?? spec?.settings);
+}
