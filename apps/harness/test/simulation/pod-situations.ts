@@ -5,7 +5,7 @@ import { edit, fail, job, run, server, situation, succeed, wait } from "./situat
 const BAD = { setting: 2, fault: "crash" };
 const site = { host: "shop.example.com" };
 /** It exits permanently if it starts before the database serves. */
-const dbClient = { dependsOn: { db: "healthy" }, uses: "db", seconds: 1, restart: "no" };
+const dbClient = { dependsOn: { db: "healthy" }, uses: "db", seconds: 1 };
 
 /** Deploys an edit with a checkpoint, rolls it back with the data, and undoes that. */
 const thereAndBack = (...edits: Step[]): Step[] => [

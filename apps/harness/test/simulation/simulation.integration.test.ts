@@ -14,6 +14,7 @@ import { PROMISES } from "./promises/wording.js";
 import { REFUSAL_SITUATIONS } from "./refusal-situations.js";
 import { RESUME_SITUATIONS } from "./resume-situations.js";
 import { ROUTE_SITUATIONS } from "./route-situations.js";
+import { RUN_SITUATIONS } from "./run-situations.js";
 import { shrink } from "./shrink.js";
 import { SITUATIONS as OTHER_SITUATIONS } from "./situations.js";
 import { LIMIT, simulate } from "./spawn.js";
@@ -27,6 +28,7 @@ const SITUATIONS = {
   ...REFUSAL_SITUATIONS,
   ...RESUME_SITUATIONS,
   ...ROUTE_SITUATIONS,
+  ...RUN_SITUATIONS,
   ...TIMER_SITUATIONS,
   "a folder loses a unit, and its others fail in turn": generateFolders(1, 7),
 };

@@ -143,7 +143,6 @@ export const SITUATIONS: Record<string, Scenario> = {
           dependsOn: { seed: "completed_successfully" },
           uses: "db",
           seconds: 1,
-          restart: "no",
         }),
       },
       [

@@ -11,6 +11,7 @@ import {
   timedRunOf,
 } from "../../state/runs/launch.js";
 import { hasBegun, recordedRunOf } from "../../state/runs/run.js";
+import { startOf } from "../../state/runs/run-record.js";
 import type { ParsedUnit } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { staysDown, unitStatus } from "../host/unit-status.js";
@@ -187,12 +188,6 @@ export class RunRecorder implements Disposable {
     if (!wasInterrupted(status, model, pod, view)) return exit;
     return resumes(file, isTimed || isOneshot(file)) ? undefined : { ...exit, interrupted: true };
   }
-}
-
-/** Returns the machine and the time of a run's start. */
-function startOf(run: RunReport | undefined): Pick<RunReport, "machine" | "startedAt"> {
-  const { machine, startedAt } = run ?? {};
-  return { ...(machine && { machine }), ...(startedAt && { startedAt }) };
 }
 
 function isOneshot({ model }: ParsedUnit): boolean {

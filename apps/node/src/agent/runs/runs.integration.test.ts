@@ -18,6 +18,9 @@ const keys = registryKeys("/flotilla");
 const log = pino({ level: "silent" });
 const SERVICE = "[X-Compose]\nProject=shop\nService=app";
 const ONE_OFF = "[X-Compose]\nFormat=2";
+const NO_RESTART = `${SERVICE}\n[Service]\nRestart=no`;
+const JOB = "[Service]\nType=oneshot";
+const INTERRUPTED = { code: 255, failed: true, interrupted: true };
 const RETRIES =
   "[Service]\nRestart=on-failure\nRestartSec=1ms\n[Unit]\nStartLimitIntervalSec=infinity\nStartLimitBurst=3";
 
@@ -55,14 +58,16 @@ function machine(script: string, sections: string) {
     if (runs.isNew && readFileSync(marks, "utf8") !== "") {
       await recoverEarlierRuns(runs, view, "m", supervisor);
     }
+    let isLaunched = keepsRuns;
     const recorder = new RunRecorder({
       runs,
       machineId: "m",
       view,
       supervisor,
       parsed: () => file,
-      launchOf: () => (keepsRuns ? LAUNCH : undefined),
+      launchOf: () => (isLaunched ? LAUNCH : undefined),
     });
+    recorder.observeAll();
     const command = `/bin/sh -c "echo >>${marks}; ${script}"`;
     await supervisor.load(UNIT, `[Service]\nType=exec\nExecStart=${command}\n${sections}\n`);
     const status = () => supervisor.peek(UNIT);
@@ -70,7 +75,21 @@ function machine(script: string, sections: string) {
       recorder,
       supervisor,
       status,
-      exit: (launch = LAUNCH) => recorder.exitOf(UNIT, launch, file),
+      exit(launch = LAUNCH) {
+        const exit = recorder.exitOf(UNIT, launch, file);
+        return exit && { ...exit, at: undefined };
+      },
+      async begin() {
+        void supervisor.start(UNIT);
+        await expect.poll(() => readFileSync(marks, "utf8")).not.toBe("");
+        await expect.poll(() => status().mainPid > 0 && !status().isSettingUp).toBe(true);
+      },
+      /** The agent stops the unit, as for a drain. */
+      async stop() {
+        isLaunched = false;
+        recorder.loaded(UNIT, "hash");
+        await supervisor.stop(UNIT);
+      },
       async run(isOver = () => status().hasFinished) {
         await recorder.beforeStart(UNIT);
         await supervisor.start(UNIT);
@@ -89,7 +108,7 @@ function machine(script: string, sections: string) {
 const CASES = [
   ["a one-off that succeeded", "exit 0", ONE_OFF, { code: 0, failed: false }],
   ["a one-off that failed", "exit 3", ONE_OFF, { code: 3, failed: true }],
-  ["a one-off that ran", "exec sleep 100", ONE_OFF, { code: 255, failed: true }],
+  ["a one-off that ran", "exec sleep 100", ONE_OFF, INTERRUPTED],
   ["a one-off that restarts", "exec sleep 100", `${ONE_OFF}\n[Service]\nRestart=always`, undefined],
   ["a service that failed", "exit 3", SERVICE, { code: 3, failed: true }],
   ["a service that ran", "exec sleep 100", SERVICE, undefined],
@@ -105,6 +124,34 @@ it.for(CASES)("knows after a reboot whether to start %s", async ([, script, sect
     expect(after.exit()).toEqual(exit);
     expect(after.exit("hash/next-run")).toBeUndefined();
   }
+});
+
+it.for([
+  ["a service with restart: no", NO_RESTART, INTERRUPTED],
+  ["a job", JOB, INTERRUPTED],
+  ["a job with a restart policy", `${JOB}\nRestart=on-failure`, undefined],
+  ["a unit that remains after its exit", `${JOB}\nRemainAfterExit=yes`, undefined],
+  ["a unit from a file with Restart=no", "[Service]\nRestart=no", undefined],
+] as const)("knows whether to resume %s that a reboot has interrupted", async ([, lines, exit]) => {
+  const before = await machine("exec sleep 100", lines).boot();
+  await before.begin();
+  expect(before.exit()).toBeUndefined();
+  const after = await before.reboot();
+  expect(after.exit()).toEqual(exit);
+  expect(after.exit("hash/next-run")).toBeUndefined();
+});
+
+it("resumes a service with restart: no that was only stopped for a move", async () => {
+  const before = await machine("exec sleep 100", NO_RESTART).boot();
+  await before.begin();
+  await before.stop();
+  expect((await before.reboot()).exit()).toBeUndefined();
+});
+
+it("does not repeat a failed job from a file after a reboot", async () => {
+  const before = await machine("exit 3", JOB).boot();
+  await before.run();
+  expect((await before.reboot()).exit()).toEqual({ code: 3, failed: true });
 });
 
 it("shows the exit code of a run from before a reboot", async () => {

@@ -83,7 +83,7 @@ export function completionOf(
   },
 ): Completion | undefined {
   const { view, models, keys, machineId } = context;
-  const { name, stateChangedAt: at } = status;
+  const { name, stateChangedAt: at, startedAt } = status;
   const { launch } = loaded;
   const succeeded = hasSucceeded(status, loaded);
   const unit = view.units.get(name)?.value;
@@ -103,7 +103,7 @@ export function completionOf(
     ],
     success: putOp(
       keys.finished(name),
-      encodeRecord("finished", { launch, machine: machineId, at }),
+      encodeRecord("finished", { launch, machine: machineId, at, ...(startedAt && { startedAt }) }),
     ),
   };
 }

@@ -2,8 +2,10 @@ import { withPodContainers } from "@flotilla/units/internal";
 import { describe, expect, it } from "vitest";
 import { service, startWorld, TENANT } from "../../../test/support/deployment-world.js";
 import { folderUnit } from "../../../test/support/folder-units.js";
+import { ExitController } from "../../engine/exits/exit-controller.js";
 import { stoppedDependency } from "../../state/ordering/stopped-dependency.js";
 import { currentRunOf } from "../../state/runs/run-record.js";
+import { Registry } from "../../state/writes/registry.js";
 import { planAdoption } from "../projects/adoption.js";
 
 const container = (name: string, lines = "", more = {}) =>
@@ -82,6 +84,26 @@ describe("a job that follows its group", () => {
     const world = await deployed(job({ onDemand: true }));
     await world.deploy({ action: "start", services: ["job"] });
     expect(runsOnce(world)).toBe(true);
+  });
+
+  it("runs once if a command starts it during a deployment", async () => {
+    const onDemand = job({ onDemand: true });
+    const world = await deployed(onDemand);
+    const services = [container("app"), container("added"), onDemand];
+    const { id } = await world.submit({ action: "up", services });
+    await new Registry(world).setDesired("job.service", "launched");
+    expect(world.info(id).phase).toBe("running");
+    expect(currentRunOf(world.view, "job.service")).toMatchObject({ cause: "command", once: true });
+  });
+
+  it("runs once if a manager of 0.7.0 has started it", async () => {
+    const world = await deployed(job({ onDemand: true }));
+    world.more.controllers = () => [new ExitController(world)];
+    await world.changeLeader();
+    const known = world.view.desired.get("job.service").value;
+    await world.put("desired", "job.service", { ...known, state: "launched", run: "old" });
+    await world.tick();
+    expect(currentRunOf(world.view, "job.service")).toMatchObject({ cause: "unknown", once: true });
   });
 
   it("runs at each boot once the folder starts it, also after a run by hand", async () => {

@@ -96,6 +96,7 @@ const schemas = {
     machine: v.string(),
     /** Milliseconds since the epoch, by that machine's clock. */
     at: v.number(),
+    startedAt: v.exactOptional(v.number()),
     /** A manager adds these afterwards: see state/runs/job-inputs.ts. */
     inputs: v.exactOptional(
       fields({

@@ -48,6 +48,14 @@ export function isSameAttempt(kept: Run, current: Run): boolean {
   return kept.outcome?.endedAt === current.outcome?.endedAt;
 }
 
+/** Returns the machine and the time of a run's start, as far as a record has them. */
+export function startOf(
+  record: Pick<Run, "machine" | "startedAt"> | undefined,
+): Pick<Run, "machine" | "startedAt"> {
+  const { machine, startedAt } = record ?? {};
+  return { ...(machine && { machine }), ...(startedAt && { startedAt }) };
+}
+
 function progressOf(
   view: ClusterView,
   unit: string,
@@ -60,15 +68,12 @@ function progressOf(
     launch !== undefined && runOfLaunch(launch) === run && launch === (current ?? launch);
   const report = isOwn(lastRun?.launch) ? lastRun : undefined;
   const finished = view.finished.get(unit)?.value;
-  const start = {
-    ...(report?.machine !== undefined && { machine: report.machine }),
-    ...(report?.startedAt !== undefined && { startedAt: report.startedAt }),
-  };
 
   if (finished && isOwn(finished.launch)) {
     const outcome = { result: "succeeded", exitCode: 0, endedAt: finished.at } as const;
-    return { ...start, ...(finished.machine && { machine: finished.machine }), outcome };
+    return { ...startOf(finished), outcome };
   }
+  const start = startOf(report);
   if (report?.exit) {
     const { code, failed, interrupted, at } = report.exit;
     const result = interrupted ? "interrupted" : failed ? "failed" : "succeeded";

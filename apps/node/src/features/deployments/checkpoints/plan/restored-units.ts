@@ -1,9 +1,10 @@
 import type { UnitModel } from "@flotilla/units";
 import type { Desired } from "../../../../state/records.js";
-import { isBatch, launchOf } from "../../../../state/runs/launch.js";
-import { holdsNothing, isFinished, runOf } from "../../../../state/runs/run.js";
+import { hashOfLaunch, isBatch, launchOf } from "../../../../state/runs/launch.js";
+import { holdsNothing, isFinished, recordedRunOf, runOf } from "../../../../state/runs/run.js";
+import { currentRunOf } from "../../../../state/runs/run-record.js";
 import { withContainers } from "../../../../state/units/pods.js";
-import { parseUnit } from "../../../../state/units/unit-models.js";
+import { isFromCompose, parseUnit } from "../../../../state/units/unit-models.js";
 import type { Checkpoint } from "../../../data/index.js";
 import type { StoredRevision } from "../../../projects/index.js";
 import { isJob } from "../../plan/is-job.js";
@@ -14,7 +15,7 @@ import type { ProjectUnit } from "../../plan/project-reader.js";
 import type { ProjectState } from "../../plan/project-state.js";
 import type { PlanOptions } from "./select-data.js";
 
-/** The units that were launched when a checkpoint was taken, and whether they had completed. */
+/** The units that were launched when a checkpoint was taken, and those that had completed. */
 export type UnitResults = NonNullable<Checkpoint["units"]>;
 
 /** The facts of a checkpoint that tell which jobs its data has the results of. */
@@ -37,9 +38,23 @@ export function unitResults({ units }: ProjectState, { view }: PlanOptions): Uni
     const { launch, exit } = container?.state?.run ?? {};
     return exit?.failed === false && launch === launchOf(view, name);
   };
-  return Object.fromEntries(
-    launched.map((unit) => [unit.name, hasCompleted(unit) ? "completed" : "launched"]),
-  );
+  const stopped = units.filter((unit) => isStoppedAfterSuccess(unit, view));
+  return Object.fromEntries([
+    ...launched.map((unit) => [unit.name, hasCompleted(unit) ? "completed" : "launched"]),
+    ...stopped.map((unit) => [unit.name, "completed"]),
+  ]);
+}
+
+/** Tells whether a Compose container was stopped, alone or with its pod, after it had completed. */
+function isStoppedAfterSuccess(unit: ProjectUnit, view: PlanOptions["view"]): boolean {
+  const { name, role, desired, content, hash, pod } = unit;
+  if (role !== "container" || desired !== "loaded" || !isFromCompose(content)) return false;
+  if (currentRunOf(view, name)?.outcome?.result !== "succeeded") return false;
+
+  // An update of a running pod changes the files of all its containers, but starts only the selected ones.
+  if (pod !== undefined && launchOf(view, pod) !== undefined) return true;
+  const launch = recordedRunOf(view, name)?.launch ?? view.finished.get(name)?.value.launch;
+  return launch !== undefined && hashOfLaunch(launch) === hash;
 }
 
 /**
@@ -106,7 +121,7 @@ function planFromScratch(target: Target, checkpoint: JobHistory, state: ProjectS
   const finished = finishedBystanders(target, checkpoint, state);
 
   // `stop` records no revision. If nothing at all ran, the project was stopped only for the upgrade.
-  const wasRunning = Object.keys(results).length > 0;
+  const wasRunning = Object.values(results).includes("launched");
   const staysStopped = (name: string): boolean =>
     finished.includes(name) ||
     (wasRunning && results[name] === undefined && desiredNow(name, state) === "loaded");
