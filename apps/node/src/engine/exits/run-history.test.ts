@@ -38,6 +38,7 @@ it("keeps each run of a job with its cause, until the job is destroyed", async (
   expect(world.runs()).toEqual(causes.map((cause) => `${cause} succeeded`));
   expect([...world.view.records.pastRuns.keys()]).toEqual([JOB]);
 
+  await world.tick();
   const { revision } = world.view;
   await world.tick();
   expect(world.view.revision).toBe(revision);
