@@ -29,8 +29,9 @@ export function mayBeCreatedFirst(path: string, { model, content }: PreparationR
   // A specifier names a directory of the unit, such as that of an upload.
   if (path.includes("%")) return true;
 
-  const pod = model.container?.pod?.unit;
-  const parts = withContainers((pod && parseUnit(pod, content).model) || model);
+  const podName = model.container?.pod?.unit;
+  const pod = podName === undefined ? undefined : parseUnit(podName, content).model;
+  const parts = withContainers(pod?.pod ? pod : model);
   const commands = parts.flatMap(({ service }) => [
     ...(service?.execCondition ?? []),
     ...(service?.execStartPre ?? []),

@@ -43,15 +43,24 @@ export function wantedHash(
   return phase === "reverting" || phase === "reverted" ? before[unit] : hash;
 }
 
-/** Tells whether the rollout must stop if this unit does not become healthy on its wanted file. */
-export function mustRecover({ phase, excused, restored }: RolloutRecord, unit: string): boolean {
+/** The units that an operation needs back in service. A rollout's record has these fields. */
+export type Recovery = Partial<Pick<RolloutRecord, "phase" | "excused" | "restored">>;
+
+/** The rules by which an update or a restart goes through its units. */
+export interface Order extends Recovery, Pick<RolloutRecord, "reason"> {
+  readonly strategy: Pick<RolloutRecord["strategy"], "atOnce" | "canaries" | "revert">;
+}
+
+/** Tells whether an operation must stop if this unit does not become healthy after its turn. */
+export function mustRecover({ phase, excused, restored }: Recovery, unit: string): boolean {
   if (excused?.includes(unit)) return false;
   return phase !== "reverting" || restored?.includes(unit) === true;
 }
 
-type Unit = UnitLook & { readonly name: string };
+/** A unit's name, and its state. */
+export type Unit = UnitLook & { readonly name: string };
 
-/** The units that have the wanted file, and those that still need it. */
+/** The units that have had their turn, and those that still need it. */
 interface Progress {
   readonly replaced: readonly Unit[];
   readonly rest: readonly Unit[];
@@ -71,11 +80,7 @@ export function failureOf({
   return { reason: `${name} ${reason}`, ...(failure && { failure }) };
 }
 
-/**
- * Decides the next step from the record and the units alone, so that any leader can continue.
- * Units that are out of service go first. At most `atOnce` are in progress. The first failure of a
- * unit that was in service stops the rollout.
- */
+/** Decides the next step from the record and the units alone, so that any leader can continue. */
 export function nextStep(rollout: RolloutRecord, look: (unit: string) => UnitLook): RolloutStep {
   const { phase, units } = rollout;
   if (phase !== "running" && phase !== "reverting") return WAIT;
@@ -84,11 +89,15 @@ export function nextStep(rollout: RolloutRecord, look: (unit: string) => UnitLoo
     .filter(({ hash }) => hash !== undefined);
   const hasFile = ({ name, hash }: Unit): boolean => hash === wantedHash(rollout, name);
   const progress = { replaced: all.filter(hasFile), rest: all.filter((unit) => !hasFile(unit)) };
-  return phase === "running" ? forward(rollout, progress) : backward(rollout, progress);
+  return phase === "running" ? nextInOrder(rollout, progress) : backward(rollout, progress);
 }
 
-function forward(rollout: RolloutRecord, progress: Progress): RolloutStep {
-  const { atOnce, canaries, revert } = rollout.strategy;
+/**
+ * Chooses the units to replace next. Those that are out of service go first. At most `atOnce` are in
+ * progress. The first failure of a unit that was in service stops the operation.
+ */
+export function nextInOrder(order: Order, progress: Progress): RolloutStep {
+  const { atOnce, canaries, revert } = order.strategy;
   const { replaced, rest } = progress;
   const coming = replaced.filter(isComing).length;
   const good = replaced.filter(isGood).length;
@@ -97,17 +106,17 @@ function forward(rollout: RolloutRecord, progress: Progress): RolloutStep {
   const isSettled = coming === 0 && waiting.length === 0;
   // Excused failures alone do not fail a rollout, but some unit must prove the new version.
   const culprit =
-    bad.find(({ name }) => mustRecover(rollout, name)) ??
+    bad.find(({ name }) => mustRecover(order, name)) ??
     (isSettled && good === 0 ? bad[0] : undefined);
   if (culprit !== undefined) {
     return { type: "turn", phase: revert ? "reverting" : "failed", ...failureOf(culprit) };
   }
   if (isSettled && rest.length === 0) {
     const untested = good === 0 ? "no unit is running, so the new version is untested" : "";
-    return end("done", [rollout.reason, untested, stillBad(bad)]);
+    return end("done", [order.reason, untested, stillBad(bad)]);
   }
   if (canaries > 0 && coming === 0 && (good >= canaries || isSettled)) {
-    const reason = `${good} of ${rollout.units.length} units are updated and healthy`;
+    const reason = `${good} of ${replaced.length + rest.length} units are updated and healthy`;
     return { type: "turn", phase: "paused", reason };
   }
   // Stopped units go last, so that one that is started meanwhile runs a proven version.

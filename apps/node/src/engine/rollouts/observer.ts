@@ -16,7 +16,7 @@ import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { failedRequirementOf } from "./failed-requirement.js";
 import { fitsNowhere } from "./fits-nowhere.js";
-import { mustRecover, type UnitLook } from "./next-step.js";
+import { mustRecover, type Recovery, type UnitLook } from "./next-step.js";
 
 /** How long the scheduler gets to place a unit that fits nowhere, or whose failure would not stop the rollout. */
 const PLACEMENT_MS = 10_000;
@@ -42,6 +42,11 @@ interface Observation {
   readonly sinceMs: number;
   readonly restarts: number | undefined;
   readonly wasHealthy: boolean;
+}
+
+/** What an update or a restart expects of its units. A rollout's record has these fields. */
+export interface Expectations extends Recovery, Pick<RolloutRecord, "surge"> {
+  readonly strategy: Pick<RolloutRecord["strategy"], "healthyMs" | "deadlineMs" | "patient">;
 }
 
 export interface ObserverOptions {
@@ -87,16 +92,16 @@ export class Observer {
   }
 
   /** Observes a unit. A global unit has the condition of its worst machine. */
-  look(unit: string, rollout: RolloutRecord): UnitLook {
+  look(unit: string, expected: Expectations): UnitLook {
     const { view, models } = this.#options;
     const file = view.units.get(unit)?.value;
     if (file === undefined) {
       this.#observations.delete(unit);
       return { hash: undefined, condition: "idle", serving: false };
     }
-    if (!models.get(unit, file).model?.fleet.global) return this.#look(unit, file, "", rollout);
+    if (!models.get(unit, file).model?.fleet.global) return this.#look(unit, file, "", expected);
     const looks = this.machinesOf(unit).map((machine) => {
-      const look = this.lookOn(unit, machine, rollout);
+      const look = this.lookOn(unit, machine, expected);
       return look.reason === undefined ? look : { ...look, reason: `${look.reason} on ${machine}` };
     });
     const worst =
@@ -108,10 +113,10 @@ export class Observer {
   }
 
   /** Observes a global unit on one machine. */
-  lookOn(unit: string, machine: string, rollout: RolloutRecord): UnitLook {
+  lookOn(unit: string, machine: string, expected: Expectations): UnitLook {
     const file = fileOn(this.#options.view, unit, machine);
     if (file === undefined) return { hash: undefined, condition: "idle", serving: false };
-    return this.#look(unit, file, machine, rollout);
+    return this.#look(unit, file, machine, expected);
   }
 
   /** The machines that a global unit has to run on. */
@@ -124,10 +129,10 @@ export class Observer {
   }
 
   /** `place` is the machine of a global unit; another's is where it is scheduled. */
-  #look(unit: string, file: UnitRecord, place: string, rollout: RolloutRecord): UnitLook {
+  #look(unit: string, file: UnitRecord, place: string, expected: Expectations): UnitLook {
     const { view, models, planner } = this.#options;
     const { hash } = file;
-    const { strategy } = rollout;
+    const { strategy } = expected;
     const isLaunched = view.desired.get(unit)?.value.state === "launched";
     if (!isLaunched || hasStoppedContainers(models.get(unit, file).model, view)) {
       // Its deadline starts again when it is started.
@@ -154,7 +159,7 @@ export class Observer {
       ((isOver || holdsNothing(run)) && "exited");
     // A Compose service may run once without being a job. Its exit fails only a unit that was in service,
     // or the extra instance, which must serve in such a unit's place.
-    const mayExit = rollout.excused?.includes(unit) && unit !== rollout.surge?.unit;
+    const mayExit = expected.excused?.includes(unit) && unit !== expected.surge?.unit;
     if (problem === "exited" && mayExit && isSuccess(run, current, launchOf(view, unit))) {
       return { hash, condition: "good", serving: false };
     }
@@ -173,7 +178,7 @@ export class Observer {
       state === "nowhere" &&
       now - entry.sinceMs > PLACEMENT_MS &&
       planner.slowMachines().length === 0;
-    if (isUnplaced && (!mustRecover(rollout, unit) || fitsNowhere(unit, this.#options))) {
+    if (isUnplaced && (!mustRecover(expected, unit) || fitsNowhere(unit, this.#options))) {
       return bad("unplaced", "has no machine");
     }
     const leftMs = strategy.healthyMs - (now - entry.sinceMs);

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { withPins } from "@flotilla/client/internal";
@@ -29,6 +29,16 @@ it("waits for a manager, and needs none after a restart of the daemon", async ()
   expect(request.progress).toHaveBeenCalledWith("waiting for secret db: n1 is down");
   expect(await prepare()).toEqual({ environment: { DB: "value" } });
   expect(fetch).toHaveBeenCalledTimes(2);
+});
+
+it("finds a missing secret ahead of a start, and leaves the present run its files", async () => {
+  const fetch = () => Promise.reject(new NodeError("not-found", "no secret db"));
+  const { request, directory } = setUp("db", fetch);
+  const memory = new MemoryDirectory(directory, "m1");
+  const files = await memory.unitDirectory(request.name);
+  const hook = new SecretHook({ memory, fetch });
+  await expect(hook.prepareAhead(request)).rejects.toThrow("no secret db");
+  expect([existsSync(files), hook.active.size]).toEqual([true, 0]);
 });
 
 it("stops waiting when the unit is stopped", async () => {

@@ -1,3 +1,4 @@
+// The second phase of a replacement, after successors.ts.
 // The one answer to "is this unit being replaced on purpose?". The unit's machine begins a replacement
 // (agent/stops/replacements.ts), and the leader ends it (features/replacements).
 

@@ -1,5 +1,6 @@
 import { pino } from "pino";
 import { expect, it } from "vitest";
+import { NodeError } from "../../../errors.js";
 import { registryKeys } from "../../../state/keys.js";
 import { UnitModels } from "../../../state/units/unit-models.js";
 import { ClusterView } from "../../../state/view/cluster-view.js";
@@ -59,6 +60,7 @@ function startWorld(parts, settings = {}) {
     fewest: parts.length,
     broken: new Set<number>(),
     lostRequests: 0,
+    isUnprepared: false,
     record: () => view.records.restart.get(NAME)?.value,
     changeLeader() {
       const log = pino({ level: "silent" });
@@ -91,6 +93,8 @@ function startWorld(parts, settings = {}) {
   };
   async function restart(unit: string, machine: string) {
     if (world.lostRequests-- > 0) throw new Error("no route");
+    if (world.isUnprepared)
+      throw new NodeError("unit-differs", "no disk", { reason: "unprepared" });
     const state = view.states.get(unit).get(machine).value;
     world.restarted.push(states.indexOf(state));
     Object.assign(state, { health: "starting", changedAt: nowMs });
@@ -142,6 +146,14 @@ it.each([
   const world = startWorld([web(1)]);
   world.lostRequests = count;
   expect(await world.finish()).toBe(phase);
+});
+
+it("ends at once if a machine could not start the unit again", async () => {
+  const world = startWorld([1, 2].map(web));
+  world.isUnprepared = true;
+  await world.tick();
+  await world.tick();
+  expect(world.record()).toMatchObject({ phase: "failed", failure: { cause: "unprepared" } });
 });
 
 it("deletes the record when its units are gone", async () => {

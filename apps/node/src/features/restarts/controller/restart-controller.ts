@@ -100,9 +100,9 @@ export class RestartController implements Controller {
     const phase = view.rollouts.get(name)?.value.phase;
     if (phase === "running" || phase === "reverting") return undefined;
     const observer = this.#observers.getOrInsertComputed(name, () => new Observer(this.#options));
-    const step = nextRestart(record, ({ unit, machine }, rollout) => {
-      if (machine === undefined) return observer.look(unit, rollout);
-      if (view.machines.has(machine)) return observer.lookOn(unit, machine, rollout);
+    const step = nextRestart(record, ({ unit, machine }, expected) => {
+      if (machine === undefined) return observer.look(unit, expected);
+      if (view.machines.has(machine)) return observer.lookOn(unit, machine, expected);
       return { hash: undefined, condition: "idle", serving: false };
     });
     if (step.type === "wait") return undefined;
