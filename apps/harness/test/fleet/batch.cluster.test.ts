@@ -74,19 +74,32 @@ describe("work that is done once in the cluster", () => {
     await waitFor("its second run", () => lines("once").length === 2);
   });
 
-  it("a batch unit whose machine dies before it is done runs again elsewhere", async () => {
+  it("a batch unit whose machine dies before it is done runs again only with a restart policy", async () => {
     // The first run would last for ever.
-    const content = script(
-      `echo %m >> ${directory}/twice; test $(wc -l < ${directory}/twice) = 2 || exec sleep 1000`,
-    );
-    await start("twice.service", content);
-    await waitFor("its first run", () => lines("twice").length === 1);
+    const content = (name: string) =>
+      script(
+        `echo %m >> ${directory}/${name}; test $(wc -l < ${directory}/${name}) = 2 || exec sleep 1000`,
+      );
+    await start("twice.service", `${content("twice")}Restart=on-failure\n`);
     const member = await machineOf("twice.service");
+    const { target } = await member.api.unit("twice.service");
+    await start("cut.service", `${content("cut")}[X-Fleet]\nMachineID=${target}\n`);
+    await waitFor("their first runs", () => lines("twice").length + lines("cut").length === 2);
+    await waitFor("the record of the start", async () => {
+      await using client = connectStore({ endpoints: [cluster.other(member).clientUrl] });
+      const stored = await client.get("/flotilla/desired/cut.service");
+      return Buffer.from(stored.value).toString().includes("startedAt");
+    });
+
     await member.kill();
     await finished("twice.service");
     await back(member);
+    await waitFor("the interrupted one to be back", async () => {
+      const { states } = await member.api.unit("cut.service");
+      return states[0]?.active === "failed";
+    });
     expect(new Set(lines("twice")).size).toBe(2);
-    expect(lines("twice")).toHaveLength(2);
+    expect([lines("twice").length, lines("cut").length]).toEqual([2, 1]);
   });
 
   it("a batch unit that has failed does not count as completed while its next run waits", async () => {

@@ -84,6 +84,21 @@ it("discards the output for the driver none, but restarts no deployed service fo
   expect(await over(limited, web(`logging: { driver: none, ${limits} }`))).toBe(limited);
 });
 
+it("states a policy that forbids restarts, but restarts no deployed service for that", async () => {
+  const text = web("restart: 'no'");
+  const plain = await over("", web(""));
+  expect(plain).not.toContain("Restart=");
+  expect(await over(plain, text)).toContain("Restart=no\n");
+  const swarm = web("deploy: { restart_policy: { condition: none } }");
+  expect(await over("", swarm)).toContain("Restart=no\n");
+
+  const earlier = plain.replace(/^Format=.*/m, "Format=4");
+  const kept = await convert(text, {}, { deployed: new Map([["shop-web@.service", earlier]]) });
+  expect(kept.of("web").content).toBe(earlier);
+  expect(JSON.stringify(kept.notices)).toContain("it starts again after a reboot");
+  expect(await over(earlier, text, { recreates: () => true })).toContain("Restart=no\n");
+});
+
 it("keeps or changes the services of a pod together", async () => {
   const text = (keys: string, side: string) =>
     web(keys, `  side: { image: localhost/side, network_mode: "service:web", ${side} }`);

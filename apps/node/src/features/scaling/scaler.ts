@@ -233,7 +233,7 @@ export class Scaler {
     const { keys, view } = this.#options;
     refuseUnreadable(unreadableOfUnit(view, name));
     const known = view.desired.get(name);
-    const desired = { ...known?.value, state: "launched", run: randomUUID() } as const;
+    const desired = withNewRun(known?.value, { id: randomUUID(), cause: "cluster" });
     return {
       compare: [isThere(keys.unit(name)), unchanged(keys.desired(name), known?.modRevision ?? 0)],
       success: [putOp(keys.desired(name), encodeRecord("desired", desired))],
