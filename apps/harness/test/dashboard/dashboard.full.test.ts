@@ -330,6 +330,7 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     await act(page, "Start", "wiki", { step: "Start wiki-app-1" });
     expect(await desired()).toEqual([true, true, false]);
     await visit(page, "units/wiki-cleanup@1.service");
+    await page.getByRole("region", { name: "Runs" }).getByText("Next run:").waitFor();
     await act(page, "Stop", "cleanup", { step: "Suspend the schedule of cleanup" });
     await act(page, "Start", "cleanup", { step: "Resume the schedule of cleanup" });
     expect(await desired()).toEqual([true, true, false]);

@@ -13,7 +13,7 @@ const members = {
 
 export const RESUME_SITUATIONS: Record<string, Scenario> = {
   "members that need each other lose power, and are restored": situation(members, [
-    { type: "reboot", machine: "all", seconds: 2 },
+    { type: "reboot", machine: "all", seconds: 2, withinSeconds: 20 },
     succeed("compose up --checkpoint"),
     succeed("compose rollback --data --yes 1"),
   ]),

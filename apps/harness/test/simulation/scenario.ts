@@ -19,8 +19,8 @@ export type Step =
   | { type: "write-folder"; folder: Folder }
   /** Moves a service's tag in the registry. */
   | { type: "publish"; service: string; release: Release }
-  /** `machine` is a name or a reference, or `all`. */
-  | { type: "reboot"; machine: string; seconds: number }
+  /** `machine` is a name or a reference, or `all`. The services must serve `withinSeconds` of the boot. */
+  | { type: "reboot"; machine: string; seconds: number; withinSeconds?: number }
   | { type: "power-off"; machine: string }
   | { type: "power-on" }
   | { type: "restart-leader" }

@@ -276,7 +276,7 @@ export class World extends EventEmitter {
       case "publish":
         return this.#publish(step.service, step.release);
       case "reboot":
-        return this.#reboot(step.machine, step.seconds);
+        return this.#reboot(step.machine, step.seconds, step.withinSeconds);
       case "power-off": {
         const machine = await this.#machine(step.machine);
         // The store needs a majority, and the operator needs a console.
@@ -366,7 +366,7 @@ export class World extends EventEmitter {
     return this.cluster.machines.find((machine) => machine.name === name && machine.node);
   }
 
-  async #reboot(reference: string, seconds: number): Promise<void> {
+  async #reboot(reference: string, seconds: number, withinSeconds = Infinity): Promise<void> {
     const { machines, isWhole } = this.cluster;
     const chosen = reference === "all" ? machines : [await this.#machine(reference)];
     if (!isWhole || chosen.includes(undefined)) return;
@@ -376,8 +376,12 @@ export class World extends EventEmitter {
     for (const machine of chosen) this.#powerOff(machine);
     // The simulated store never stops, so its leases would expire where a real one renews them.
     await this.#wait(chosen.length === machines.length ? 1 : seconds);
+    const bootedAt = this.clock.now;
     await this.#powerOn(chosen);
     for (const check of checks) await check?.();
+
+    const tookSeconds = Math.round((this.clock.now - bootedAt) / 1_000);
+    if (tookSeconds > withinSeconds) this.report("3/services returned late", `${tookSeconds} s`);
   }
 
   #fault(action: string): void {

@@ -71,8 +71,8 @@ export interface FailedRun {
 /** One run of a job. Times are milliseconds since the epoch. */
 export interface JobRun {
   /**
-   * What has started it. `command` is a request for the unit itself, `deploy` any other deployment than a
-   * rollback, and `cluster` a controller. Releases up to 0.7.0 recorded no cause.
+   * What has started it. `command` is a request such as `start` or `restart`, and `cluster` is a
+   * controller. Releases up to 0.7.0 recorded no cause.
    */
   readonly cause: "command" | "deploy" | "rollback" | "timer" | "cluster" | "unknown";
   /** `stopped` is by request, and `interrupted` by the loss of its machine. */
