@@ -1,5 +1,6 @@
 import { isActiveDeployment } from "@flotilla/client/internal";
 import { autoUpdateFindings } from "../../src/features/auto-updates/findings.js";
+import { otherWritersRecorder } from "../../src/features/auto-updates/other-writers.js";
 import { Updater } from "../../src/features/auto-updates/updater.js";
 import { describeDeployment } from "../../src/features/deployments/api/progress.js";
 import { projectData } from "../../src/features/deployments/checkpoints/project-data.js";
@@ -77,6 +78,8 @@ export async function startWatching(services, more = {}) {
     signal: new AbortController().signal,
   };
   const step = () => new Updater(options, "shop", world.leadership()).step();
+  const recordWriters = otherWritersRecorder(options);
+  const beforePlan = () => recordWriters(world.leadership());
   await step();
   async function nextHour(eachTick = async () => {}) {
     world.events.length = 0;
@@ -84,6 +87,7 @@ export async function startWatching(services, more = {}) {
     do {
       await step();
       await eachTick();
+      await beforePlan();
       await world.tick();
       await world.view.refresh();
     } while (
@@ -115,6 +119,7 @@ export async function startWatching(services, more = {}) {
   return {
     ...world,
     exit,
+    beforePlan,
     registry,
     configs,
     step,

@@ -146,7 +146,7 @@ export async function startWorld() {
       ...more.controllers(),
       new DeclarationController(parts),
       new VerdictController(parts),
-      new DeploymentController({ ...parts, effects }),
+      new DeploymentController({ ...parts, deployer, effects }),
     ];
   }
 

@@ -14,9 +14,9 @@ const COLUMNS: Columns<Row> = {
   revision: ({ revision }) => `${revision}`,
   time: ({ at }) => shortTime(at),
   author: ({ author }) => printable(author ?? ""),
-  action: ({ cause, restores, outcome, unconfirmed, withData }) => {
+  action: ({ cause, restores, withData, ...verdicts }) => {
     const action = `${restores ? `${cause} to ${restores}` : cause}${withData ? " with data" : ""}`;
-    const mark = outcome ?? (unconfirmed && `${unconfirmed.join(", ")} unconfirmed`);
+    const mark = markOf(verdicts);
     return printable(mark ? `${action} (${mark})` : action);
   },
   checkpoint: ({ checkpoint }) =>
@@ -50,6 +50,20 @@ export async function history(invocation: Invocation): Promise<void> {
   const deployments = await api.deployments.list(project);
   for (const line of refusalLines(revisions, deployments))
     invocation.context.warn(harmless(printable(line)));
+}
+
+/** Names a failed deployment's outcome, or else the services whose version is not good. */
+function markOf({
+  outcome,
+  bad = [],
+  unconfirmed = [],
+}: Pick<ProjectRevision, "outcome" | "bad" | "unconfirmed">): string {
+  if (outcome !== undefined) return outcome;
+  const unseen = unconfirmed.filter((service) => !bad.includes(service));
+  const marks = [];
+  if (bad.length > 0) marks.push(`${bad.join(", ")} bad`);
+  if (unseen.length > 0) marks.push(`${unseen.join(", ")} unconfirmed`);
+  return marks.join("; ");
 }
 
 /** A revision lists only containers, so a folder's timer or process may be absent without being removed. */

@@ -178,9 +178,7 @@ export class ProgressLines {
     const rollback = `flotilla compose -p ${info.project} rollback`;
     return [
       ...this.#once(`${progress.service}: down; it refuses clients until the new version is ready`),
-      ...this.#once(
-        `  hint: ${rollback} ends the wait and restores the previous version, but not its data`,
-      ),
+      ...this.#once(`  hint: ${rollback} --dry-run shows how a rollback would end the wait`),
     ];
   }
 

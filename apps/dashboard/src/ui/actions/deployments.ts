@@ -77,7 +77,7 @@ export function projectRollback(
       `The project returns to this revision's ${content} in ` +
       "rolling updates, and other services are removed. The data in volumes is not rolled back." +
       (checkpoint
-        ? ` To restore its checkpoint too, run flotilla compose -p ${project} rollback --data ${revision}.`
+        ? ` It has a checkpoint: flotilla compose -p ${project} rollback --data ${revision} --dry-run shows what that would restore.`
         : ""),
     prepare: deployment(project, { action: "rollback", revision }),
   };

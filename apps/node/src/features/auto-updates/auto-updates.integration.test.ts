@@ -698,6 +698,27 @@ describe("a failed automatic update", () => {
     expect((await failAfterMigration(world)).what).toContain("was not rolled back");
   });
 
+  it.each([
+    ["a one-off container", "Description=One-off of Compose service web of project shop"],
+    ["a unit outside the project", "Description=Import"],
+  ])("only alerts if %s has written, and was removed before the failure", async (_, line) => {
+    const world = await startWatching([app("web", "hourly", { lines: DATA })]);
+    const content = `[Unit]\n${line}\n[Container]\nImage=localhost/base\nEnvironment=V=1 ACT=serve\n${DATA}\n`;
+    world.hooks.around = async (name, work) => {
+      if (name !== "copy m1") return work();
+      await world.put("unit", "shop-web-run.service", { content, hash: "run" });
+      await world.put("desired", "shop-web-run.service", { state: "launched" });
+      await world.beforePlan();
+      for (const kind of ["unit", "desired"]) await world.remove(kind, "shop-web-run.service");
+      return work();
+    };
+    const { what } = await failAfterMigration(world);
+    expect([what, uploads(world)]).toEqual([
+      expect.stringContaining("not rolled back"),
+      "migrated",
+    ]);
+  });
+
   it("restores only the code of a service that cannot reach the data", async () => {
     const orders = apart(service("orders", { lines: DATA }));
     const world = await startWatching([app("web", "hourly"), orders]);

@@ -3,7 +3,7 @@ import { isActiveDeployment } from "@flotilla/client/internal";
 import { shellWord } from "@flotilla/internal";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import { updateStopOf } from "../deployments/index.js";
-import { revisionBefore, type Verdict } from "./decisions.js";
+import type { Verdict } from "./decisions.js";
 import { type Attempt, type ImageRecord, imagesOf } from "./records.js";
 import { successfulImages } from "./run.js";
 import type { Watch } from "./watches.js";
@@ -51,13 +51,15 @@ function stoppedFindings(view: ClusterView): KnownFinding[] {
   return [...view.desired.keys()].flatMap((unit): KnownFinding | [] => {
     const stop = updateStopOf(view, unit);
     if (stop === undefined || isChanging(stop.project)) return [];
+    const { project, revision } = stop;
+    const ways = [false, true].map((data) => describeRollback(project, { revision, data }));
     return {
       severity: "error",
       code: "auto-update-failed",
       where: `project ${stop.project}`,
       key: unit,
       what: `${unit} is stopped, because an automatic update did not finish`,
-      hint: waysBack(stop.project, stop.revision, true).join("; "),
+      hint: ways.join("; "),
     };
   });
 }
@@ -77,9 +79,12 @@ export function availableNotice(
 }
 
 /** Says why a project whose failed version is still deployed gets no automatic update. */
-export function pauseReason(project: string, { revision, checkpointAt }: LastWorked): string {
+export function pauseReason(project: string, wayBack: LastWorked | undefined): string {
   const compose = `flotilla compose -p ${project}`;
   const forward = `the images of a failed deployment are still in place; run ${compose} update`;
+  if (wayBack === undefined) return forward;
+
+  const { revision, checkpointAt } = wayBack;
   if (checkpointAt === undefined)
     return `${forward}, or go back with ${compose} rollback ${revision}`;
 
@@ -106,21 +111,18 @@ export function blockedNotice(
   return { code: "auto-update-blocked", digest: "", pinned, what, hint };
 }
 
-/** Describes a new version that has failed. */
+/** Describes a new version that has failed. `rollbacks` are those that would undo it now. */
 export function failedNotice(
   facts: UpdateFacts,
   verdict: Extract<Verdict, { cause: string }>,
+  rollbacks: readonly Rollback[],
 ): Notice {
   const { project, digest, pinned, attempt, update, undo } = facts;
   const failed = update?.services.find(({ failure }) => failure)?.service;
   const logs = `flotilla compose -p ${project} logs${failed ? ` ${failed}` : ""} shows why it failed`;
   const hasData = undo?.checkpointOf !== undefined;
   const replaced = hasData ? `; the data that it left is checkpoint ${undo.checkpointOf}` : "";
-  const ways = waysBack(
-    project,
-    revisionBefore(attempt, update),
-    update?.checkpointOf !== undefined,
-  );
+  const ways = rollbacks.map((rollback) => describeRollback(project, rollback));
   const [result, hint] =
     verdict.type === "kept"
       ? [verdict.why, [logs, ...ways].join("; ")]
@@ -142,13 +144,15 @@ export function failedNotice(
   };
 }
 
-/** Returns the commands among which a person must choose. */
-function waysBack(project: string, revision: number, hasCheckpoint: boolean): string[] {
-  const compose = `flotilla compose -p ${project}`;
-  const ways = [`${compose} rollback ${revision} restores the code and keeps the present data`];
-  if (hasCheckpoint) {
-    const effect = "restores the data too, and discards what was written since";
-    ways.push(`${compose} rollback --data ${revision} ${effect}`);
-  }
-  return ways;
+/** A rollback that a finding offers. */
+export interface Rollback {
+  readonly revision: number;
+  readonly data: boolean;
+}
+
+function describeRollback(project: string, { revision, data }: Rollback): string {
+  const command = `flotilla compose -p ${project} rollback`;
+  return data
+    ? `${command} --data ${revision} restores the data too, and discards what was written since`
+    : `${command} ${revision} restores the code and keeps the present data`;
 }

@@ -10,6 +10,7 @@ import { type Projects, projectsFeature } from "../projects/index.js";
 import { updateAnnouncements } from "./announcements.js";
 import { autoUpdateFindings } from "./findings.js";
 import { warnOfIdleSelection } from "./folders.js";
+import { otherWritersRecorder } from "./other-writers.js";
 import { AUTO_UPDATE_KINDS } from "./records.js";
 import { clusterSetting, settingsRoutes } from "./settings.js";
 import { Updater, type UpdaterOptions } from "./updater.js";
@@ -44,8 +45,11 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
   async open(context, { deployments, images, projects }) {
     const { tags, configOf } = images;
     const { ownership, revisions } = projects;
+    const { store, keys, view, models } = context;
+    const { list: deploymentsOf, dataOf } = deployments;
     const closing = new AbortController();
     return {
+      beforePlan: otherWritersRecorder({ store, keys, view, deploymentsOf, dataOf }),
       resolver: async (request) => {
         warnOfIdleSelection(request, context.view);
         return autoUpdateResolver(request);
@@ -54,7 +58,6 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
       contributions: [ANNOUNCEMENTS.contribute(() => updateAnnouncements(context.view))],
       start({ router, engine, resolvers }) {
         settingsRoutes(router, context);
-        const { store, keys, view, models } = context;
         const controller = autoUpdateController({
           store,
           keys,
@@ -68,8 +71,8 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
           now: Date.now,
           log: context.log.child({ part: "auto-updates" }),
           deployer: deployments.deployer(resolvers),
-          deploymentsOf: deployments.list,
-          dataOf: deployments.dataOf,
+          deploymentsOf,
+          dataOf,
         });
         engine?.addController("auto-updates", controller);
       },

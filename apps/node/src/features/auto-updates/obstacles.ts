@@ -1,5 +1,6 @@
 import { splitPins } from "@flotilla/client/internal";
 import { describeConditions, unmetConditions } from "../../state/ordering/start-conditions.js";
+import { readinessOf } from "../../state/readiness.js";
 import { withContainers } from "../../state/units/pods.js";
 import { parseUnit, type UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -58,10 +59,5 @@ export function earlierFailureOf(
 
 function isHealthy(unit: string, view: ClusterView): boolean {
   const states = [...(view.states.get(unit)?.values() ?? [])];
-  return (
-    states.length > 0 &&
-    states.every(
-      ({ value }) => value.active === "active" && (value.health ?? "healthy") === "healthy",
-    )
-  );
+  return states.length > 0 && states.every(({ value }) => readinessOf(value) === "stable");
 }

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import type { DeploymentInfo } from "@flotilla/client";
+import type { DeploymentInfo, LastWorked } from "@flotilla/client";
 import { isOneOf, messageOf } from "@flotilla/internal";
 import type { Caller } from "../../api/auth/caller.js";
 import { commit } from "../../engine/commit.js";
@@ -13,6 +13,7 @@ import {
   historyOf,
   lastWorkedOf,
   type ProjectData,
+  planIfAccepted,
   servicesToUpdate,
 } from "../deployments/index.js";
 import type { FeatureContext } from "../feature.js";
@@ -27,7 +28,13 @@ import {
 } from "../projects/index.js";
 import { checkTag, type TagCheck } from "./check-tag.js";
 import { isDue, judge, revisionBefore, type Verdict } from "./decisions.js";
-import { blockedNotice, failedNotice, leaveOutHint, pauseReason } from "./findings.js";
+import {
+  blockedNotice,
+  failedNotice,
+  leaveOutHint,
+  pauseReason,
+  type Rollback,
+} from "./findings.js";
 import { type Attempt, type AutoUpdateRecord, imagesOf, type NewImage } from "./records.js";
 import { presentRecourse, recourseOf } from "./recourse.js";
 import {
@@ -130,7 +137,7 @@ export class Updater {
       project,
       applied: declarationOf(project, this.#options).applied,
       revisions: history.revisions,
-      pause: lastWorked && pauseReason(project, lastWorked),
+      pause: lastWorked && (await this.#pauseReason(lastWorked)),
     };
 
     const checks: TagCheck[] = [];
@@ -139,6 +146,23 @@ export class Updater {
       checks.push(await checkTag(watch, record.images[watch.reference]!, { ...context, caller }));
     }
     return checks;
+  }
+
+  async #pauseReason(lastWorked: LastWorked): Promise<string> {
+    const { revision, checkpointAt } = lastWorked;
+    const accepted = await this.#acceptedOf([{ revision, data: checkpointAt !== undefined }]);
+    return pauseReason(this.#project, accepted.length > 0 ? lastWorked : undefined);
+  }
+
+  /** Returns those of the rollbacks that their planner accepts, so that a finding may offer them. */
+  async #acceptedOf(rollbacks: readonly Rollback[]): Promise<Rollback[]> {
+    const accepted: Rollback[] = [];
+    for (const rollback of rollbacks) {
+      const request = { action: "rollback", ...rollback } as const;
+      const plan = await planIfAccepted(this.#options.deployer, this.#project, request);
+      if (plan !== undefined) accepted.push(rollback);
+    }
+    return accepted;
   }
 
   async #update(
@@ -248,10 +272,13 @@ export class Updater {
       const facts = { project, reference, digest, pinned, update, undo, attempt };
       const hasNoCheckpoint = update?.failure?.code === "checkpoint-failed";
       const remedy = hasNoCheckpoint ? await this.#wayWithoutData(attempt) : undefined;
+      const revision = revisionBefore(attempt, update);
+      const withData = update?.checkpointOf === undefined ? [] : [{ revision, data: true }];
+      const offers = verdict.type === "kept" ? [{ revision, data: false }, ...withData] : [];
       const notice =
         verdict.type === "unchanged"
           ? blockedNotice(facts, verdict.cause, remedy)
-          : failedNotice(facts, verdict);
+          : failedNotice(facts, verdict, await this.#acceptedOf(offers));
       images[reference] = { ...images[reference]!, notice };
     }
 

@@ -50,6 +50,7 @@ import { revertGate } from "./reverts/revert-gate.js";
 import { deploymentRoutes } from "./routes.js";
 import { Sweep } from "./sweep/sweep.js";
 
+export { planIfAccepted } from "./accept/restorable.js";
 export { isJob } from "./plan/is-job.js";
 export type { ProjectUnit } from "./plan/project-reader.js";
 export { groupWithPod } from "./plan/project-state.js";
@@ -167,6 +168,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       revisions,
       sources,
       deployments,
+      deployer,
       reader,
       sweep,
       imageTags,

@@ -39,6 +39,20 @@ function Changes(props: {
   });
 }
 
+/** A failed deployment's outcome, or else the services whose version is not good. */
+function Verdicts(props: { readonly revision: ProjectRevision }): VNode {
+  const { outcome, bad = [], unconfirmed = [] } = props.revision;
+  if (outcome) return <Badge tone={outcome === "failed" ? "bad" : "idle"} label={outcome} />;
+
+  const unseen = unconfirmed.filter((service) => !bad.includes(service));
+  return (
+    <>
+      {bad.length > 0 && <Badge tone="bad" label={`${bad.join(", ")} bad`} />}{" "}
+      {unseen.length > 0 && <Badge tone="idle" label={`${unseen.join(", ")} unconfirmed`} />}
+    </>
+  );
+}
+
 /** A project's revisions, or those that changed one service. */
 export function ProjectRevisions(props: {
   readonly project: string;
@@ -67,12 +81,7 @@ export function ProjectRevisions(props: {
               Revision: (one) => (
                 <>
                   {one.revision} {one === all.at(-1) && <Badge tone="good" label="latest" />}{" "}
-                  {one.outcome && (
-                    <Badge tone={one.outcome === "failed" ? "bad" : "idle"} label={one.outcome} />
-                  )}
-                  {!one.outcome && one.unconfirmed && (
-                    <Badge tone="idle" label={`${one.unconfirmed.join(", ")} unconfirmed`} />
-                  )}
+                  <Verdicts revision={one} />
                 </>
               ),
               Time: ({ at }) => <Ago time={at} />,

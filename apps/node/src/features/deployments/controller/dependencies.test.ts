@@ -68,7 +68,7 @@ it("also names the rollback if a dependency has failed", async () => {
   const next = service("web", { version: 2, needs: { migrate: "completed" } });
   expect(failureOf(await world.up([next]))).toMatchObject({
     message: "cannot update web: it waits for migrate to complete, but migrate has failed",
-    hint: expect.stringMatching(/run flotilla compose -p shop rollback$/),
+    hint: expect.stringMatching(/flotilla compose -p shop rollback --dry-run shows/),
   });
 });
 

@@ -45,7 +45,7 @@ export function dependencyFailure(
     if (isHopeless(condition, view, models)) {
       const up = `in the project's directory, run flotilla compose -p ${project} up ${service} first`;
       if (launched.some((unit) => hasStatus(unit, "failed"))) {
-        const rollback = `if a release has broken it, run flotilla compose -p ${project} rollback`;
+        const rollback = `if a release has broken it, flotilla compose -p ${project} rollback --dry-run shows the way back`;
         return fail("has failed", `${up}; ${rollback}`);
       }
       return fail(launched.length > 0 ? "has ended" : "is not running", up);

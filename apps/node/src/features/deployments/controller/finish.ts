@@ -17,6 +17,7 @@ import { withReverts } from "./reverts.js";
 import { findUndone } from "./undone.js";
 import { readinessOfVersion } from "./version-readiness.js";
 import { versionsAfter } from "./versions.js";
+import { withPlannedWaysBack } from "./way-back.js";
 
 /** The tasks of a deployment, once all have ended. */
 export interface EndedTasks {
@@ -46,6 +47,7 @@ export async function finishDeployment(
   if (deploysFiles) tasks = withLateFailures(project, program, tasks, lateFailures, reader);
   const failedStarts = findFailedStarts(stored, tasks, options);
   tasks = withPortHints(tasks, failedStarts);
+  tasks = await withPlannedWaysBack(project, tasks, options);
   const failure = tasks.find((task) => task.failure)?.failure;
   const outcome: ProjectRevision["outcome"] =
     failure && (failure.code === "cancelled" ? "cancelled" : "failed");

@@ -1,6 +1,7 @@
 import type { FeatureContext } from "../../feature.js";
 import type { ImageTags } from "../../images/index.js";
 import type { Projects } from "../../projects/index.js";
+import type { Deployer } from "../accept/deployer.js";
 import type { ProjectReader } from "../plan/project-reader.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
 import type { Sweep } from "../sweep/sweep.js";
@@ -11,6 +12,7 @@ export interface DeploymentControllerOptions
   extends Pick<FeatureContext, "store" | "keys" | "view" | "models" | "planner" | "log">,
     Pick<Projects, "confinement" | "revisions" | "sources" | "ownership"> {
   readonly deployments: DeploymentLog;
+  readonly deployer: Pick<Deployer, "plan">;
   readonly reader: ProjectReader;
   readonly sweep: Sweep;
   readonly imageTags: ImageTags;

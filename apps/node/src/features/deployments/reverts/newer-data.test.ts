@@ -1,6 +1,6 @@
 import { createClient } from "@flotilla/client";
 import { describe, expect, it } from "vitest";
-import { pod, service, startWorld } from "../../../../test/support/deployment-world.js";
+import { IMAGE, pod, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { digestOf } from "../../../../test/support/image-state.js";
 import { serve } from "../../../../test/support/serve.js";
 import { planRoutes } from "../../../api/plan-routes.js";
@@ -48,6 +48,14 @@ describe("a failed update with a new image", () => {
 
     expect((await world.deploy({ action: "rollback" })).phase).toBe("done");
     expect(world.events).toContain("up app@1 v1");
+  });
+
+  it("offers no rollback that the planner would refuse", async () => {
+    const world = await rebuilt(service("app", { lines: DATA }));
+    await world.remove("image", IMAGE);
+    const { failure } = await world.up([service("app", { ...BROKEN, lines: DATA })]);
+    expect(failure.hint).toMatch(/deploy a fix, or choose a revision .* history$/);
+    await expect(world.plan({ action: "rollback" })).rejects.toThrow("cannot restore");
   });
 
   it("stays deployed on a volume that only the image declares", async () => {

@@ -3,12 +3,13 @@ import { consequence, harmless } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../../errors.js";
 import { workersAmong } from "../../../../state/ordering/stop-order.js";
+import { isServing } from "../../../../state/readiness.js";
 import { type Checkpoint, checkpointsOf, DataMap, type Part } from "../../../data/index.js";
 import { retainedBy, type StoredRevision } from "../../../projects/index.js";
 import { isJob } from "../../plan/is-job.js";
 import type { DataJob, Program, Step } from "../../plan/program.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
-import { hasStatus, isLive, type ProjectState } from "../../plan/project-state.js";
+import { isLive, type ProjectState } from "../../plan/project-state.js";
 import { afterStopping, stoppedFirst, type UnattendedUp } from "../../plan/request.js";
 import { deploysNewVersion } from "../../plan/service-change.js";
 import type { UpdateStop } from "../../plan/update-stop.js";
@@ -230,7 +231,8 @@ function awaitWritersReady(parts: readonly Part[], state: ProjectState, map: Dat
   // During a copy, a machine stops a writer that would lose data in the planned freeze.
   const mayStop = parts.filter((part) => part.pause === "stop" || part.method === "copy");
   const units = state.units
-    .filter((unit) => unit.role === "container" && hasStatus(unit, "running", "healthy"))
+    .filter((unit) => unit.role === "container" && isLive(unit))
+    .filter(({ containers }) => containers.some((container) => isServing(container.state)))
     .filter(({ model }) => model && !isJob({ model }) && map.writes(model, mayStop))
     .map((unit) => unit.name);
   return units.length === 0 ? [] : [{ type: "await", until: "ready", units, mayVanish: true }];
