@@ -1,4 +1,4 @@
-// Promises 4 and 5, for a folder: after a deploy, the cluster is as a first start of its files would leave it.
+// Promises 3, 4 and 5, for a folder: after a deploy, the cluster is as a first start of its files would leave it.
 import type { Command } from "../command.js";
 import type { Task } from "../edges/runtime.js";
 import { type Folder, folderFiles, startedIn, unitNameOf } from "../folder.js";
@@ -20,6 +20,13 @@ function hasServer(folder: Folder, server: string): boolean {
   return Object.entries(folder).some(
     ([stem, { version }]) => server === `${unitNameOf(folder, stem)} ${version}`,
   );
+}
+
+/** Tells whether a unit is a job that no timer and no other unit starts. */
+function isLoneJob(folder: Folder, stem: string): boolean {
+  const { kind, timer } = folder[stem] ?? {};
+  const links = Object.values(folder).flatMap(({ requires, wants }) => [...requires, ...wants]);
+  return kind === "job" && timer === undefined && !links.includes(stem);
 }
 
 export function watchFolders(world: World): void {
@@ -110,6 +117,21 @@ export function watchFolders(world: World): void {
     if (command.succeeded) await expectFirstStart("a rollback", expected, kept);
     else world.report("5/a rollback after a failed deploy failed", command.output);
   }
+
+  // As under systemd, a boot runs the jobs of a group of units. It must repeat no other.
+  let rebooted: Folder | undefined;
+  world.rebootChecks.push(async () => {
+    rebooted = hasFailed || world.isDeploying ? undefined : lastGood;
+    return undefined;
+  });
+  world.on("begin", () => {
+    rebooted = undefined;
+  });
+  world.on("program", ({ sandbox }: Task) => {
+    const hasRun = [...programs].some((one) => one.sandbox.id === sandbox.id);
+    if (rebooted && hasRun && isLoneJob(rebooted, sandbox.id.replace(/\.service$/, "")))
+      world.report("3/a job ran again", sandbox.id);
+  });
 
   world.on("program", (task: Task) => programs.add(task));
   world.on("begin", (command: Command) => {

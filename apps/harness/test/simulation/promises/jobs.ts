@@ -2,8 +2,8 @@
 import type { Container } from "../application.js";
 import type { Command } from "../command.js";
 import type { Task } from "../edges/runtime.js";
+import { servicesOf } from "../project.js";
 import type { World } from "../world.js";
-import { RECORDING_MS } from "./timers.js";
 
 /** The commands that may run a job. */
 const RUNS_JOBS =
@@ -11,6 +11,8 @@ const RUNS_JOBS =
 /** A job that has not started after the cluster has rested for this long was not asked for. */
 const START_MS = 20_000;
 const TERMINATED = 143;
+/** A machine needs a moment to record the start or the end of a run. */
+const RECORDING_MS = 100;
 
 function nameOf({ project, service, role, task, version, setting }: Container): string {
   return role === "task" ? `task ${task.env.TASK}` : `${project} ${service} ${version}.${setting}`;
@@ -22,15 +24,30 @@ function asksFor(command: Command, { project, role, task }: Container): boolean 
   return command.has(`TASK=${task.env.TASK}`) || command.argv.some((word) => word.includes(unit));
 }
 
-/** Tells whether a process has reached its own end, whatever its exit status. */
-function hasFinished({ exitCode, signal, host }: Task): boolean {
-  return host.isOn && signal === undefined && exitCode !== TERMINATED;
+/** Tells whether a process that has just ended was not cut off in the moment of its start. */
+export function wasRecorded({ host, startedAt }: Task): boolean {
+  return host.isOn || host.kernel.clock.now > startedAt + RECORDING_MS;
+}
+
+/**
+ * Tells whether the files mark a container as a job. Compose has no key for that, so a service that
+ * nothing waits for is taken for a server until it has exited.
+ */
+function isDeclaredJob(world: World, { project, service, role }: Container): boolean {
+  if (role === "task") return true;
+  const isAwaitedIn = ({ files }: Command) =>
+    files.services[service].restart === undefined &&
+    servicesOf(files).some(([, one]) => one.dependsOn?.[service] === "completed_successfully");
+  const own = world.commands.filter(
+    (one) => one.project === project && one.files?.services[service],
+  );
+  return own.length > 0 && own.every(isAwaitedIn);
 }
 
 export function watchJobs(world: World): void {
   const { applications, clock } = world;
   /** The last run of each job that has finished, with the date of its end. */
-  const finished = new Map<string, { task: Task; at: number }>();
+  const finished = new Map<string, { container: Container; at: number }>();
   /** The commands that may still cause runs, and the automatic updates, with the jobs that they have had. */
   const requests = new Map<Command | string, Set<string>>();
   const causes = new Map<Container, Command | string>();
@@ -79,21 +96,27 @@ export function watchJobs(world: World): void {
     const last = finished.get(nameOf(container));
     if (last === undefined) return;
     const kind = container.role === "task" ? "3/a one-off command ran again" : "3/a job ran again";
-    world.report(kind, `${container.task.sandbox.id} had exited with ${last.task.exitCode}`);
+    world.report(
+      kind,
+      `${container.task.sandbox.id} had ended with ${last.container.task.exitCode}`,
+    );
   });
 
   applications.on("exit", (container: Container) => {
     if (!isWatched(container)) return;
     const { task } = container;
     const name = nameOf(container);
-    if (!hasFinished(task)) return void finished.delete(name);
-    finished.set(name, { task, at: clock.wall });
+    const wasStopped = task.signal !== undefined || task.exitCode === TERMINATED;
+    // A power cut ends a job's run too, because the job may have done its work.
+    const isOver = task.host.isOn || (isDeclaredJob(world, container) && wasRecorded(task));
+    if (wasStopped || !isOver) return void finished.delete(name);
+    finished.set(name, { container, at: clock.wall });
     requests.get(causes.get(container))?.add(name);
   });
 
   world.on("fault", () => {
-    for (const [name, { at }] of finished) {
-      if (clock.wall - at < RECORDING_MS) finished.delete(name);
+    for (const [name, { container, at }] of finished) {
+      if (clock.wall - at < RECORDING_MS && !isDeclaredJob(world, container)) finished.delete(name);
     }
   });
 

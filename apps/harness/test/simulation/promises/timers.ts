@@ -4,13 +4,12 @@ import type { Command } from "../command.js";
 import type { Task } from "../edges/runtime.js";
 import type { Scenario } from "../scenario.js";
 import type { World } from "../world.js";
+import { wasRecorded } from "./jobs.js";
 
 export const EVERY_TWO_MINUTES = "*:0/2";
 const PERIODS_MS = { "@hourly": 3_600_000, [EVERY_TWO_MINUTES]: 120_000 };
 /** A run that was repeated after a failure, and an elapse that came late, may follow each other. */
 const OWED_MAX = 2;
-/** A run has not finished until its machine has recorded that, which takes a moment. */
-export const RECORDING_MS = 100;
 /** If a new leader's clock is further ahead than this, it may cut a period too short for a run. */
 const JUMP_MS_MAX = 30_000;
 
@@ -29,7 +28,8 @@ class Job {
   #owed = 0;
   #period: number;
   readonly #periodMs: number;
-  last: { readonly at: number; readonly task: Task } | undefined;
+  /** When its last run has finished, or was interrupted by a power cut. */
+  endedAt = 0;
 
   constructor(periodMs: number, since: number) {
     this.#periodMs = periodMs;
@@ -73,9 +73,9 @@ export function watchTimers(
       task.after(100, () => task.end(143));
     });
     task.once("end", () => {
-      if (wasStopped || task.signal !== undefined || !task.host.isOn) return;
-      job.owed(date(), -1);
-      job.last = { at: clock.wall, task };
+      if (wasStopped || task.signal !== undefined) return;
+      if (wasRecorded(task)) job.owed(date(), -1);
+      job.endedAt = clock.wall;
     });
   }
 
@@ -83,12 +83,8 @@ export function watchTimers(
   applications.on("start", ({ project, service, role, task }: Container) => {
     if (role === "job") follow(`${project} ${service}`, task);
   });
-  world.on("fault", () => {
-    for (const job of jobs.values()) {
-      const isUnrecorded = job.last && clock.wall - job.last.at < RECORDING_MS;
-      job.owed(date(), isUnrecorded ? 1 : 0);
-    }
-  });
+  // A leader may have seen an elapse just before it stops.
+  world.on("fault", date);
   world.on("begin", ({ verb, project, argv }: Command) => {
     for (const [name, job] of jobs) {
       const [owner, service] = name.split(" ");
@@ -120,8 +116,8 @@ async function watchElapses(
     const elapsedAt = clock.wall;
     await awaitElapse();
     if (clock.wall - elapsedAt < periodMs - JUMP_MS_MAX) continue;
-    for (const [name, { last }] of jobs) {
-      if ((last?.at ?? 0) < elapsedAt) world.report("3/an elapse had no run", name);
+    for (const [name, { endedAt }] of jobs) {
+      if (endedAt < elapsedAt) world.report("3/an elapse had no run", name);
     }
   }
 }
