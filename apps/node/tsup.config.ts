@@ -8,6 +8,7 @@ const modules = esm({
   allocator: "src/daemon/allocator.ts",
   "image-service": "src/features/images/service/main.ts",
   "acme-worker": "src/features/ingress/certificates/acme/main.ts",
+  "proxy-check": "src/features/ingress/watchdog/main.ts",
   "name-server": "src/features/names/main.ts",
   "store-proxy": "src/features/container-store/main.ts",
   "volume-digest": "src/features/volumes/digest/main.ts",

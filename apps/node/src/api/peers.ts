@@ -38,9 +38,19 @@ export interface PeerRequest {
   readonly signal?: AbortSignal;
 }
 
+/** All that another process needs to call a machine in this one's name. It has secrets. */
+export interface PeerAccess extends Pick<Manager, "id" | "api"> {
+  readonly tls: ApiTls | undefined;
+  /** The machine has a certificate of the built-in CA, which must have its ID. */
+  readonly isEnrolled: boolean;
+  /** The key that signs the requests to any other machine. */
+  readonly peerKey: string | undefined;
+}
+
 /** Sends requests to other nodes, authenticated as this node. */
 export class Peers {
   readonly #options: PeersOptions;
+  #peerKey: string | undefined;
   /** The connection of the last request with `keepAlive`. It closes its idle sockets by itself. */
   #kept:
     | { readonly peer: string; readonly tls: ApiTls | undefined; readonly connection: Connection }
@@ -55,9 +65,25 @@ export class Peers {
     return this.#options.tls()?.ca;
   }
 
+  /** This machine's present certificate. A renewal gives another object. */
+  get tls(): ApiTls | undefined {
+    return this.#options.tls();
+  }
+
+  /** Returns undefined for an unknown machine. One that is down is known if it is a member. */
+  accessTo(id: string): PeerAccess | undefined {
+    const { view, authenticator } = this.#options;
+    const member = view.records.member.get(id);
+    const api = (view.machines.get(id) ?? member)?.value.api;
+    if (api === undefined) return undefined;
+    const isEnrolled = authenticator.requiresCertificate && member !== undefined;
+    return { id, api, tls: this.tls, isEnrolled, peerKey: isEnrolled ? undefined : this.#peerKey };
+  }
+
   /** Signs and verifies requests with this key from now on. */
   usePeerKey(key: string): void {
     this.#options.authenticator.peerKey = new PeerKey(key);
+    this.#peerKey = key;
   }
 
   /** Returns the options of a client that presents this machine's certificate to a member. */

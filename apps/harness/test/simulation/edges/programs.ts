@@ -147,6 +147,8 @@ const perl: Program = (call) => {
   const [, script, ...words] = call.args;
   const { disk } = call.process.host;
   if (script.includes("ARCHITECTURE TIME PATH COPY")) return dropSpare(disk, words[2], words[3]);
+  // The proxy's watchdog is not simulated.
+  if (script.includes("CADDY-PID DIRECTORY")) return 0;
   if (!script.includes("FILE NEW [KEPT]")) throw unsupported(call, "perl");
   call.stdout.write(overwrite(disk, ...words));
 };

@@ -56,6 +56,8 @@ import { unitFence } from "./route-fence.js";
 import { ingressRoutes } from "./routes.js";
 import { areRoutesTakenOver } from "./served-routes.js";
 import { usersGuard } from "./users-guard.js";
+import { ProxyWatchdog } from "./watchdog/proxy-watchdog.js";
+import { backendsRoute } from "./watchdog/route.js";
 
 export { type FileChange, newBypasses, publishedPortWarnings, withOpenPorts } from "./bypasses.js";
 export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
@@ -177,6 +179,7 @@ async function openIngress(
           log,
           network: network.machine,
           hostServers: followHostServers(context.directory.path),
+          watchdog: new ProxyWatchdog(context),
           program: resolve(program),
           http: config["ingress-http"],
           https: config["ingress-https"],
@@ -237,6 +240,7 @@ async function openIngress(
       });
       addressRoutes(router, context);
       obstacleRoute(router, proxy);
+      backendsRoute(router, view, routes);
       units.serving.checkRoutesWith((unit) => areRoutesTakenOver(routes, unit));
       if (proxy !== undefined) {
         const lease = (): bigint | undefined => presence.lease;

@@ -123,6 +123,17 @@ export class BackendFiles {
   }
 }
 
+/** Returns the addresses that {@link BackendFiles} has written, by folder name. */
+export async function readBackends(directory: string): Promise<Map<string, string[]>> {
+  const folders = new Map<string, string[]>();
+  for (const folder of await readdir(directory)) {
+    const names = await readdir(join(directory, folder));
+    const fields = new Set(names.flatMap((name) => name.split(",")));
+    folders.set(folder, [...fields].filter(isDialable));
+  }
+  return folders;
+}
+
 function byFirstField(names: readonly string[]): Map<string, string> {
   return new Map(names.map((name) => [name.slice(0, name.indexOf(",")), name]));
 }

@@ -1,6 +1,6 @@
 /** The files of a machine's proxy. All but the log are on tmpfs. */
 export interface ProxyPaths {
-  /** Written by flotillad and readable by Caddy. It holds no keys. */
+  /** Written by flotillad and readable by Caddy. Only `watchdog` in it has keys. */
   readonly shared: string;
   /** A link to this machine's Caddy. */
   readonly program: string;
@@ -8,6 +8,8 @@ export interface ProxyPaths {
   readonly bootstrap: string;
   readonly backends: string;
   readonly gates: string;
+  /** The files of `ProxyWatchdog`, mode 0700. */
+  readonly watchdog: string;
   /** Caddy's own directory, mode 0700. */
   readonly home: string;
   readonly adminSocket: string;
@@ -25,6 +27,7 @@ export function proxyPaths(machineId: string): ProxyPaths {
     bootstrap: `${shared}/bootstrap.json`,
     backends: `${shared}/backends`,
     gates: `${shared}/gates`,
+    watchdog: `${shared}/watchdog`,
     home,
     adminSocket: `${home}/admin.sock`,
     logs: `/var/log/flotilla-caddy-${machineId}`,

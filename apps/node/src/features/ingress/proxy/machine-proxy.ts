@@ -29,6 +29,7 @@ import { PROXY_SETTINGS } from "../records.js";
 import { servedRule } from "../revoked-routes.js";
 import { type Route, routeName, rulesByHost } from "../route-table.js";
 import { routesDigest } from "../routes-digest.js";
+import type { ProxyWatchdog } from "../watchdog/proxy-watchdog.js";
 import { BackendFiles, makeReadable } from "./backend-files.js";
 import { narrowedFolders, planBackends } from "./backend-plan.js";
 import { type CaddyTraits, loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
@@ -66,6 +67,8 @@ export interface MachineProxyOptions extends PortOwnersOptions {
   /** Notices a dead machine before its lease expires. Absent if container networks are off. */
   readonly network: ProxyNetwork | undefined;
   readonly hostServers: HostServers;
+  /** Takes over if this daemon stops updating the backends. */
+  readonly watchdog?: Pick<ProxyWatchdog, "watch">;
   readonly log: Logger;
 }
 
@@ -323,6 +326,7 @@ export class MachineProxy {
       if (problem !== undefined) this.#retryAt = performance.now() + RETRY_MS / 2;
     }
     await this.#publish(pid, lease());
+    if (pid !== 0 && pid === this.#pid) this.#options.watchdog?.watch(pid);
   }
 
   /** Nothing announces the end of a problem, or a change of the CAs that the dashboard's route trusts. */
