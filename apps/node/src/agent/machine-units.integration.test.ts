@@ -39,7 +39,7 @@ function withTxn(store: KeyValue, txn: KeyValue["txn"]): KeyValue {
 }
 
 /** A machine with a unit registered in discovery. `reach` wraps its store connection. */
-async function startMachine(reach = (store: KeyValue) => store) {
+async function startMachine(reach = (store: KeyValue) => store, hooks = []) {
   const path = await mkdtemp(join(tmpdir(), "flotilla-units-"));
   onTestFinished(() => rm(path, { recursive: true, force: true, maxRetries: 10 }));
   const config = loadConfig({ flags: {}, environment: {} });
@@ -62,7 +62,7 @@ async function startMachine(reach = (store: KeyValue) => store) {
   const models = new UnitModels();
   const planner = new ClusterPlanner(view, models);
   const known = { config, directory, store, keys, view, models, planner, presence, log };
-  const units = await startMachineUnits(known);
+  const units = await startMachineUnits({ ...known, hooks });
   onTestFinished(async () => {
     for (const { close } of [...units.closers].reverse()) await close();
     await presence.leave();
@@ -149,4 +149,58 @@ it("drops a restart if the unit is moved while the restart is being prepared", a
   const restart = vi.spyOn(units.supervisor, "restart");
   expect(await units.restart(UNIT)).toBe("canceled");
   expect(restart).not.toHaveBeenCalled();
+});
+
+const SLEEPER = "[Service]\nExecStart=/bin/sleep 1000\n";
+
+it("publishes why it cannot load a unit, and loads it once it can", async () => {
+  const { units, id, store, view } = await startMachine();
+  await expect.poll(() => units.supervisor.list()).toHaveLength(1);
+  const fullDisk = new Error(`no space left on device${"!".repeat(2 ** 21)}`);
+  const load = vi.spyOn(units.supervisor, "load").mockRejectedValue(fullDisk);
+  const stateOf = (name: string) => view.states.get(name)?.get(id)?.value;
+  for (const name of ["kept.service", "moved.service"]) await put(store, name, SLEEPER, id);
+
+  const problem = { cause: "unloadable", reason: expect.stringMatching(/^no space left/) };
+  const failed = { launched: true, readiness: "failed", problem };
+  await expect.poll(() => stateOf("kept.service")).toMatchObject(failed);
+  await expect.poll(() => stateOf("moved.service")).toMatchObject(failed);
+
+  // The engine gives a unit to another machine only once its state here is gone.
+  await store.delete(keys.schedule("moved.service"));
+  await expect.poll(() => stateOf("moved.service")).toBeUndefined();
+
+  load.mockRestore();
+  await expect
+    .poll(() => stateOf("kept.service"), { timeout: 20_000 })
+    .toMatchObject({ active: "active" });
+  expect(stateOf("kept.service").problem).toBeUndefined();
+});
+
+it("publishes why its supervisor refuses a file", async () => {
+  const { id, store, view } = await startMachine();
+  await put(store, "odd.service", `${SLEEPER}RootImage=/image\n`, id);
+  await expect
+    .poll(() => view.states.get("odd.service")?.get(id)?.value.problem)
+    .toEqual({ cause: "unloadable", reason: expect.stringContaining("RootImage") });
+});
+
+it("publishes why a preparation has failed, and retries a service but no job", async () => {
+  const attempts: string[] = [];
+  let isSealed = true;
+  async function prepare({ name }) {
+    attempts.push(name);
+    if (isSealed) throw new Error("cannot fetch the secret");
+  }
+  const { id, store, view } = await startMachine(undefined, [{ name: "secrets", prepare }]);
+  const stateOf = (name: string) => view.states.get(name)?.get(id)?.value;
+  const problem = { cause: "unprepared", reason: "cannot fetch the secret" };
+  await put(store, "job.service", `${SLEEPER}Type=oneshot\n`, id);
+  await expect.poll(() => stateOf("job.service")?.problem).toEqual(problem);
+  await put(store, "late.service", SLEEPER, id);
+  await expect.poll(() => stateOf("late.service")?.problem).toEqual(problem);
+
+  isSealed = false;
+  await expect.poll(() => stateOf("late.service").active, { timeout: 20_000 }).toBe("active");
+  expect(attempts.filter((name) => name === "job.service")).toHaveLength(1);
 });

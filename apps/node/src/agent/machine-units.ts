@@ -136,6 +136,7 @@ export class MachineUnits {
       health: this.#health,
       traffic: this.#traffic,
       outages: this.#outages,
+      loadFailureOf: (name) => this.#agent.loadFailureOf(name),
       onClaimed: () => {
         startGate.lookAgain();
         this.wake();
@@ -306,6 +307,8 @@ export class MachineUnits {
       runs: this.#runs,
       machineId,
       onLoaded: (name) => this.#afterLoadOrUnload(name),
+      onLoadFailure: (name) => this.#states.publisher.changed(name),
+      failures: this.#context.failures,
       gaveUp: (name) => {
         const status = unitStatus(this.supervisor, name);
         return status !== undefined && this.#health.needsRetry(status);

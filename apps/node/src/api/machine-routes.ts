@@ -128,7 +128,7 @@ async function localStatus(call: CallOf<PeerRoute>, options: MachineRoutesOption
   const { supervisor, machineId, publicIp, view, models } = options;
   const { name } = unitName(call.parameters);
   const status = await supervisor.status(name);
-  if (status === undefined) throw notHereYet(name);
+  if (status === undefined) throw notLoaded(name, options);
   const lines: JournalLine[] = [];
   for await (const entry of supervisor.journal(name, { lines: STATUS_LINES })) {
     lines.push(lineOf(machineId, entry));
@@ -162,7 +162,7 @@ async function localRestart(call: CallOf<PeerRoute>, options: MachineRoutesOptio
   const { name } = unitName(call.parameters);
   const isLaunched = options.view.desired.get(name)?.value.state === "launched";
   if (!isLaunched && !(await isActivated(name, options))) throw notLaunched(name);
-  if ((await options.supervisor.status(name)) === undefined) throw notHereYet(name);
+  if ((await options.supervisor.status(name)) === undefined) throw notLoaded(name, options);
   refuseWaiting(name, options);
   await options.prepareRestart(name);
   const restarting = options.restart(name);
@@ -367,7 +367,13 @@ function openPeer(
   return peers.open(machine, { route: `POST ${path}`, signal, timeoutMs: RESTART_MS });
 }
 
-function notHereYet(name: string): NodeError {
+function notLoaded(name: string, { view, machineId }: MachineRoutesOptions): NodeError {
+  const problem = view.states.get(name)?.get(machineId)?.value.problem;
+  if (problem?.cause === "unloadable") {
+    return new NodeError("not-found", `unit ${name} cannot be loaded: ${problem.reason}`, {
+      hint: "its machine keeps trying",
+    });
+  }
   return new NodeError("not-found", `unit ${name} is not loaded on its machine yet`, {
     hint: "it was just scheduled; try again in a moment",
   });

@@ -1,4 +1,3 @@
-import { messageOf } from "@flotilla/internal";
 import { parseUnitName, type UnitModel } from "@flotilla/units";
 import { backgroundTask } from "../../background-task.js";
 import { PassLoop } from "../../pass-loop.js";
@@ -16,6 +15,7 @@ import type { MachinePresence } from "../presence/machine-presence.js";
 import { resetJobLimits } from "../starts/job-limits.js";
 import { StartWaits, type StartWaitsOptions } from "../starts/start-waits.js";
 import { ConnectionTemplates, type NeededTemplate } from "./connection-templates.js";
+import type { LoadFailure } from "./load-attempts.js";
 import { pauseDependents } from "./pause-dependents.js";
 import { UnitRetries, type UnitRetriesOptions } from "./unit-retries.js";
 import { type TargetSources, unitTargets } from "./unit-targets.js";
@@ -34,6 +34,8 @@ export interface AgentOptions extends TargetSources, StartWaitsOptions, UnitRetr
   readonly beforeStop: (name: string) => Promise<void>;
   /** Called when a unit is loaded or unloaded. */
   readonly onLoaded: (name: string) => void;
+  /** Called when a unit cannot be loaded, and when such a unit leaves. */
+  readonly onLoadFailure?: (name: string) => void;
   /** Pause between reconciles when nothing changes, milliseconds. */
   readonly intervalMs: number;
 }
@@ -118,6 +120,7 @@ export class Agent implements AsyncDisposable {
       log,
       adopted,
       onLoaded,
+      onLoadFailure: this.#options.onLoadFailure,
       beforeStart: (unit) => resetJobLimits(unit, supervisor, (one) => this.#modelHere(one)),
       beforeStop,
       onLaunched: (unit, launched) => launches.set(unit, launched),
@@ -150,6 +153,11 @@ export class Agent implements AsyncDisposable {
   /** Returns the unit's local state, or undefined if it is not loaded. */
   loadedUnit(name: string): LoadedUnit | undefined {
     return this.#workers.get(name)?.loaded;
+  }
+
+  /** Returns why a unit's file cannot be loaded, if that is so. */
+  loadFailureOf(name: string): LoadFailure | undefined {
+    return this.#workers.get(name)?.loadFailure;
   }
 
   /**
@@ -383,22 +391,15 @@ export class Agent implements AsyncDisposable {
     }
   }
 
-  /** Prepares all workers concurrently. Failures are logged and retried at the next reconcile. */
+  /** Prepares all workers concurrently. A later reconcile retries those that fail. */
   async #prepare(
     targets: ReadonlyMap<string, UnitTarget>,
     workers: readonly (readonly [string, UnitWorker])[] = [...this.#workers],
   ): Promise<void> {
     await Promise.all(
       workers.map(async ([name, worker]) => {
-        try {
-          if (await worker.prepare(targets.get(name))) this.#loads++;
-        } catch (error) {
-          this.#hasFailed = true;
-          this.#options.log.warn(
-            { unit: name, reason: messageOf(error) },
-            "unit has not reached its desired state yet",
-          );
-        }
+        if (await worker.prepare(targets.get(name))) this.#loads++;
+        this.#hasFailed ||= worker.loadFailure !== undefined;
       }),
     );
   }

@@ -3,6 +3,7 @@ import type { JobResult, LocalSupervisor, Supervisor } from "@flotilla/superviso
 import type { Logger } from "pino";
 import { staysDown, unitStatus, wasStopped } from "../host/unit-status.js";
 import type { Exit } from "../runs/run-recorder.js";
+import { LoadAttempts, type LoadFailure } from "./load-attempts.js";
 
 /** The desired state of one unit on this machine. */
 export interface UnitTarget {
@@ -25,10 +26,12 @@ export interface LoadedUnit {
   readonly started?: JobResult | undefined;
   /** When that start ended or, while it is in progress, began. Milliseconds since the epoch. */
   readonly startedAt?: number | undefined;
+  /** The reason why the supervisor has refused that start, such as a setting that it does not support. */
+  readonly refusal?: string | undefined;
 }
 
 /** What the next flotillad must know about a launched unit. */
-export type Launched = Omit<LoadedUnit, "hash"> & { readonly launch: string };
+export type Launched = Omit<LoadedUnit, "hash" | "refusal"> & { readonly launch: string };
 
 export interface UnitWorkerOptions {
   readonly name: string;
@@ -36,6 +39,8 @@ export interface UnitWorkerOptions {
   readonly log: Logger;
   /** Called when {@link UnitWorker.loaded} changes. */
   readonly onLoaded: (name: string) => void;
+  /** Called when {@link UnitWorker.loadFailure} changes. */
+  readonly onLoadFailure?: ((name: string) => void) | undefined;
   /** The unit's state, if it was adopted from an earlier flotillad. */
   readonly adopted?: LoadedUnit | undefined;
   /** Called before the unit is started for a launch. */
@@ -68,6 +73,8 @@ export class UnitWorker {
   readonly #onRestored: UnitWorkerOptions["onRestored"];
   readonly #beforeStart: UnitWorkerOptions["beforeStart"];
   readonly #beforeStop: UnitWorkerOptions["beforeStop"];
+  readonly #onLoadFailure: UnitWorkerOptions["onLoadFailure"];
+  readonly #attempts = new LoadAttempts();
   #loaded: string | undefined;
   #launched: string | undefined;
   #unloading = false;
@@ -80,12 +87,15 @@ export class UnitWorker {
   /** The result of the last start. */
   #started: JobResult | undefined;
   #startedAt: number | undefined;
+  /** The reason why the supervisor has refused the last start. */
+  #refusal: string | undefined;
 
   constructor(options: UnitWorkerOptions) {
     this.#name = options.name;
     this.#supervisor = options.supervisor;
     this.#log = options.log.child({ unit: options.name });
     this.#onLoaded = options.onLoaded;
+    this.#onLoadFailure = options.onLoadFailure;
     this.#onSettled = options.onSettled;
     this.#onLaunched = options.onLaunched;
     this.#onRestored = options.onRestored;
@@ -107,13 +117,22 @@ export class UnitWorker {
     if (launch === undefined && this.#launched === undefined) return;
     this.#launched = launch;
     const start = { started: this.#started, startedAt: this.#startedAt };
-    this.#onLaunched(this.#name, launch === undefined ? undefined : { launch, ...start });
+    // The next flotillad may be a release that accepts the file, so it must try again.
+    const isForgotten = launch === undefined || this.#refusal !== undefined;
+    this.#onLaunched(this.#name, isForgotten ? undefined : { launch, ...start });
   }
 
   get loaded(): LoadedUnit | undefined {
     const hash = this.#loaded;
     if (hash === undefined) return undefined;
-    return { hash, launch: this.#launched, started: this.#started, startedAt: this.#startedAt };
+    const launch = this.#launched;
+    const refusal = launch === undefined ? undefined : this.#refusal;
+    return { hash, launch, started: this.#started, startedAt: this.#startedAt, refusal };
+  }
+
+  /** The reason why the wanted file is not loaded, if an attempt has failed. */
+  get loadFailure(): LoadFailure | undefined {
+    return this.#attempts.failure;
   }
 
   /** Whether the unit is stopping in order to start again. */
@@ -134,26 +153,51 @@ export class UnitWorker {
 
   /**
    * Loads, replaces or unloads. A replaced unit is unloaded first, and loaded by a later call.
-   * Resolves to true when the unit was loaded.
+   * Resolves to true when the unit was loaded. After a failure, calls do nothing for a while.
    */
   async prepare(target: UnitTarget | undefined): Promise<boolean> {
     if (this.#unloading) return false;
     if (target !== undefined && this.#loaded === target.hash) {
       // A file with the same hash changes only how the unit is managed. Loading it restarts nothing.
       const isChanged = this.#supervisor.content(this.#name) !== target.content;
-      if (isChanged) await this.#supervisor.load(this.#name, target.content);
+      if (isChanged) await this.#load(target);
+      else this.#attempts.reset();
       return false;
     }
     if (this.#loaded !== undefined) {
       this.#unload();
       return false;
     }
-    if (target === undefined) return false;
-    this.#log.info({ hash: target.hash.slice(0, 7) }, "loading");
-    await this.#supervisor.load(this.#name, target.content);
+    if (target === undefined) {
+      this.#forgetLoadFailure();
+      return false;
+    }
+    if (!(await this.#load(target))) return false;
     this.#loaded = target.hash;
+    this.#attempts.reset();
     this.#onLoaded(this.#name);
     return true;
+  }
+
+  /** Resolves to whether the supervisor has the file now. */
+  async #load(target: UnitTarget): Promise<boolean> {
+    if (!this.#attempts.isDue(target)) return false;
+    this.#log.info({ hash: target.hash.slice(0, 7) }, "loading");
+    try {
+      await this.#supervisor.load(this.#name, target.content);
+      return true;
+    } catch (error) {
+      this.#log.warn({ reason: messageOf(error) }, "cannot load the unit");
+      this.#attempts.fail(target, error);
+      this.#onLoadFailure?.(this.#name);
+      return false;
+    }
+  }
+
+  #forgetLoadFailure(): void {
+    if (this.#attempts.failure === undefined) return;
+    this.#attempts.reset();
+    this.#onLoadFailure?.(this.#name);
   }
 
   /**
@@ -192,6 +236,7 @@ export class UnitWorker {
     this.#beforeStart?.(this.#name);
     this.#refusedAt = undefined;
     this.#started = undefined;
+    this.#refusal = undefined;
     this.#startedAt = Date.now();
     this.#setLaunched(launch);
     this.#log.info("starting");
@@ -203,8 +248,9 @@ export class UnitWorker {
   #followStart(launch: string, job: Promise<JobResult>, loads?: number): void {
     this.#starts++;
     const started = job.finally(() => this.#starts--);
-    this.#follow("start", started, (result) => {
+    this.#follow("start", started, (result, refusal) => {
       if (this.#launched !== launch) return;
+      this.#refusal = refusal;
       this.#started = result;
       this.#startedAt = Date.now();
       const isRefused = result === "missing" || result === "refused";
@@ -278,6 +324,8 @@ export class UnitWorker {
 
   #unload(): void {
     this.#unloading = true;
+    this.#attempts.reset();
+    this.#refusal = undefined;
     this.#setLaunched(undefined);
     this.#refusedAt = undefined;
     this.#log.info("unloading");
@@ -297,7 +345,11 @@ export class UnitWorker {
     );
   }
 
-  #follow(what: string, job: Promise<JobResult>, then: (result: JobResult) => void): void {
+  #follow(
+    what: string,
+    job: Promise<JobResult>,
+    then: (result: JobResult, refusal?: string) => void,
+  ): void {
     job.then(
       (result) => {
         this.#log.info({ result }, `${what} finished`);
@@ -305,7 +357,7 @@ export class UnitWorker {
       },
       (error: unknown) => {
         this.#log.warn({ reason: messageOf(error) }, `${what} failed`);
-        then("failed");
+        then("failed", messageOf(error));
       },
     );
   }

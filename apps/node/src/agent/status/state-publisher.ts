@@ -21,9 +21,11 @@ import { txnOpsMax } from "../../store/txn-limit.js";
 import type { HealthState } from "../health/health-monitor.js";
 import { unitStatus, wasStopped } from "../host/unit-status.js";
 import type { MachinePresence } from "../presence/machine-presence.js";
+import type { LoadFailure } from "../reconcile/load-attempts.js";
 import type { LoadedUnit } from "../reconcile/unit-worker.js";
 import { type Completion, endedLaunch, whyNotStarted } from "./completion.js";
 import { wasNotExecuted } from "./judge-readiness.js";
+import { unloadableState } from "./obstacles.js";
 import type { Judgement } from "./readiness-tracker.js";
 
 export interface StatePublisherOptions {
@@ -34,6 +36,8 @@ export interface StatePublisherOptions {
   readonly machineId: string;
   /** Returns the unit's hash and launch, or undefined if it is no longer loaded. */
   readonly loadedUnit: (name: string) => LoadedUnit | undefined;
+  /** Returns why a unit that is scheduled here cannot be loaded. */
+  readonly loadFailureOf?: (name: string) => LoadFailure | undefined;
   /** Returns the unit's health, or undefined if it has no health checks. */
   readonly healthOf: (name: string) => HealthState | undefined;
   /** Returns a container's consecutive failed health checks, or undefined to leave them out. */
@@ -276,6 +280,8 @@ export class StatePublisher implements AsyncDisposable {
     const key = keys.state(name, machineId);
     const loaded = loadedUnit(name);
     if (status === undefined || loaded === undefined) {
+      const failure = this.#options.loadFailureOf?.(name);
+      if (failure !== undefined) return this.#writeOfFailure(name, failure, lease);
       this.#options.onUnloaded?.(name);
       return { name, record: undefined, compare: [], success: [deleteOp(key)] };
     }
@@ -318,6 +324,16 @@ export class StatePublisher implements AsyncDisposable {
         ...(completion === undefined ? [] : [completion.success]),
       ],
     };
+  }
+
+  /** This state is the unit's claim too, so the first one needs the unit to be placed here. */
+  #writeOfFailure(name: string, failure: LoadFailure, lease: bigint): StateWrite | undefined {
+    const { keys, machineId, placeOf } = this.#options;
+    const record = encodeRecord("state", unloadableState(failure));
+    const known = this.#published.get(name);
+    if (known === record && !this.#stale.has(name)) return undefined;
+    const compare = known === undefined ? [placeOf(name)] : [];
+    return { name, record, compare, success: [putOp(keys.state(name, machineId), record, lease)] };
   }
 }
 

@@ -8,6 +8,7 @@ import type { UnitTraffic } from "../traffic/unit-traffic.js";
 import { publishedState, type UnitContext } from "../unit-context.js";
 import { judgePod, type PodMember } from "./judge-pod.js";
 import { isPaused, type Obstacle } from "./judge-readiness.js";
+import { obstacle } from "./obstacles.js";
 import { type Judgement, ReadinessTracker } from "./readiness-tracker.js";
 
 /** The dependencies of {@link UnitReadiness}. */
@@ -55,7 +56,7 @@ export class UnitReadiness {
       health: health.stateOf(name),
       awaitsPorts: [name, ...containers].some((unit) => traffic.awaitsPorts(unit)),
       gaveUp: health.needsRetry(status),
-      obstacle: this.#obstacleOf(status),
+      obstacle: this.#obstacleOf(status, loaded),
     });
     if (containers.length === 0) return own;
 
@@ -68,8 +69,10 @@ export class UnitReadiness {
     this.#tracker.forget(name);
   }
 
-  #obstacleOf(status: UnitStatus): Obstacle | undefined {
-    return this.#context.failures.isUnprepared(status) ? { cause: "unprepared" } : undefined;
+  #obstacleOf(status: UnitStatus, { refusal }: LoadedUnit): Obstacle | undefined {
+    if (refusal !== undefined) return obstacle("unloadable", refusal);
+    const reason = this.#context.failures.reasonOf(status);
+    return reason === undefined ? undefined : obstacle("unprepared", reason);
   }
 
   /** Judges a container of a pod, unless the pod works without it. */

@@ -3,6 +3,7 @@ import type { StateRecord } from "../../state/records.js";
 import { unchanged } from "../../state/writes/registry.js";
 import { publishedStreak } from "../health/probe-log.js";
 import type { UnitHealth } from "../health/unit-health.js";
+import type { LoadFailure } from "../reconcile/load-attempts.js";
 import type { RunRecorder } from "../runs/run-recorder.js";
 import type { Outages } from "../traffic/outages.js";
 import type { UnitTraffic } from "../traffic/unit-traffic.js";
@@ -18,6 +19,7 @@ export interface UnitStatesOptions {
   readonly health: UnitHealth;
   readonly traffic: UnitTraffic;
   readonly outages: Outages;
+  readonly loadFailureOf: (name: string) => LoadFailure | undefined;
   /** Called when a unit's first state is stored, after which it may start. */
   readonly onClaimed: () => void;
 }
@@ -69,6 +71,7 @@ export class UnitStates {
     health,
     traffic,
     outages,
+    loadFailureOf,
     onClaimed,
   }: UnitStatesOptions): StatePublisher {
     const { store, keys, view, models, presence, log } = this.#context;
@@ -81,6 +84,7 @@ export class UnitStates {
       supervisor,
       machineId,
       loadedUnit,
+      loadFailureOf,
       healthOf: (name) => health.stateOf(name),
       failingStreakOf: (name) => publishedStreak(health.checks.probes(name)),
       progressOf: (name) => health.checks.progress(name),

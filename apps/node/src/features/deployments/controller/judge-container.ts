@@ -73,7 +73,9 @@ export function isUnprepared(
   { state }: Container,
   run: Pick<StepRun, "view" | "models" | "planner">,
 ): boolean {
-  if (state?.unprepared !== true) return false;
+  if (failureCauseOf(state) !== "unprepared" && state?.unprepared !== true) return false;
+  // Its machine has found that every other one would fail too.
+  if (state?.unprepared !== true) return true;
   const model = modelOf(unit.pod ?? unit.name, run.view, run.models);
   return model === undefined || unit.global || !hasOtherMachine(model, run);
 }
