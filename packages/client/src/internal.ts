@@ -6,7 +6,6 @@ export { INGRESS_UNIT } from "./api/ingress.js";
 export { POOL_MACHINES_MAX } from "./api/pools.js";
 export { PROJECT_RESOURCE_KINDS } from "./api/projects.js";
 export { API_PREFIX } from "./api/routes.js";
-export { SECRET_BYTES_MAX } from "./api/secrets.js";
 export { SOURCE_LIMITS } from "./api/sources.js";
 export { backendVariables } from "./backups.js";
 export { Client } from "./client.js";

@@ -10,6 +10,15 @@ export { isDataPath, isTemporaryPath } from "./data-paths.js";
 export { decodeText } from "./decode-text.js";
 export { isWithin } from "./is-within.js";
 export { MASKED_KERNEL_PATHS, READONLY_KERNEL_PATHS } from "./kernel-paths.js";
+export {
+  ARGUMENT_BYTES_MAX,
+  BODY_BYTES_MAX,
+  INSTANCES_MAX,
+  RECORD_BYTES_MAX,
+  SECRET_BYTES_MAX,
+  SERVICES_MAX,
+  UNIT_FILE_BYTES_MAX,
+} from "./limits.js";
 export { findOutdatedMachines, isOutdated, OLDEST_RELEASE } from "./oldest-release.js";
 export { printable } from "./printable.js";
 export { shellWord } from "./shell-word.js";

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { UNIT_FILE_BYTES_MAX } from "@flotilla/internal";
 import {
   type Assignment,
   type Diagnostic,
@@ -11,6 +12,7 @@ import {
   type UnitModel,
   type UnitName,
 } from "@flotilla/units";
+import { UNIT_NAME_LENGTH_MAX } from "@flotilla/units/internal";
 import { SupervisorError } from "./errors.js";
 import { type Retention, retentionOf } from "./journal/retention.js";
 import { CREDENTIALS } from "./service/credentials.js";
@@ -57,24 +59,20 @@ export interface UnitEntry {
   isImplied?: boolean;
 }
 
-const NAME_LENGTH_MAX = 255;
-/** Small enough to fit in a message to the runtime's helper when escaped as handover state. */
-const CONTENT_LENGTH_MAX = 1 << 20;
-
 /** Throws `invalid-name` unless `name` is a valid unit name. Only services can be templates. */
 export function assertUnitName(name: string): void {
   const type = UNIT_TYPES.find((suffix) => name.endsWith(`.${suffix}`));
   const stem = type ? name.slice(0, -type.length - 1) : "";
   const valid = /^[0-9A-Za-z:_.\\@-]+$/.test(stem) && (type === "service" || !stem.endsWith("@"));
-  if (!valid || stem.startsWith("@") || name.length > NAME_LENGTH_MAX) {
+  if (!valid || stem.startsWith("@") || name.length > UNIT_NAME_LENGTH_MAX) {
     throw new SupervisorError("invalid-name", `Not a runnable unit name: "${name}"`);
   }
 }
 
 /** Throws `bad-setting` if a unit file is too long. */
 export function assertUnitSize(name: string, { length }: string): void {
-  if (length <= CONTENT_LENGTH_MAX) return;
-  const message = `${name} has ${length} characters; the limit is ${CONTENT_LENGTH_MAX}`;
+  if (length <= UNIT_FILE_BYTES_MAX) return;
+  const message = `${name} has ${length} characters; the limit is ${UNIT_FILE_BYTES_MAX}`;
   throw new SupervisorError("bad-setting", message);
 }
 

@@ -1,6 +1,8 @@
 /** Finds the units of a folder, and does what `systemctl enable` would do for each of its files. */
+
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { SERVICES_MAX } from "@flotilla/internal";
 import { BUILTIN_TARGETS } from "@flotilla/supervisor/internal";
 import { CliError } from "../errors.js";
 import type { Draft } from "./draft.js";
@@ -16,9 +18,6 @@ import {
 } from "./links.js";
 import { isDirectory } from "./listing.js";
 import { type Sources, splitInstance, withInstance } from "./sources.js";
-
-/** Templates can name each other's instances without end. */
-const UNITS_MAX = 500;
 
 /** The links that may start an instance, which must therefore exist. */
 const CREATES = [...PULLS, ...HANDLERS, "Triggers"];
@@ -70,9 +69,9 @@ function include({ sources, drafts }: Collection, name: string): Draft | undefin
   if (drafts.has(name)) return drafts.get(name);
   const draft = sources.open(name);
   if (draft === undefined) return undefined;
-  if (drafts.size === UNITS_MAX) {
+  if (drafts.size === SERVICES_MAX) {
     throw new CliError(
-      `${sources.tree.directory} has more than ${UNITS_MAX} units, such as ${name}`,
+      `${sources.tree.directory} has more than ${SERVICES_MAX} units, such as ${name}`,
       {
         code: "bad-unit",
         hint: "split the folder, or look for templates that name each other's instances",

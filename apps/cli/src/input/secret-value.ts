@@ -1,6 +1,5 @@
 import { createReadStream } from "node:fs";
-import { SECRET_BYTES_MAX } from "@flotilla/client/internal";
-import { messageOf } from "@flotilla/internal";
+import { messageOf, SECRET_BYTES_MAX } from "@flotilla/internal";
 import { CliError } from "../errors.js";
 
 /** Reads a file, or standard input for `-`, byte for byte. Stops as soon as it exceeds the limit. */

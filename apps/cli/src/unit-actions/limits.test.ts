@@ -21,7 +21,7 @@ function put(name: string, bytes?: number): string {
   return path;
 }
 
-const TOO_LARGE = 4 * 1024 * 1024 + 1;
+const TOO_LARGE = 1024 * 1024 + 1;
 const huge = put("huge.service", TOO_LARGE);
 mkdirSync(join(folder, "web.service.d"));
 put("web.service.d/huge.conf", TOO_LARGE);
@@ -31,9 +31,9 @@ it.each([
   ["a file to format", ["format", huge], "huge.service"],
   ["a drop-in", ["lint", put("web.service")], "huge.conf"],
   ["a unit of a search path", ["cat", "--path", folder, "huge"], "huge.service"],
-])("refuses %s above 4 MiB", async (_, args, name) => {
+])("refuses %s above 1 MiB", async (_, args, name) => {
   const { text, code } = await runCli(["units", ...args]);
-  expect(text.slice(0, 500)).toContain(`${name} is larger than the limit of 4 MiB`);
+  expect(text.slice(0, 500)).toContain(`${name} is larger than the limit of 1 MiB`);
   expect(code).toBe(2);
 });
 
@@ -45,11 +45,11 @@ it("stops reading standard input at the limit", async () => {
   const chunks = Array.from({ length: 5 }, () => Buffer.alloc(1024 * 1024, "#"));
   const spy = vi.spyOn(process, "stdin", "get").mockReturnValue(Readable.from(chunks) as never);
   onTestFinished(() => spy.mockRestore());
-  expect((await runCli(["units", "lint", "-"])).text.slice(0, 500)).toContain("limit of 4 MiB");
+  expect((await runCli(["units", "lint", "-"])).text.slice(0, 500)).toContain("limit of 1 MiB");
 });
 
 it("refuses to submit a file above the limit", () => {
-  expect(() => readUnitFile(unitArgument(huge))).toThrow("limit of 4 MiB");
+  expect(() => readUnitFile(unitArgument(huge))).toThrow("limit of 1 MiB");
   expect(readUnitFile(unitArgument(put("full.service", TOO_LARGE - 1)))?.length).toBe(
     TOO_LARGE - 1,
   );

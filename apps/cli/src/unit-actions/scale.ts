@@ -1,5 +1,6 @@
 import type { Client, Consequence, UnitInfo } from "@flotilla/client";
 import { secondWriter } from "@flotilla/client/internal";
+import { INSTANCES_MAX } from "@flotilla/internal";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import type { UnitContext } from "../cluster-units/outcome.js";
 import { podPathOf, withTheirContainers } from "../cluster-units/pod-arguments.js";
@@ -17,7 +18,6 @@ import {
 import { raiseState, report } from "./desire.js";
 import { destroy, reportRemovals } from "./destroy.js";
 
-const INSTANCES_MAX = 99_999;
 /** After this many listings without progress, the remaining instances are awaited one by one. */
 const STALLED_POLLS = 20;
 

@@ -1,11 +1,10 @@
 import { closeSync, openSync, readSync } from "node:fs";
+import { UNIT_FILE_BYTES_MAX } from "@flotilla/internal";
 import type { UnitFileSystem } from "@flotilla/units";
 import { nodeFileSystem } from "@flotilla/units/node";
 import { CliError } from "../errors.js";
 import { userText } from "../user-text.js";
 
-/** No larger file fits a request to the API, and checking takes about 0.4 s per MiB. */
-const BYTES_MAX = 4 * 1024 * 1024;
 const CHUNK_BYTES = 64 * 1024;
 
 /**
@@ -32,8 +31,9 @@ export function readUnitBytes(path: string): Buffer {
 
 /** @throws CliError `bad-unit` if a unit file of this size is beyond the limit */
 export function checkUnitSize(name: string, bytes: number): void {
-  if (bytes <= BYTES_MAX) return;
-  throw new CliError(`${name} is larger than the limit of 4 MiB for a unit file`, {
+  if (bytes <= UNIT_FILE_BYTES_MAX) return;
+  const limit = `${UNIT_FILE_BYTES_MAX / 2 ** 20} MiB`;
+  throw new CliError(`${name} is larger than the limit of ${limit} for a unit file`, {
     code: "bad-unit",
     hint: "keep scripts and data in files of their own",
     exitCode: 2,

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { createRequire } from "node:module";
 import type { Route } from "@flotilla/client";
 import type { API_PREFIX } from "@flotilla/client/internal";
+import { BODY_BYTES_MAX } from "@flotilla/internal";
 import { NodeError } from "../errors.js";
 import { USER_ROLES } from "../state/membership/identity.js";
 import type { Access } from "./auth/authenticator.js";
@@ -312,9 +313,6 @@ function match(
   return parameters;
 }
 
-/** Largest request body, bytes: a unit file of 1 MiB, escaped. */
-const BODY_LIMIT = 4 * 1024 * 1024;
-
 /**
  * Reads a JSON body. Other content types are refused, because a web page cannot send
  * `application/json` without a preflight.
@@ -355,7 +353,7 @@ async function parseBody(request: IncomingMessage): Promise<unknown> {
   let size = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     size += chunk.length;
-    if (size > BODY_LIMIT) throw new NodeError("bad-request", "the body is larger than 4 MiB");
+    if (size > BODY_BYTES_MAX) throw new NodeError("bad-request", "the body is larger than 4 MiB");
     chunks.push(chunk);
   }
   const body = Buffer.concat(chunks);

@@ -23,6 +23,7 @@ import { whyItStays } from "../state/placement/ties.js";
 import { contentForInstance } from "../state/rollouts/kept-version.js";
 import { refusalsOfMove } from "../state/rollouts/successors.js";
 import { refuseDashboardUnit } from "../state/units/reserved-units.js";
+import { refuseLargeFile, refuseLongArguments } from "../state/units/unit-limits.js";
 import { parseUnit, type UnitModels } from "../state/units/unit-models.js";
 import {
   checkEdits,
@@ -176,6 +177,7 @@ function templateContent(name: UnitName, view: ClusterView): string | undefined 
  */
 export function checkUnit(name: UnitName, content: string): Warning[] {
   refuseDashboardUnit("write", name.name);
+  refuseLargeFile(name.name, content);
   if (hasHiddenValues(content)) {
     throw new NodeError("bad-unit", `the file of ${name.name} has hidden values`, {
       hint: "it is the text that the role read sees; use the original file, or read the unit again with the role deploy",
@@ -234,6 +236,7 @@ export function checkFile(
   if (model === undefined || diagnostics.some(({ severity }) => severity === "error")) {
     throw new NodeError("bad-unit", `${file} is not a valid unit`, { diagnostics: lines });
   }
+  refuseLongArguments(model);
   const unsupported = whyUnsupported(name, content);
   if (unsupported !== undefined) throw new NodeError("bad-unit", unsupported);
   return { model, warnings: lines.map(harmless) };

@@ -1,6 +1,3 @@
-/** The largest secret or config file, in bytes. */
-export const SECRET_BYTES_MAX: number = 500 * 1024;
-
 /** A secret or config file, without its value. */
 export interface SecretInfo {
   readonly name: string;

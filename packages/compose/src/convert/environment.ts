@@ -1,9 +1,6 @@
-import { VALUE_BYTES_MAX } from "../mounts/uploads.js";
+import { ARGUMENT_BYTES_MAX, SECRET_BYTES_MAX } from "@flotilla/internal";
 import { isPassable } from "../quoting.js";
 import { type ServiceContext, sortedEntries } from "./context.js";
-
-/** Linux's MAX_ARG_STRLEN, which includes the name, `=` and the final NUL. */
-const VARIABLE_BYTES_MAX = 128 * 1024;
 
 const EXPOSED =
   "values from env_file and variables are stored in clear, because a machine cannot hold secrets";
@@ -25,7 +22,7 @@ export function writeEnvironment(context: ServiceContext): void {
     if (!isPrivate || !hides || name === "" || !isPassable(assignment)) {
       // Only values are expanded, so only their dollar signs are doubled.
       unit.words("Container.Environment", [`${name}=${value.replaceAll("$", "$$$$")}`], path);
-    } else if (Buffer.byteLength(assignment) >= VARIABLE_BYTES_MAX) {
+    } else if (Buffer.byteLength(assignment) >= ARGUMENT_BYTES_MAX) {
       unit.refuse(path, "the variable is larger than 128 KiB", "pass it as a secret file");
     } else hidden.push([name, value]);
   }
@@ -34,7 +31,7 @@ export function writeEnvironment(context: ServiceContext): void {
   }
   if (hidden.length === 0) return;
   const value = Buffer.from(JSON.stringify(Object.fromEntries(hidden)));
-  if (value.length > VALUE_BYTES_MAX) {
+  if (value.length > SECRET_BYTES_MAX) {
     const hint = "pass large values as secret files";
     unit.refuse(["environment"], "the variables are larger than 500 KiB in all", hint);
   }

@@ -1,7 +1,8 @@
+import { SECRET_BYTES_MAX } from "@flotilla/internal";
 import { labelOf } from "@flotilla/internal/node";
 import type { KeyPath, Project } from "../model/project.js";
 import type { StoredFile } from "../mounts/types.js";
-import { storedNameOf, VALUE_BYTES_MAX } from "../mounts/uploads.js";
+import { storedNameOf } from "../mounts/uploads.js";
 import type { Report } from "./report.js";
 import type { ConvertOptions } from "./types.js";
 
@@ -39,14 +40,14 @@ export class StoredValues {
       this.#report.refuse([...path, "environment"], `the variable ${environment} is not set`);
     }
     const value = Buffer.from(content ?? "");
-    if (value.length > VALUE_BYTES_MAX) this.#report.refuse(path, "it is larger than 500 KiB");
+    if (value.length > SECRET_BYTES_MAX) this.#report.refuse(path, "it is larger than 500 KiB");
     return value;
   }
 
   async #read(file: string, path: KeyPath): Promise<Uint8Array> {
     const { files } = this.#options;
     const facts = await files.inspect(file);
-    if (facts?.kind === "file" && facts.size <= VALUE_BYTES_MAX) {
+    if (facts?.kind === "file" && facts.size <= SECRET_BYTES_MAX) {
       return files.read(file).catch((error: Error) => {
         this.#report.add(path, { code: "unreadable", cause: error.message });
         return NOTHING;

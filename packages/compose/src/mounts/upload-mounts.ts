@@ -1,11 +1,12 @@
 import { posix } from "node:path";
+import { SECRET_BYTES_MAX } from "@flotilla/internal";
 import type { PlanInputs } from "./binds.js";
 import type { RequestedMount } from "./inputs.js";
 import { absolute, fromDirectory } from "./local-paths.js";
 import type { DeployedUpload } from "./overridden-upload.js";
 import type { MountForm, PlannedMount } from "./planned-mount.js";
 import type { BindPlan } from "./types.js";
-import { type Upload, VALUE_BYTES_MAX } from "./uploads.js";
+import type { Upload } from "./uploads.js";
 
 /** The service whose mount is planned. */
 export interface UploadContext extends PlanInputs {
@@ -45,7 +46,7 @@ export async function planUpload(
   const upload = { source, shown, storedPath: plan.storedPath ?? shown, content, report };
   const mounted = { source, target: absolute(target), readOnly };
 
-  const isSmallFile = facts?.kind === "file" && facts.size <= VALUE_BYTES_MAX;
+  const isSmallFile = facts?.kind === "file" && facts.size <= SECRET_BYTES_MAX;
   if (isSmallFile && !keepsWrites && !facts.executable) {
     const file = await uploads.storeFile(upload);
     const { uid, gid, mode } = (isExact && facts.attributes) || {};

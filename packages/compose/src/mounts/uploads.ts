@@ -1,11 +1,9 @@
+import { SECRET_BYTES_MAX } from "@flotilla/internal";
 import { storedFilePrefix } from "@flotilla/internal/compose";
 import { archivePartLabel, isUploadOf, uploadedFileLabel } from "@flotilla/internal/node";
 import type { MountProblem } from "./diagnostics.js";
 import type { MountOptions } from "./inputs.js";
 import type { BindContent, LocalFiles, StoredFile } from "./types.js";
-
-/** The cluster's limit for a secret or config file. */
-export const VALUE_BYTES_MAX: number = 500 * 1024;
 
 /** Uploads are kept in the store, which every manager holds in memory. */
 const ARCHIVE_BYTES_MAX = 8 * 1024 * 1024;
@@ -159,7 +157,7 @@ async function attempt<T>(read: Promise<T>, { report }: Source): Promise<T | Uin
 }
 
 function split(archive: Uint8Array): Uint8Array[] {
-  return Array.from({ length: Math.ceil(archive.length / VALUE_BYTES_MAX) }, (_, i) =>
-    archive.subarray(i * VALUE_BYTES_MAX, (i + 1) * VALUE_BYTES_MAX),
+  return Array.from({ length: Math.ceil(archive.length / SECRET_BYTES_MAX) }, (_, i) =>
+    archive.subarray(i * SECRET_BYTES_MAX, (i + 1) * SECRET_BYTES_MAX),
   );
 }

@@ -7,6 +7,7 @@ import { pipeline } from "node:stream/promises";
 import { ClientError, type Connection } from "@flotilla/client";
 import { API_PREFIX } from "@flotilla/client/internal";
 import { type ExecCall, serveDashboard, serveShell } from "@flotilla/dashboard";
+import { BODY_BYTES_MAX } from "@flotilla/internal";
 
 /** A loopback server that serves the dashboard and forwards its API calls with the CLI's credentials. */
 export interface DashboardProxy extends AsyncDisposable {
@@ -16,7 +17,6 @@ export interface DashboardProxy extends AsyncDisposable {
   readonly oneTimeUrl: string;
 }
 
-const BODY_BYTES_MAX = 4 * 1024 * 1024;
 const LOOPBACK_HOST = /^(127\.0\.0\.1|localhost|\[::1\]):\d+$/;
 const CONNECTIONS_MAX = 256;
 const CHANGE_TIMEOUT_MS = 200_000;

@@ -1,12 +1,10 @@
 import { isUtf8 } from "node:buffer";
+import { ARGUMENT_BYTES_MAX } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import type { SecretReference } from "@flotilla/units/internal";
 import { NodeError } from "../../errors.js";
 import { referencesOf } from "./references.js";
 import { referenceOf, secretPins, valueId } from "./usage.js";
-
-/** Linux's MAX_ARG_STRLEN, which includes the name, `=` and the final NUL. */
-const VARIABLE_BYTES_MAX = 128 * 1024;
 
 /** A secret that holds several variables, such as those of a service's `env_file`. */
 export interface VariableSet extends SecretReference {
@@ -33,7 +31,7 @@ export function variableText({ kind, name, target }: SecretReference, value: Uin
     });
   };
   if (value.includes(0) || !isUtf8(value)) refuse("it is not UTF-8 text");
-  if (target.length + value.length + 2 > VARIABLE_BYTES_MAX) refuse("it is larger than 128 KiB");
+  if (target.length + value.length + 2 > ARGUMENT_BYTES_MAX) refuse("it is larger than 128 KiB");
   return Buffer.from(value).toString("utf8");
 }
 

@@ -1,6 +1,6 @@
 import { randomBytes, timingSafeEqual } from "node:crypto";
 import type { SecretInfo, SecretKind } from "@flotilla/client";
-import { SECRET_BYTES_MAX } from "@flotilla/client/internal";
+import { SECRET_BYTES_MAX } from "@flotilla/internal";
 import { projectOfStoredFile } from "@flotilla/internal/compose";
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../errors.js";

@@ -6,6 +6,7 @@ import { NodeError } from "../../errors.js";
 import { needsQuadletKeys } from "../capabilities/quadlet-keys.js";
 import type { Desired } from "../records.js";
 import type { Fence, Fencing } from "../writes/registry.js";
+import { refuseLargeFile } from "./unit-limits.js";
 import { parseUnit } from "./unit-models.js";
 
 /** The facts about a caller that resolvers need. */
@@ -143,7 +144,11 @@ export async function resolveUnit(
   const rewrite = submitter.alongside ? undefined : resolvers.find((one) => one.rewrite)?.rewrite;
   const content = rewrite?.(name, given, submitter) ?? given;
   const { project } = submitter;
-  const resolve = (): Promise<string> => pinUnit(resolvers, name, content, { ...submitter, warn });
+  async function resolve(): Promise<string> {
+    const pinned = await pinUnit(resolvers, name, content, { ...submitter, warn });
+    refuseLargeFile(name, pinned);
+    return pinned;
+  }
   if (project === undefined) return resolve();
   const admit = resolvers.find((resolver) => resolver.admit)?.admit;
   if (admit === undefined) throw new NodeError("not-allowed", `cannot confine ${name} here`);

@@ -7,15 +7,16 @@ import { parseUnit } from "../../../state/units/unit-models.js";
 import { resolveUnit, type UnitResolver } from "../../../state/units/unit-resolver.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/view/unreadable.js";
 import type { FeatureContext } from "../../feature.js";
-import type { Projects } from "../../projects/index.js";
+import { deployedGroups, type Projects } from "../../projects/index.js";
 import { withInPlaceFiles } from "../plan/in-place.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectState } from "../plan/project-state.js";
 import type { Candidate } from "../protection/candidate.js";
+import { refuseLargeRevision } from "./revision-size.js";
 
 /** The parts of the daemon that {@link admit} uses. */
 export interface AdmissionOptions
-  extends Pick<FeatureContext, "view">,
+  extends Pick<FeatureContext, "view" | "models">,
     Pick<Projects, "confinement" | "ownership"> {
   readonly resolvers: readonly UnitResolver[];
 }
@@ -44,7 +45,12 @@ export async function admit(
 
   const { pinned, warnings } = await pinFiles(candidate, resolvers);
   const files = withInPlaceFiles(pinned, program, state);
-  return { program: { ...program, files, runs }, warnings };
+  const admitted = { ...program, files, runs };
+  // A rollback returns to a state that has fitted, and must never be refused for its size.
+  if (candidate.request.action === "up") {
+    refuseLargeRevision(project, deployedGroups(project, options), admitted);
+  }
+  return { program: admitted, warnings };
 }
 
 /** Has the resolvers check each file, and pin its image digests and the versions of its secrets. */

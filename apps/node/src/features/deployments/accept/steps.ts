@@ -37,7 +37,7 @@ interface Tagged extends Admitted {
 /** Applies the checks that depend on the caller, and pins the files. It precedes every write. */
 export async function check(
   reserved: Reserved,
-  parts: Pick<Parts, "view" | "confinement" | "ownership" | "resolvers" | "guard">,
+  parts: Pick<Parts, "view" | "models" | "confinement" | "ownership" | "resolvers" | "guard">,
 ): Promise<Admitted> {
   const before = existingResources(parts.view);
   const { program, warnings } = await admit(reserved, parts);

@@ -11,13 +11,13 @@ import type {
   PutTurn,
 } from "@flotilla/client";
 import { PROJECT_RESOURCE_KINDS } from "@flotilla/client/internal";
+import { SERVICES_MAX } from "@flotilla/internal";
 import { isValidUnitName, parseCalendar, parseSignal } from "@flotilla/units";
 import * as v from "valibot";
 import { AcceptSchema } from "../../../api/acceptance.js";
 import { IMAGE_BODIES, isDigest } from "../../images/index.js";
 import { PathMountSchema, ProjectSourceSchema } from "../../projects/index.js";
 
-const SERVICES_MAX = 500;
 const NAMES_MAX = 5_000;
 const MOUNTS_MAX = 200;
 const COMMAND_MAX = 16_384;

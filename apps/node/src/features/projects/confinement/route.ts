@@ -1,3 +1,4 @@
+import { SERVICES_MAX } from "@flotilla/internal";
 import { isValidUnitName } from "@flotilla/units";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
@@ -6,8 +7,6 @@ import { noteOutcome } from "../../../api/observed-request.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import type { Confinement } from "./index.js";
-
-const UNITS_MAX = 500;
 
 const Body = v.strictObject({
   units: v.pipe(
@@ -18,7 +17,7 @@ const Body = v.strictObject({
         instances: v.exactOptional(v.pipe(v.number(), v.integer(), v.minValue(0))),
       }),
     ),
-    v.maxLength(UNITS_MAX),
+    v.maxLength(SERVICES_MAX),
   ),
 });
 

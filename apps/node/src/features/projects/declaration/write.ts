@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { RECORD_BYTES_MAX } from "@flotilla/internal";
 import { encodeRecord } from "../../../state/records.js";
 import type { GuardedWrite } from "../../../state/writes/guarded-writes.js";
 import { deleteOp, putOp, unchanged } from "../../../state/writes/registry.js";
@@ -9,9 +10,6 @@ import type { Declaration } from "./records.js";
 
 /** The parts of the daemon that {@link declarationWrite} uses. */
 export interface WriteSource extends ImportSource, Pick<FeatureContext, "keys"> {}
-
-/** The record shares a transaction with others, and etcd's default --max-request-bytes is 1.5 MiB. */
-const BYTES_MAX = 2 ** 20;
 
 /**
  * Returns the conditions and writes that store the result of `change`. There are no writes if nothing differs.
@@ -35,7 +33,7 @@ export async function declarationWrite(
   const { createdAt, revision = 0 } = owner.value;
   const value = encodeRecord("declaration", { ...next, createdAt, revision });
   const isUnreadable = view.isUnreadable("declaration", project);
-  const isStored = !isUnreadable && Buffer.byteLength(value) <= BYTES_MAX;
+  const isStored = !isUnreadable && Buffer.byteLength(value) <= RECORD_BYTES_MAX;
   const isSame = isDeepStrictEqual(JSON.parse(value), stored?.value);
   let record = owner.value;
   if (!isStored) record = withRecordSettings(record, next);

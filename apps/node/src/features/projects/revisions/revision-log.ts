@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { CheckpointInfo, ProjectRevision } from "@flotilla/client";
 import { splitPins } from "@flotilla/client/internal";
+import { RECORD_BYTES_MAX } from "@flotilla/internal";
 import type { RequestOp } from "@flotilla/kv";
 import * as v from "valibot";
 import { NodeError } from "../../../errors.js";
@@ -104,8 +105,6 @@ export interface RevisionLogOptions extends StateSource, Pick<FeatureContext, "s
 
 const NO_EVIDENCE: DeploymentEvidence = { stable: [], released: [] };
 const REVISIONS_MAX = 10;
-/** A revision is one value, and etcd's default --max-request-bytes is 1.5 MiB. */
-const BYTES_MAX = 2 ** 20;
 
 const StoredSchema: v.GenericSchema<StoredRevision> = fields({
   revision: v.number(),
@@ -291,7 +290,7 @@ export class RevisionLog {
     const { keys } = this.#options;
     const { deployment: _, ...rest } = known;
     const value = encode({ ...added, unconfirmed: unconfirmedServices(added.groups, verdicts) });
-    if (Buffer.byteLength(value) > BYTES_MAX) {
+    if (Buffer.byteLength(value) > RECORD_BYTES_MAX) {
       const { compare, success } = this.#verdictsWrite(project, verdicts, stored);
       return { record: rest, compare, also: success, isTooLarge: true };
     }
@@ -479,7 +478,7 @@ function describeTooLarge(project: string): string {
 /** A revision that would be too large with its declaration is stored without it. */
 function encode(revision: StoredRevision): string {
   const value = JSON.stringify(revision);
-  if (Buffer.byteLength(value) <= BYTES_MAX) return value;
+  if (Buffer.byteLength(value) <= RECORD_BYTES_MAX) return value;
   const { spec: _, ...rest } = revision;
   return JSON.stringify(rest);
 }

@@ -1,4 +1,5 @@
 import type { Consequence, ScalePlan } from "@flotilla/client";
+import { INSTANCES_MAX } from "@flotilla/internal";
 import * as v from "valibot";
 import { AcceptSchema, refuseUnaccepted } from "../../../api/acceptance.js";
 import { checked } from "../../../api/checked.js";
@@ -12,8 +13,6 @@ import { secondWriters } from "../second-writers.js";
 import { withSidekicks } from "../sidekicks.js";
 import { lostUploadWrites } from "../written-uploads.js";
 import { applyChange, type ScalingContext, templateOf } from "./context.js";
-
-const INSTANCES_MAX = 99_999;
 
 const ScaleSchema = v.strictObject({
   count: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(INSTANCES_MAX)),
