@@ -24,6 +24,7 @@ function spawn(parent: Process, command: string, args: string[] = [], options = 
     stdout,
     stderr,
     kill,
+    unref: () => undefined,
   });
   const onAbort = () => {
     kill(options.killSignal);
