@@ -83,23 +83,38 @@ describe("work that is done once in the cluster", () => {
     await start("twice.service", `${content("twice")}Restart=on-failure\n`);
     const member = await machineOf("twice.service");
     const { target } = await member.api.unit("twice.service");
-    await start("cut.service", `${content("cut")}[X-Fleet]\nMachineID=${target}\n`);
-    await waitFor("their first runs", () => lines("twice").length + lines("cut").length === 2);
-    await waitFor("the record of the start", async () => {
-      await using client = connectStore({ endpoints: [cluster.other(member).clientUrl] });
-      const stored = await client.get("/flotilla/desired/cut.service");
-      return Buffer.from(stored.value).toString().includes("startedAt");
-    });
+    const others = (await member.api.machines()).filter(({ id }) => id !== target);
+    for (const { id } of others) await member.api.setAvailability(id, { availability: "cordoned" });
+    await start("cut.service", content("cut"));
+    // This one cannot run elsewhere, so it outlives the daemon.
+    const gated = script(
+      `echo ran >> ${directory}/kept; until test -e ${directory}/end; do sleep 0.1; done`,
+    );
+    await start("kept.service", `${gated}[X-Fleet]\nMachineID=${target}\n`);
+    await using store = connectStore({ endpoints: [cluster.other(member).clientUrl] });
+    for (const name of ["twice", "cut", "kept"]) {
+      await waitFor(`the start of ${name} to be recorded`, async () => {
+        const stored = await store.get(`/flotilla/desired/${name}.service`);
+        return Buffer.from(stored.value).includes("startedAt") && lines(name).length === 1;
+      });
+    }
+    for (const { id } of others) await member.api.setAvailability(id, { availability: "active" });
 
     await member.kill();
     await finished("twice.service");
-    await back(member);
-    await waitFor("the interrupted one to be back", async () => {
-      const { states } = await member.api.unit("cut.service");
+    await waitFor("the interrupted one to fail elsewhere", async () => {
+      const { states } = await cluster.other(member).api.unit("cut.service");
       return states[0]?.active === "failed";
     });
+    await back(member);
+    await waitFor("the adopted one to run", async () => {
+      const { run } = await member.api.unit("kept.service");
+      return run.type === "running";
+    });
+    writeFileSync(join(directory, "end"), "");
+    await finished("kept.service");
     expect(new Set(lines("twice")).size).toBe(2);
-    expect([lines("twice").length, lines("cut").length]).toEqual([2, 1]);
+    expect(["twice", "cut", "kept"].map((name) => lines(name).length)).toEqual([2, 1, 1]);
   });
 
   it("a batch unit that has failed does not count as completed while its next run waits", async () => {
