@@ -9,7 +9,7 @@ import {
 } from "../../../state/readiness.js";
 import type { StateRecord } from "../../../state/records.js";
 import type { Container } from "../plan/project-reader.js";
-import { UNPLACED, UNPLACED_MS } from "../plan/readiness.js";
+import { UNPLACED, UNPLACED_MS } from "../plan/unplaced.js";
 
 /** What a step does about one container. `failed` has a reason that follows the container's name. */
 export type Decision =

@@ -6,7 +6,7 @@ import { launchOf } from "../../../state/runs/launch.js";
 import { hasBegun } from "../../../state/runs/run.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
 import { hasStatus } from "../plan/project-state.js";
-import { UNPLACED, UNPLACED_MS } from "../plan/readiness.js";
+import { UNPLACED, UNPLACED_MS } from "../plan/unplaced.js";
 import type { StepRun } from "./step-run.js";
 
 const GOALS = { started: "start", healthy: "be healthy", completed: "complete" };

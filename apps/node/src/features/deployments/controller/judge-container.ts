@@ -6,7 +6,7 @@ import { startOf } from "../plan/hooks.js";
 import { isJob } from "../plan/is-job.js";
 import type { AwaitStep } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
-import { UNPLACED, UNPLACED_MS } from "../plan/readiness.js";
+import { UNPLACED, UNPLACED_MS } from "../plan/unplaced.js";
 import { CANNOT_RUN, ContainerWatch, type Decision, READY, WAITING } from "./container-watch.js";
 import type { StepRun } from "./step-run.js";
 

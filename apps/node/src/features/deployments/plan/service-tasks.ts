@@ -1,10 +1,10 @@
+import { STABLE_MS } from "../../../state/readiness.js";
 import { isClusterTimer } from "../../../state/runs/launch.js";
 import { failedStarts } from "./hooks.js";
 import { instanceLike } from "./names.js";
 import type { AwaitStep, Gate, Step, Task } from "./program.js";
 import type { ProgramBuilder } from "./program-builder.js";
 import { conditionsOf, type ProjectState } from "./project-state.js";
-import { STABLE_MS } from "./readiness.js";
 import type { Regrouping } from "./regrouping.js";
 import { publicAction, type ServiceChange } from "./service-change.js";
 import { createSteps, desiredOf, launchSteps } from "./service-steps.js";

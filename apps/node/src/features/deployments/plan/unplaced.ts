@@ -1,5 +1,3 @@
-export { STABLE_MS } from "../../../state/readiness.js";
-
 /** The reason for a container that no machine can take. */
 export const UNPLACED = "cannot be placed";
 
