@@ -36,7 +36,7 @@ function randomProject(random: Random): Project {
 
 export function generateReleases(seed: number, length: number): Scenario {
   const random = new Random(seed);
-  const machines = random.pick([1, 1, 3]);
+  const machines = random.pick([1, 3]);
   const projects = { shop: randomProject(random) };
   let counter = 1;
 
@@ -54,7 +54,7 @@ export function generateReleases(seed: number, length: number): Scenario {
       ["api", "web"],
       ["web", "api"],
     ]);
-    const fault = random.pick([undefined, undefined, "crash", "late-crash", "missing-layer"]);
+    const fault = random.pick([undefined, undefined, "crash", "late-crash", "oversized"]);
     const others = random.pick([[], [publish(other)], [edit("migrate")]]);
     const command = random.pick(["up --pull always", "up --pull always", "-p shop update"]);
     const pause = fault === "late-crash" ? [wait(LOOP_SECONDS)] : [];

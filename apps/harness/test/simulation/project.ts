@@ -9,9 +9,10 @@ const USERS = "admin:$2b$04$Hai7qQL/f5l.x3b.C90/kOhyX2l97pp0zelcVzlkC9omQG28BOq.
 
 /**
  * `unready` never passes its health check, but stores the requests of the server that it `uses`.
- * `late-crash` serves for some seconds after each start. An image with `missing-layer` cannot be fetched.
+ * `late-crash` serves for some seconds after each start. An `oversized` image fits only on the first
+ * machine that fetches it, so its pull succeeds and the preparation of another machine fails.
  */
-export type Fault = "crash" | "late-crash" | "hang" | "exit-137" | "unready" | "missing-layer";
+export type Fault = "crash" | "late-crash" | "hang" | "exit-137" | "unready" | "oversized";
 export type DataKind =
   | "plain"
   | "named"

@@ -1,6 +1,7 @@
 // Images are their environment and volumes. They have no layers, and a build reads only the Dockerfile.
 import { createHash } from "node:crypto";
 import { buffer } from "node:stream/consumers";
+import { fileError } from "../kernel/disk.js";
 import type { Process } from "../kernel/host.js";
 import { entriesOf } from "./ustar.js";
 
@@ -92,8 +93,9 @@ export function imagesEdge(daemon: Process, registry: Registry, hostOf, JobError
       const content = this.#contentOf(image);
       await daemon.sleep(PULL_MS);
       try {
-        if (content.includes("IMAGE_FAULT=missing-layer"))
-          throw new JobError("not-found", `the registry lacks a layer of ${image.digest}`);
+        const isElsewhere = kernel.hosts.some((host) => host.disk.find(path));
+        if (isElsewhere && content.includes("IMAGE_FAULT=oversized"))
+          throw fileError("ENOSPC", path);
         disk.write(path, content);
       } catch (error) {
         registry.onFetchFailure(JSON.parse(content));

@@ -73,8 +73,13 @@ export function watchJobs(world: World): void {
   function causeOf(container: Container): Command | string | undefined {
     const update = container.role === "job" ? automaticUpdateOf(container.project) : undefined;
     if (update !== undefined) requests.getOrInsert(update, new Set());
+    // A deployment succeeds only after the jobs that its services wait for.
+    const isSettled = ({ succeeded, verb }: Command) =>
+      succeeded && /^compose (up|rollback|update)$/.test(verb) && isDeclaredJob(world, container);
     const fits = (request: Command | string) =>
-      typeof request === "string" ? request === update : asksFor(request, container);
+      typeof request === "string"
+        ? request === update
+        : asksFor(request, container) && !isSettled(request);
     const [cause] =
       [...requests].find(([request, had]) => fits(request) && !had.has(nameOf(container))) ?? [];
     return cause;

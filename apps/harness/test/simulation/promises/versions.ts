@@ -150,7 +150,7 @@ function watchRollbacks(world: World, starts: Starts): void {
   });
 }
 
-/** A service whose new image no machine can fetch keeps its containers. */
+/** No container stops for an image that its successor's machine cannot fetch. */
 function watchPreparations(world: World, starts: Starts): void {
   /** The versions that a machine has failed to fetch during each command. */
   const unfetched = new Map<Command, Set<number>>();
@@ -171,12 +171,15 @@ function watchPreparations(world: World, starts: Starts): void {
     for (const [name, service] of servicesOf(command.files)) {
       const published = world.published.get(name)?.map(({ version }) => version) ?? [];
       const own = isBuilt(service) ? [...command.versions] : published;
-      const hasStarted = (version: number) =>
-        starts.all.some((one) => one.service === name && one.version === version);
-      const version = own.find((one) => unfetched.get(command).has(one) && !hasStarted(one));
-      const stopped = servingBefore
+      const version = own.find((one) => unfetched.get(command).has(one));
+      const successors = starts.all.filter(
+        (one) => one.service === name && one.version === version,
+      );
+      // Each replica that has got a successor had to stop for it.
+      const [stopped] = servingBefore
         .get(command)
-        .find((one) => one.service === name && one.task.exitCode === TERMINATED);
+        .filter((one) => one.service === name && one.task.exitCode === TERMINATED)
+        .slice(successors.length);
       if (version === undefined || stopped === undefined) continue;
       const detail = `${command.line} stopped ${stopped.task.sandbox.id} for version ${version}`;
       world.report("5/a failed preparation stopped a service", detail);
