@@ -299,11 +299,11 @@ describe("units format", () => {
   });
 
   it.runIf(existsSync("/usr/bin/prlimit"))("leaves a file whole if the write fails", async () => {
-    const text = `[Unit]\n${"After = b.service\n".repeat(100_000)}`;
+    const text = `[Unit]\n${"After = b.service\n".repeat(50_000)}`;
     const path = await put("a.service", text);
     // Like a full disk, a limit on the size of files lets only a part be written.
     const limit = (bytes) => execFileSync("prlimit", [`--pid=${process.pid}`, `--fsize=${bytes}:`]);
-    limit(1_000_000);
+    limit(500_000);
     const { code, err } = await run("format", "-w", path).finally(() => limit("unlimited"));
     expect([code, err]).toEqual([1, expect.stringContaining("EFBIG")]);
     expect((await readFile(path, "utf8")) === text).toBe(true);
