@@ -106,7 +106,7 @@ export class SuccessorController implements Controller {
     const isOverdue = nowMs - watch.sinceMs > record.limitMs + ANSWER_MS;
 
     if (isAsked || this.#isInUse(successor, isOverdue)) watch.wantedAtMs = nowMs;
-    else if (nowMs - watch.wantedAtMs >= keptMs(successor)) {
+    else if (nowMs - watch.wantedAtMs >= keptMs(successor, this.#options.view)) {
       return { compare, success: [deleteOp(key)] };
     }
 
@@ -162,9 +162,11 @@ export class SuccessorController implements Controller {
 }
 
 /** Returns how long a record is kept after it was last needed. */
-function keptMs({ machine, record }: Successor): number {
-  if (record.phase === "refused") return mayGoElsewhere(record) ? REFUSAL_KEPT_MS : 0;
-  return record.from === machine ? 0 : MOVE_KEPT_MS;
+function keptMs({ unit, machine, record }: Successor, view: ClusterView): number {
+  if (record.phase !== "refused") return record.from === machine ? 0 : MOVE_KEPT_MS;
+  // A unit that has stopped anyway takes any machine.
+  const hasStayed = view.schedule.get(unit)?.value.machine === record.from;
+  return hasStayed && mayGoElsewhere(record) ? REFUSAL_KEPT_MS : 0;
 }
 
 function silence({ limitMs }: Records["successor"]): Answer {

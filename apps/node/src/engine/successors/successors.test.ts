@@ -328,6 +328,19 @@ it.for(["is ready", "is late"])("a shutdown waits until the next machine %s", as
   await cluster.after(stops).toBe(true);
 });
 
+it("a refusal no longer counts once a shutdown has stopped the unit anyway", async () => {
+  const cluster = await startCluster({ m1: {}, m2: {} });
+  cluster.prepare = failsOn("m1");
+  await cluster.run(WEB, container(), "m2");
+  await cluster.change("m2", { schedulable: false });
+  await cluster.after((actions) => actions).toMatchObject([{ type: "unschedule" }]);
+
+  await cluster.remove("schedule", WEB);
+  await cluster.remove("state", `${WEB}/m2`);
+  await cluster.pass();
+  expect(cluster.nextPlaceOf()).toBe("m1");
+});
+
 it("a restart is refused once a bind source is gone", async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), "successors-"));
   const cluster = await startCluster({ m1: {} });
