@@ -100,6 +100,17 @@ export const SITUATIONS: Record<string, Scenario> = {
       succeed(`compose ${verb}`),
     ]),
   ),
+  "a rollback passes over a version that began to crash after its up": situation(
+    { web: server({ image: "built" }) },
+    [
+      source({ version: 2, fault: "late-crash" }),
+      succeed("compose up --build"),
+      wait(70),
+      source({ version: 3 }),
+      succeed("compose up --build"),
+      succeed("compose rollback"),
+    ],
+  ),
   "a rollback with data is repeated while it runs": situation({ db: server({ data: "plain" }) }, [
     edit("db", { setting: 2 }),
     run("compose up --checkpoint"),

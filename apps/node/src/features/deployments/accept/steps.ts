@@ -12,11 +12,13 @@ import {
   type Declaration,
   declarationOf,
   declarationWrite,
+  deployedGroups,
   type Reading,
 } from "../../projects/index.js";
 import { isTimer } from "../plan/names.js";
 import type { Program, Task } from "../plan/program.js";
 import { putOps } from "../plan/put-ops.js";
+import { stableVersions } from "../plan/version-readiness.js";
 import { holdWrites } from "../protection/holds.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
 import { withoutPending } from "../queue/pending.js";
@@ -87,10 +89,13 @@ export function makesRevision({ plan }: Program): boolean {
  */
 export async function beginRevision(
   { program, state: { project }, caller }: Admitted,
-  { revisions, ownership }: Pick<Parts, "revisions" | "ownership">,
+  parts: Pick<Parts, "revisions" | "ownership" | "reader" | "view" | "models">,
 ): Promise<number | undefined> {
   if (!makesRevision(program)) return undefined;
-  await revisions.begin(project, caller.name, program.plan.restores);
+  const { revisions, ownership, reader, view } = parts;
+  // The leader may not have seen yet that a version which is about to be replaced is stable.
+  const stable = stableVersions(deployedGroups(project, parts), reader.units(project), view);
+  await revisions.begin(project, caller.name, program.plan.restores, stable);
   return (ownership.project(project)?.revision ?? 0) + 1;
 }
 

@@ -321,12 +321,13 @@ describe("revisions that did not succeed", () => {
     expect((await world.plan({ action: "rollback" })).restores).toBe(1);
   });
 
-  it("lose the mark if their services have come up after all", async () => {
+  it("keep the mark, although their services have come up after all", async () => {
     const world = await deployed();
     await world.up([service("slow", { act: "migrate" })]);
     expect(await world.history()).toEqual(["1", "2 failed"]);
     while (!world.events.includes("up slow@1 v1")) await world.tick();
     await world.up(shop(2));
-    expect((await world.plan({ action: "rollback" })).restores).toBe(2);
+    expect(await world.history()).toEqual(["1", "2 failed", "3"]);
+    expect((await world.plan({ action: "rollback" })).restores).toBe(1);
   });
 });

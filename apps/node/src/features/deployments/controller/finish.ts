@@ -5,6 +5,7 @@ import { type DeploymentEvidence, deployedGroups } from "../../projects/index.js
 import { refusalsOf } from "../api/refusals.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectReader } from "../plan/project-reader.js";
+import { stableVersions } from "../plan/version-readiness.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
 import { publishTags } from "../update/publish-tags.js";
@@ -15,7 +16,6 @@ import type { DeploymentControllerOptions } from "./options.js";
 import { ProgressWriter } from "./progress-writer.js";
 import { withReverts } from "./reverts.js";
 import { findUndone } from "./undone.js";
-import { readinessOfVersion } from "./version-readiness.js";
 import { versionsAfter } from "./versions.js";
 import { withPlannedWaysBack } from "./way-back.js";
 
@@ -141,9 +141,7 @@ function evidenceOf(
   const groups = deployedGroups(project, options);
   const units = options.reader.units(project);
   const awaited = awaitedContainers(program, tasks);
-  const stable = groups.filter(
-    (group) => readinessOfVersion(group, units, options.view, awaited) === "stable",
-  );
+  const stable = stableVersions(groups, units, options.view, awaited);
 
   if (tasks.some(({ failure }) => failure)) return { stable, released: [] };
   if (action === "rollback") return { stable, released: groups };

@@ -150,6 +150,17 @@ it("stores neither a revision nor a verdict without the deployment's outcome", a
   expect(await marks(world)).toEqual(["", "failed web"]);
 });
 
+it("notes a stable version that a deployment replaces before the leader has seen it", async () => {
+  const world = await startWorld();
+  await world.up([web(1)]);
+  await world.up([db(1)], { until: "created" });
+  await world.put("desired", "shop-db@1.service", { state: "launched" });
+  while (!world.events.includes("up db@1 v1")) await world.tick();
+  expect((await world.revisions.list("shop")).at(-1).unconfirmed).toEqual(["db"]);
+  await world.up([db(2)]);
+  expect(await target(world)).toBe(2);
+});
+
 it("writes nothing once the deployed versions are proven", async () => {
   const world = await atVersion2();
   await pass(world, PROOF_MS);

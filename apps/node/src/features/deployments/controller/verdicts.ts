@@ -12,8 +12,8 @@ import {
   versionId,
   withEvidence,
 } from "../../projects/index.js";
+import { readinessOfVersion } from "../plan/version-readiness.js";
 import type { DeploymentControllerOptions } from "./options.js";
-import { readinessOfVersion } from "./version-readiness.js";
 
 type Options = Pick<
   DeploymentControllerOptions,

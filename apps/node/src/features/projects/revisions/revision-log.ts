@@ -186,10 +186,17 @@ export class RevisionLog {
     });
   }
 
-  /** Records the state that a deployment starts from, and notes its author. */
-  begin(project: string, author: string, restores?: number): Promise<void> {
+  /** Records the state that a deployment starts from and its `stable` versions, and notes the author. */
+  begin(
+    project: string,
+    author: string,
+    restores?: number,
+    stable: readonly UnitGroup[] = [],
+  ): Promise<void> {
     return this.#options.writer.update(project, async (known) => {
-      const { record, ...change } = await this.#save(project, known, originOf(known, "cancelled"));
+      const origin = originOf(known, "cancelled");
+      const evidence = { stable, released: [] };
+      const { record, ...change } = await this.#save(project, known, origin, evidence);
       const isDown = deployedGroups(project, this.#options).length === 0;
       const deployment = {
         author,

@@ -4,7 +4,7 @@ import { isActive } from "../../../state/rollouts/rollout-history.js";
 import { recentCrashesOf } from "../../../state/runs/recent-crashes.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { type UnitGroup, versionOf } from "../../projects/index.js";
-import type { Container, ProjectUnit } from "../plan/project-reader.js";
+import type { Container, ProjectUnit } from "./project-reader.js";
 
 /** The other causes, such as an image that cannot be pulled, say nothing about the program. */
 const PROGRAM_FAILURES = ["failed", "unhealthy", "crash-loop"] as const;
@@ -33,6 +33,16 @@ export function readinessOfVersion(
   const isRollingOut = updated.length < instances.length || (rollout && isActive(rollout));
   if (isRollingOut || launched.length === 0) return "none";
   return launched.every((unit) => awaited.has(unit.name) || isStable(unit)) ? "stable" : "none";
+}
+
+/** Returns those of a project's deployed versions that are stable, by {@link readinessOfVersion}. */
+export function stableVersions(
+  groups: readonly UnitGroup[],
+  units: readonly ProjectUnit[],
+  view: ClusterView,
+  awaited?: ReadonlySet<string>,
+): UnitGroup[] {
+  return groups.filter((group) => readinessOfVersion(group, units, view, awaited) === "stable");
 }
 
 /** The crashes that `doctor` reports count too, or a quick fix could replace the version unnoticed. */
