@@ -7,6 +7,7 @@ const LAYERS = [
   "index",
   "routes",
   "findings",
+  "jobs-on-demand",
   "controller",
   "reverts",
   "sweep",
