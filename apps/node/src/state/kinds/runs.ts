@@ -17,7 +17,7 @@ export type Desired = v.InferOutput<typeof DesiredSchema>;
 export type RunCause = "command" | "deploy" | "rollback" | "timer" | "cluster" | "unknown";
 
 /** How a run has ended. `stopped` is by request, and `interrupted` by the loss of its machine. */
-export type RunResult = "succeeded" | "failed" | "interrupted" | "stopped";
+type RunResult = "succeeded" | "failed" | "interrupted" | "stopped";
 
 /** Times are milliseconds since the epoch. */
 const RunSchema = fields({

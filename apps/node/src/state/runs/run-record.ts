@@ -6,7 +6,7 @@ import type { Records } from "../records.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import { launchOf, runOfLaunch, timedRunOf } from "./launch.js";
 
-export type { Run, RunCause, RunResult } from "../kinds/runs.js";
+export type { Run, RunCause } from "../kinds/runs.js";
 
 /**
  * Returns a unit's latest run, or undefined if it was never launched. A worker can read those of its
