@@ -20,6 +20,7 @@ const LAYERS = [
   "checkpoints",
   "rollback",
   "queue",
+  "jobs-on-demand",
   "plan",
   "records",
 ];
