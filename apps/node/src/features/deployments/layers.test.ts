@@ -20,7 +20,6 @@ const LAYERS = [
   "checkpoints",
   "rollback",
   "queue",
-  "jobs-on-demand",
   "plan",
   "records",
 ];
