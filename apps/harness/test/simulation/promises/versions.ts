@@ -40,6 +40,18 @@ class Starts {
     );
   }
 
+  /** Tells whether a container's version was deployed at a date, and had crashed at each recent start. */
+  wasLooping(container: Container, at: number): boolean {
+    const earlier = this.all.filter(
+      (one) => serviceKey(one) === serviceKey(container) && one.startedAt < at,
+    );
+    const recent = earlier.slice(-LOOP_CRASHES - 1);
+    const isSame = recent.every((one) => versionKey(one) === versionKey(container));
+    const crashes = recent.filter(({ task }) => task.exitCode === CRASHED);
+    const wasStopped = recent.some(({ task }) => task.exitCode === TERMINATED);
+    return isSame && !wasStopped && crashes.length >= LOOP_CRASHES;
+  }
+
   /** Counts the crashes of a container's version, among the containers that started before a date. */
   crashesOf(container: Container, before: number): number {
     const hasCrashed = (one: Container) => one.task.exitCode === CRASHED && one.startedAt < before;
@@ -70,7 +82,7 @@ function watchCrashLoops(world: World, starts: Starts): void {
 
     // A version that serves before each crash shows its fault only in time.
     const isKnownToCrash = (one: Container) =>
-      faultOf(one) === "crash" || starts.crashesOf(one, command.beganAt) >= LOOP_CRASHES;
+      faultOf(one) === "crash" || starts.wasLooping(one, command.beganAt);
     for (const container of starts.latest(command.project).filter(isKnownToCrash)) {
       if (container.startedAt > command.endedAt && !starts.crashesOf(container, command.endedAt))
         continue;
@@ -168,6 +180,8 @@ function watchPreparations(world: World, starts: Starts): void {
 
   world.checks.push(([command, ...others]) => {
     if (!isDeployment(command) || command.sawFault || others.length > 0) return;
+    // The cluster also copies the images of earlier deployments, which may fail at any time.
+    if (command.succeeded) return;
     for (const [name, service] of servicesOf(command.files)) {
       const published = world.published.get(name)?.map(({ version }) => version) ?? [];
       const own = isBuilt(service) ? [...command.versions] : published;
