@@ -101,7 +101,7 @@ export const SITUATIONS: Record<string, Scenario> = {
     ]),
   ),
   "a rollback passes over a version that began to crash after its up": situation(
-    { web: server({ image: "built" }) },
+    { web: server({ image: "built", restart: "always" }) },
     [
       source({ version: 2, fault: "late-crash" }),
       succeed("compose up --build"),
