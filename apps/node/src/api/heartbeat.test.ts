@@ -1,8 +1,14 @@
 import { once } from "node:events";
-import { request } from "node:http";
+import { request, type ServerResponse } from "node:http";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { createClient } from "@flotilla/client";
-import { HEARTBEAT_MS, QueueTicket, SILENCE_MS } from "@flotilla/client/internal";
+import {
+  Connection,
+  HEARTBEAT_MS,
+  QueueTicket,
+  readText,
+  SILENCE_MS,
+} from "@flotilla/client/internal";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { serve } from "../../test/support/serve.js";
 import { sendJson } from "./http-errors.js";
@@ -15,9 +21,9 @@ beforeEach(() => {
 
 /** A node whose requests take until the test answers them, behind a relay that can fall silent. */
 async function slowNode({ hasHeartbeats = true } = {}) {
-  const calls: { url: string; answer: (body: unknown) => void }[] = [];
+  const calls: { url: string; response: ServerResponse; answer: (body: unknown) => void }[] = [];
   const router = new Router().mount("/flotilla", ({ request: { url = "" }, response }) => {
-    calls.push({ url, answer: (body) => sendJson(response, 200, body) });
+    calls.push({ url, response, answer: (body) => sendJson(response, 200, body) });
   });
   const { port } = (await serve(router)).address;
 
@@ -87,6 +93,23 @@ it.each([
   expect(node.calls[1]?.url).toBe(node.calls[0]?.url);
   node.calls[1]?.answer("the real result");
   expect(await result).toBe("the real result");
+});
+
+it("waits for a download whose first byte is late", async () => {
+  const node = await slowNode();
+  const endpoints = [`http://127.0.0.1:${node.port}`];
+  const dump = { method: "GET", path: "/flotilla/v1/backup-dumps/db", timeoutMs: 600_000 };
+  const text = new Connection({ endpoints }).open(dump).then(readText);
+  await until(() => node.calls.length === 1);
+
+  // Node sends these headers only with the first byte of the body.
+  const response = node.calls[0]?.response.writeHead(200);
+  for (let waitedMs = 0; waitedMs <= 2 * SILENCE_MS; waitedMs += HEARTBEAT_MS) {
+    vi.advanceTimersByTime(HEARTBEAT_MS);
+    await until(() => true);
+  }
+  response?.end("the dump");
+  expect(await text).toBe("the dump");
 });
 
 it("does not repeat a change that has no ID", async () => {

@@ -22,8 +22,10 @@ export function beatUntilResponse(response: ServerResponse): void {
   if (!wantsHeartbeats(response.req)) return;
   response.writeProcessing();
   const timer = setInterval(() => {
-    if (response.headersSent) clearInterval(timer);
-    else response.writeProcessing();
+    if (!response.headersSent) return response.writeProcessing();
+    clearInterval(timer);
+    // `writeHead` keeps the headers until the first byte of the body, which may be late.
+    if (!response.writableEnded) response.flushHeaders();
   }, HEARTBEAT_MS);
   response.once("close", () => clearInterval(timer));
 }
