@@ -204,3 +204,24 @@ it("publishes why a preparation has failed, and retries a service but no job", a
   await expect.poll(() => stateOf("late.service").active, { timeout: 20_000 }).toBe("active");
   expect(attempts.filter((name) => name === "job.service")).toHaveLength(1);
 });
+
+it("reports a failed preparation neither for a stopped unit nor for its next start", async () => {
+  let prepare = (): Promise<void> => Promise.reject(new Error("cannot fetch the secret"));
+  const hook = { name: "secrets", prepare: () => prepare() };
+  const { id, store, view } = await startMachine(undefined, [hook]);
+  const stateOf = () => view.states.get("app.service")?.get(id)?.value;
+  const desire = (desired) =>
+    store.put(keys.desired("app.service"), encodeRecord("desired", desired));
+  const restarting = "Restart=always\nRestartSec=50ms\n[Unit]\nStartLimitIntervalSec=0\n";
+  await put(store, "app.service", SLEEPER + restarting, id);
+  await expect.poll(() => stateOf()?.problem?.cause).toBe("unprepared");
+
+  await desire({ state: "loaded" });
+  await expect.poll(stateOf).toMatchObject({ active: "inactive", readiness: "stopped" });
+
+  const fetched = Promise.withResolvers<void>();
+  onTestFinished(() => fetched.resolve());
+  prepare = () => fetched.promise;
+  await desire({ state: "launched", run: "second" });
+  await expect.poll(stateOf).toMatchObject({ sub: "preparing", readiness: "starting" });
+});

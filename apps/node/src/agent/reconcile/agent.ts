@@ -113,13 +113,13 @@ export class Agent implements AsyncDisposable {
   }
 
   #worker(name: string, adopted?: LoadedUnit): UnitWorker {
-    const { supervisor, log, onLoaded, launches, beforeStop, runs } = this.#options;
+    const { supervisor, log, launches, beforeStop, runs } = this.#options;
     return new UnitWorker({
       name,
       supervisor,
       log,
       adopted,
-      onLoaded,
+      onLoaded: (unit) => this.#onLoaded(unit),
       onLoadFailure: this.#options.onLoadFailure,
       beforeStart: (unit) => resetJobLimits(unit, supervisor, (one) => this.#modelHere(one)),
       beforeStop,
@@ -127,6 +127,13 @@ export class Agent implements AsyncDisposable {
       onRestored: (unit, launch, exit) => runs?.restore(unit, launch, exit),
       onSettled: () => this.#loop.wake(),
     });
+  }
+
+  #onLoaded(name: string): void {
+    const { failures, onLoaded } = this.#options;
+    // A new file or start must not be judged by the preparations of an earlier one.
+    if (this.loadedUnit(name)?.started === undefined) failures?.forget(name);
+    onLoaded(name);
   }
 
   /** Schedules a reconcile. */

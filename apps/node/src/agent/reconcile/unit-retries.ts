@@ -17,7 +17,7 @@ export interface UnitRetriesOptions
   extends Pick<TargetSources, "view" | "supervisor" | "models" | "machineId"> {
   /** Tells whether this machine has given up on a unit, although it should run. */
   readonly gaveUp?: (name: string) => boolean;
-  readonly failures?: Pick<PreparationFailures, "reasonOf" | "isUnprepared">;
+  readonly failures?: Pick<PreparationFailures, "reasonOf" | "isUnprepared" | "forget">;
   readonly planner: ClusterPlanner;
   readonly log: Logger;
 }

@@ -59,7 +59,7 @@ export class PreparationFailures {
     return this.#lastingFailure(status)?.isLocal === true;
   }
 
-  /** Forgets a unit that has left the machine. */
+  /** Forgets the failures of a unit that begins a new start, or has left the machine. */
   forget(unit: string): void {
     this.#failures.delete(unit);
   }

@@ -69,8 +69,10 @@ export class UnitReadiness {
     this.#tracker.forget(name);
   }
 
-  #obstacleOf(status: UnitStatus, { refusal }: LoadedUnit): Obstacle | undefined {
+  #obstacleOf(status: UnitStatus, { launch, refusal }: LoadedUnit): Obstacle | undefined {
     if (refusal !== undefined) return obstacle("unloadable", refusal);
+    const isStopped = launch === undefined && status.active === "inactive";
+    if (isStopped) return undefined;
     const reason = this.#context.failures.reasonOf(status);
     return reason === undefined ? undefined : obstacle("unprepared", reason);
   }
