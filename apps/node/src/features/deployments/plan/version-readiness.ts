@@ -1,5 +1,5 @@
 import { isOneOf } from "@flotilla/internal";
-import { failureCauseOf, readinessOf } from "../../../state/readiness.js";
+import { failureCauseOf, isRestarting, readinessOf } from "../../../state/readiness.js";
 import { isActive } from "../../../state/rollouts/rollout-history.js";
 import { recentCrashesOf } from "../../../state/runs/recent-crashes.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
@@ -11,7 +11,8 @@ const PROGRAM_FAILURES = ["failed", "unhealthy", "crash-loop"] as const;
 
 /**
  * Combines the readiness of the containers that have a deployed version. It is `failed` if any has
- * failed, and `stable` if all launched replicas have that version, and are stable or have completed.
+ * failed, `crashed` if any has yet to recover from an exit, and `stable` if all launched replicas
+ * have that version, and are stable or have completed.
  * `units` are those of the project. `awaited` names the ones that a deployment has found ready.
  */
 export function readinessOfVersion(
@@ -19,7 +20,7 @@ export function readinessOfVersion(
   units: readonly ProjectUnit[],
   view: ClusterView,
   awaited: ReadonlySet<string> = new Set(),
-): "stable" | "failed" | "none" {
+): "stable" | "crashed" | "failed" | "none" {
   const version = versionOf(group.content);
   const instances = units.filter(({ name }) => Object.hasOwn(group.units, name));
   const updated = instances.filter(({ content }) => versionOf(content) === version);
@@ -28,6 +29,7 @@ export function readinessOfVersion(
       role === "container" && desired === "launched" && updated.some((unit) => unit.name === pod),
   );
   if (launched.some((unit) => hasFailed(unit, view))) return "failed";
+  if (launched.some((unit) => !awaited.has(unit.name) && isRecovering(unit))) return "crashed";
 
   const rollout = view.rollouts.get(group.name)?.value;
   const isRollingOut = updated.length < instances.length || (rollout && isActive(rollout));
@@ -51,6 +53,13 @@ function hasFailed(unit: ProjectUnit, view: ClusterView): boolean {
     if (state === undefined || readinessOf(state) === "stable") return false;
     const hasCrashed = recentCrashesOf(view, unit.name, state) !== undefined;
     return hasCrashed || isOneOf(failureCauseOf(state), PROGRAM_FAILURES);
+  });
+}
+
+function isRecovering(unit: ProjectUnit): boolean {
+  return upToDateContainers(unit).some(({ state }) => {
+    const hasExited = isRestarting(state) || (state?.restarts ?? 0) > 0;
+    return hasExited && isOneOf(readinessOf(state), ["starting", "serving"]);
   });
 }
 

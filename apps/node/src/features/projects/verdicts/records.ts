@@ -2,8 +2,11 @@ import * as v from "valibot";
 import { fields } from "../../../state/kinds/kind.js";
 
 const JudgementSchema = fields({
-  /** `pending` was never seen to work. `bad` has worked, and then failed before it was proven. */
-  verdict: v.picklist(["pending", "good", "bad"]),
+  /**
+   * `pending` was never seen to work. `suspect` has worked, has crashed once, and has not recovered
+   * yet. `bad` has worked, and then failed before it was proven.
+   */
+  verdict: v.picklist(["pending", "good", "suspect", "bad"]),
   /** It has been stable for long enough that later failures do not count against it. */
   isProven: v.exactOptional(v.boolean()),
   /** A failed or cancelled deployment has brought it, and no successful one has asked for it. */

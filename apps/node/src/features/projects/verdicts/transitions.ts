@@ -9,8 +9,21 @@ export const PROOF_MS = 600_000;
 /** The judgement of a version that is new. */
 export const PENDING: Judgement = { verdict: "pending" };
 
-/** The readiness of a version's containers. `proven` is `stable` for {@link PROOF_MS}. */
-export type Evidence = "stable" | "proven" | "failed" | "none";
+/**
+ * The readiness of a version's containers. `proven` is `stable` for {@link PROOF_MS}. `crashed` means
+ * that one has exited, and is not stable again yet.
+ */
+export type Evidence = "stable" | "proven" | "crashed" | "failed" | "none";
+
+type Verdict = Judgement["verdict"];
+
+/** The changes of a verdict before the version is proven. */
+const NEXT_VERDICTS: Record<Verdict, Partial<Record<Evidence, Verdict>>> = {
+  pending: { stable: "good" },
+  good: { crashed: "suspect", failed: "bad" },
+  suspect: { stable: "good", failed: "bad" },
+  bad: {},
+};
 
 /** The findings of a deployment that has ended. */
 export interface DeploymentEvidence {
@@ -28,9 +41,8 @@ export interface DeploymentEvidence {
 export function withEvidence(known: Judgement, evidence: Evidence): Judgement {
   if (known.isProven) return known;
   if (evidence === "proven") return { ...known, verdict: "good", isProven: true };
-  if (evidence === "stable" && known.verdict === "pending") return { ...known, verdict: "good" };
-  if (evidence === "failed" && known.verdict === "good") return { ...known, verdict: "bad" };
-  return known;
+  const verdict = NEXT_VERDICTS[known.verdict][evidence];
+  return verdict === undefined ? known : { ...known, verdict };
 }
 
 /** Returns the verdicts after a deployment. */

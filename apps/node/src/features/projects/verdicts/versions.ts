@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { isOneOf } from "@flotilla/internal";
 import { serviceOfFolderUnit } from "@flotilla/internal/compose";
 import { type UnitGroup, versionOf } from "../revisions/deployed-state.js";
 import type { Verdicts } from "./records.js";
@@ -41,7 +42,7 @@ export function unconfirmedServices(groups: readonly UnitGroup[], verdicts: Verd
 export function badServices(groups: readonly UnitGroup[], verdicts: Verdicts): string[] {
   const bad = groups.filter((group) => {
     const judgement = verdicts.get(versionId(group));
-    return judgement?.verdict === "bad" || judgement?.isFromFailure === true;
+    return isOneOf(judgement?.verdict, ["suspect", "bad"]) || judgement?.isFromFailure === true;
   });
   return [...new Set(bad.map(({ service }) => service))];
 }
