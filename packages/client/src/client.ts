@@ -73,6 +73,8 @@ export type { CallOptions };
 const RESTART_MS = 200_000;
 /** The node has the next machines fetch their images, and may try others. */
 const REBALANCE_MS = 1_800_000;
+/** The machine of a running unit first prepares the new file, for up to four minutes. */
+const REPLACE_MS = 300_000;
 /** The node waits for machines that do not answer. */
 const DOCTOR_MS = 20_000;
 
@@ -221,7 +223,9 @@ export class Client {
 
   /** Creates a unit, replaces its file, or changes its desired state. */
   put(name: string, body: PutUnit, options?: CallOptions): Promise<PutUnitResult> {
-    return this.#call("PUT /flotilla/v1/units/:name", { ...options, parameters: { name }, body });
+    const isPrepared = body.replace === true && body.desired === "launched";
+    const limited = isPrepared ? { timeoutMs: REPLACE_MS, ...options } : options;
+    return this.#call("PUT /flotilla/v1/units/:name", { ...limited, parameters: { name }, body });
   }
 
   /** Computes the effects of changes without applying them. */

@@ -138,7 +138,18 @@ export class NodeRoutes {
       storeConnected: () => health().store,
       storeRevision: () => view.revision,
     });
-    unitRoutes(router, { view, models, registry, planner, reader, peers, resolvers, extensions });
+    unitRoutes(router, {
+      store,
+      keys,
+      view,
+      models,
+      registry,
+      planner,
+      reader,
+      peers,
+      resolvers,
+      extensions,
+    });
     planRoutes(router, { view, models, strategy: config.strategy });
     rolloutRoutes(router, { view, registry, resolvers });
     dashboardRoutes(router);

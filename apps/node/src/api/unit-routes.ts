@@ -15,16 +15,19 @@ import {
 import { podNameOf } from "@flotilla/units/internal";
 import * as v from "valibot";
 import { waitForBacklog } from "../engine/placement/backlog.js";
+import {
+  FileReplacements,
+  type FileReplacementsOptions,
+} from "../engine/successors/file-replacements.js";
 import { NodeError } from "../errors.js";
 import { standbyWarnings } from "../state/data/local-data.js";
-import type { ClusterPlanner } from "../state/placement/cluster-planner.js";
 import { departuresOf } from "../state/placement/departures.js";
 import { whyItStays } from "../state/placement/ties.js";
 import { contentForInstance } from "../state/rollouts/kept-version.js";
 import { refusalsOfMove } from "../state/rollouts/successors.js";
 import { refuseDashboardUnit } from "../state/units/reserved-units.js";
 import { refuseLargeFile, refuseLongArguments } from "../state/units/unit-limits.js";
-import { parseUnit, type UnitModels } from "../state/units/unit-models.js";
+import { parseUnit } from "../state/units/unit-models.js";
 import {
   checkEdits,
   consequencesOf,
@@ -36,7 +39,7 @@ import {
   type UnitResolver,
 } from "../state/units/unit-resolver.js";
 import type { ClusterView } from "../state/view/cluster-view.js";
-import { type Registry, unknownUnit } from "../state/writes/registry.js";
+import { type Registry, unitHash, unknownUnit } from "../state/writes/registry.js";
 import { AcceptSchema, refuseUnaccepted } from "./acceptance.js";
 import { stopIfActivated } from "./activated-units.js";
 import { checked } from "./checked.js";
@@ -55,13 +58,10 @@ const PutUnitSchema = v.strictObject({
   accept: AcceptSchema,
 });
 
-export interface UnitRoutesOptions {
-  readonly view: ClusterView;
-  readonly models: UnitModels;
+export interface UnitRoutesOptions extends FileReplacementsOptions {
   readonly registry: Registry;
   readonly resolvers?: readonly UnitResolver[];
   readonly extensions?: readonly UnitExtension[];
-  readonly planner: ClusterPlanner;
   readonly reader: UnitReader;
   readonly peers: Peers;
 }
@@ -69,6 +69,7 @@ export interface UnitRoutesOptions {
 /** Registers the routes that list, read, write, remove and explain units. */
 export function unitRoutes(router: Router, options: UnitRoutesOptions): void {
   const { reader } = options;
+  const replacements = new FileReplacements(options);
   router
     .on("GET /flotilla/v1/units", ({ response }) => {
       sendJson(
@@ -81,7 +82,7 @@ export function unitRoutes(router: Router, options: UnitRoutesOptions): void {
       sendJson(response, 200, reader.allStates());
     })
     .on("GET /flotilla/v1/units/:name", (call) => getUnit(call, options))
-    .on("PUT /flotilla/v1/units/:name", (call) => putUnit(call, options))
+    .on("PUT /flotilla/v1/units/:name", (call) => putUnit(call, options, replacements))
     .on("DELETE /flotilla/v1/units/:name", async ({ response, parameters, query }) => {
       const { name } = unitName(parameters);
       const consequences = consequencesOf(options.resolvers ?? [], [{ name, content: "" }]);
@@ -123,6 +124,7 @@ function getUnit(
 async function putUnit(
   call: CallOf<"PUT /flotilla/v1/units/:name">,
   options: UnitRoutesOptions,
+  replacements: FileReplacements,
 ): Promise<void> {
   const { registry, reader, view, resolvers = [], extensions = [] } = options;
   const name = unitName(call.parameters);
@@ -149,13 +151,24 @@ async function putUnit(
     const { project } = call.caller;
     const pinned = await resolveUnit(resolvers, name.name, content, warn, { project });
     const files = [{ name: name.name, content: pinned }];
-    // Without `replace`, the write itself refuses a file that differs.
-    if (replace || !view.units.has(name.name)) {
+    const check = (): void => {
       checkEdits(resolvers, files);
       refuseUnaccepted(consequencesOf(resolvers, files), body);
+    };
+    const write = (): Promise<{ readonly created: boolean }> => {
+      // Without `replace`, the write itself refuses a file that differs.
+      if (replace || !view.units.has(name.name)) check();
+      const fencing = fenceFor(resolvers, files, { project });
+      return registry.putUnit(name.name, pinned, desired, { replace, fencing, again });
+    };
+    if (replace && desired === "launched" && view.units.has(name.name)) {
+      // No machine may prepare a file that is refused. The write checks again, maybe minutes later.
+      check();
+      const next = { content: pinned, hash: unitHash(pinned) };
+      ({ created } = await replacements.whenPrepared(name.name, next, call.signal, write));
+    } else {
+      ({ created } = await write());
     }
-    const fencing = fenceFor(resolvers, files, { project });
-    ({ created } = await registry.putUnit(name.name, pinned, desired, { replace, fencing, again }));
   }
   await recordAcceptedLaunch(resolvers, starting, body);
   for (const one of extensions) await one.afterWrite?.(name.name);

@@ -119,6 +119,11 @@ export class SuccessorController implements Controller {
   /** Tells whether a record is needed, although no controller has asked for it. */
   #isInUse({ unit, machine, record }: Successor, isOverdue: boolean): boolean {
     const { view } = this.#options;
+    const file = view.units.get(unit)?.value;
+    const hasFile = file?.hash === record.file.hash;
+    // Any manager may wait for it, and then writes the file or deletes the record.
+    if (record.cause === "replace" && !hasFile) return file !== undefined && !isOverdue;
+
     const target = view.schedule.get(unit)?.value.machine;
     // Any manager may wait for it, and deletes it unless the unit moves.
     if (target !== undefined)
@@ -126,7 +131,6 @@ export class SuccessorController implements Controller {
 
     // The scheduler reads it once the old run has stopped.
     const isStopping = view.states.get(unit)?.has(record.from) === true;
-    const hasFile = view.units.get(unit)?.value.hash === record.file.hash;
     return isStopping && hasFile && record.from !== machine && !isOverdue;
   }
 

@@ -1,11 +1,15 @@
 import { mkdtempDisposableSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createClient } from "@flotilla/client";
 import { startStore } from "@flotilla/kv";
 import { parseUnitName } from "@flotilla/units";
 import { pino } from "pino";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { serve } from "../../../test/support/serve.js";
 import { SuccessorPreparer } from "../../agent/stops/successor-preparer.js";
+import { Router } from "../../api/router.js";
+import { unitRoutes } from "../../api/unit-routes.js";
 import { registryKeys } from "../../state/keys.js";
 import { REPLACEMENT_KINDS } from "../../state/kinds/replacements.js";
 import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
@@ -14,7 +18,7 @@ import { newRollout } from "../../state/rollouts/new-rollout.js";
 import { refusalsOfMove } from "../../state/rollouts/successors.js";
 import { UnitModels } from "../../state/units/unit-models.js";
 import { ClusterView } from "../../state/view/cluster-view.js";
-import { unitHash } from "../../state/writes/registry.js";
+import { Registry, unitHash } from "../../state/writes/registry.js";
 import { DrainController } from "../drains/drain-controller.js";
 import { rebalance } from "../placement/rebalance.js";
 import { RolloutController } from "../rollouts/rollout-controller.js";
@@ -30,11 +34,11 @@ const container = (lines = "") => `[Container]\nImage=busybox\n${lines}\n`;
 const reserves = (size) => container(`[X-Flotilla]\nMemory=${size}`);
 
 /** The leader's controllers, and machines that prepare with the given function. Nothing stops by itself. */
-async function startCluster(machines: Record<string, object>) {
+async function startCluster(machines: Record<string, object>, constraints = []) {
   const member = await startStore();
   onTestFinished(() => member.stop());
   const store = member.local;
-  const view = new ClusterView({ store, keys });
+  const view = new ClusterView({ store, keys, constraints });
   view.start();
   onTestFinished(() => view[Symbol.asyncDispose]());
   const put = async (kind, name, record) =>
@@ -167,6 +171,18 @@ describe("an update", () => {
     await cluster.after(() => cluster.fileOf()).toBe(container(lines));
   });
 
+  it("that fits nowhere is refused also if a pool may add machines", async () => {
+    const cluster = await startCluster({ m1: {} }, [{ addsMachines: () => true }]);
+    await cluster.run(WEB, container(), "m1");
+    await cluster.rollOut(WEB, reserves("2G"));
+    await cluster.pass();
+    cluster.clock.ms += 3_000;
+    await cluster.pass();
+
+    expect(cluster.fileOf()).toBe(container());
+    expect(cluster.rollout().reason).toMatch(/has no machine: .*raise the pool's --min/);
+  });
+
   it("touches no replica if the machine of the last one cannot pull", async () => {
     const cluster = await startCluster({ m1: {}, m2: {} });
     cluster.prepare = failsOn("m2");
@@ -254,6 +270,80 @@ describe("an update", () => {
     await cluster.pass();
     await cluster.rollOut(WEB, container("Exec=new"));
     await cluster.after(() => cluster.fileOf()).toBe(container("Exec=new"));
+  });
+});
+
+describe("start --replace", () => {
+  /** Serves the routes of units. The function that it returns replaces a launched unit's file. */
+  async function serveUnits(cluster) {
+    const router = new Router();
+    const reader = { info: (name) => ({ name }) };
+    unitRoutes(router, { ...cluster, reader, registry: new Registry(cluster) });
+    const api = createClient({ endpoints: [(await serve(router)).url] });
+    return (content, unit = WEB) => api.put(unit, { content, desired: "launched", replace: true });
+  }
+
+  it("changes the file only once the machine has prepared it", async () => {
+    const cluster = await startCluster({ m1: {} });
+    const pull = Promise.withResolvers();
+    cluster.prepare = () => pull.promise;
+    await cluster.run(WEB, container(), "m1");
+    const replace = await serveUnits(cluster);
+    const replaced = replace(container("Exec=new"));
+    await cluster.after(() => cluster.prepared).toEqual([`m1 ${WEB}`]);
+    await cluster.pass();
+    expect(cluster.fileOf()).toBe(container());
+
+    pull.resolve();
+    await replaced;
+    expect(cluster.fileOf()).toBe(container("Exec=new"));
+    await cluster.after(() => cluster.view.records.successor.size).toBe(0);
+  });
+
+  it("is refused with the machine's reason, and can be repeated at once", async () => {
+    const cluster = await startCluster({ m1: {} });
+    cluster.prepare = failsOn("m1");
+    await cluster.run(WEB, container(), "m1");
+    const replace = await serveUnits(cluster);
+    await expect(replace(container("Exec=new"))).rejects.toMatchObject({
+      reason: "unprepared",
+      message: `${WEB} cannot start on m1: cannot pull busybox`,
+    });
+    expect(cluster.fileOf()).toBe(container());
+
+    cluster.prepare = failsOn();
+    await replace(container("Exec=new"));
+    expect(cluster.fileOf()).toBe(container("Exec=new"));
+  });
+
+  it("is refused if the file fits nowhere, unless the unit is out of service", async () => {
+    const cluster = await startCluster({ m1: {} });
+    await cluster.run(WEB, container(), "m1");
+    const replace = await serveUnits({ ...cluster, now: () => (cluster.clock.ms += 3_000) });
+    await expect(replace(reserves("2G"))).rejects.toThrow(`${WEB} has no machine`);
+    expect(cluster.fileOf()).toBe(container());
+
+    await cluster.run(WEB, container(), "m1", "failed");
+    await replace(reserves("2G"));
+    expect(cluster.fileOf()).toBe(reserves("2G"));
+  });
+
+  it("waits for the room that another unit's replacement frees", async () => {
+    const cluster = await startCluster({ m1: {} });
+    await cluster.run("db.service", reserves("700M"), "m1");
+    await cluster.run(WEB, reserves("300M"), "m1");
+    const waiting = Promise.withResolvers();
+    // The clock is first read when a file fits nowhere.
+    const now = () => {
+      waiting.resolve();
+      return 0;
+    };
+    const replace = await serveUnits({ ...cluster, now });
+    const grown = replace(reserves("700M"));
+    await waiting.promise;
+    await replace(reserves("300M"), "db.service");
+    await grown;
+    expect(cluster.fileOf()).toBe(reserves("700M"));
   });
 });
 

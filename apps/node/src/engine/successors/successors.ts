@@ -1,5 +1,6 @@
 import type { Action } from "@flotilla/scheduler";
 import type { UnitRecord } from "../../state/records.js";
+import type { ClusterView } from "../../state/view/cluster-view.js";
 import { type Forecast, type ForecastSource, forecast, type NextFiles } from "./forecast.js";
 import {
   nameOf,
@@ -31,6 +32,8 @@ export interface NextRun {
 
 /** The circumstances of an update. */
 export interface UpdateOptions {
+  /** `update` by default. */
+  readonly cause?: "update" | "replace";
   /** The longest time that a machine may take. */
   readonly limitMs: number;
   /** The units that are destroyed first. Their room counts as free. */
@@ -43,6 +46,7 @@ export interface UpdateOptions {
 const ROOM_MS = 3_000;
 /** An operation's deadline may be too short for a busy machine that has everything. */
 const LIMIT_MS_MIN = 30_000;
+const POOL_NOTE = " (a pool adds none for a running unit, so raise the pool's --min first)";
 
 /**
  * The one way in which an operation learns whether it may stop a unit that is to run again. It asks in
@@ -76,6 +80,7 @@ export class Successors {
   /** Finds the machines that would run units with their next files, and prepares them there. */
   ofUpdate(runs: readonly NextRun[], options: UpdateOptions): Preparation {
     const { view, models } = this.#options;
+    const { cause = "update" } = options;
     const interrupted = runs.filter(({ from }) => from.length > 0);
     const forecasts = this.#forecast(interrupted, options);
     const limitMs = Math.max(options.limitMs, LIMIT_MS_MIN);
@@ -84,19 +89,17 @@ export class Successors {
     let misfit: Refusal | undefined;
     for (const { unit, file, from } of interrupted) {
       const { machines = from, reason } = forecasts.get(unit) ?? {};
-      if (reason !== undefined) misfit ??= misfitOf(unit, reason);
+      if (reason !== undefined) misfit ??= misfitOf(unit, reason, view);
       if (!needsPreparation(unit, file, models)) continue;
       // The further machines of a global unit have no run to interrupt.
       const staying = machines.filter((machine) => from.includes(machine));
       for (const machine of staying.length > 0 ? staying : machines.slice(0, 1)) {
         const old = staying.length > 0 ? machine : (from[0] ?? "");
-        requests.push({ unit, machine, file, from: old, cause: "update", limitMs });
+        requests.push({ unit, machine, file, from: old, cause, limitMs });
       }
     }
 
-    // A pool adds a machine only for a unit that has none.
-    const mayGetMachine = view.constraints.some((rule) => rule.addsMachines?.(view));
-    if (misfit === undefined || mayGetMachine) return this.#ask(requests);
+    if (misfit === undefined) return this.#ask(requests);
     return this.#hasWaitedForRoom(misfit.unit) ? misfit : { type: "preparing" };
   }
 
@@ -141,6 +144,8 @@ export class Successors {
   }
 }
 
-function misfitOf(unit: string, reason: string): Refusal {
-  return { type: "refused", unit, cause: "unplaced", reason: `${unit} has no machine: ${reason}` };
+function misfitOf(unit: string, why: string, view: ClusterView): Refusal {
+  const hasPools = view.constraints.some((rule) => rule.addsMachines?.(view));
+  const reason = `${unit} has no machine: ${why}${hasPools ? POOL_NOTE : ""}`;
+  return { type: "refused", unit, cause: "unplaced", reason };
 }

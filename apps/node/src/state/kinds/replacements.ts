@@ -30,8 +30,12 @@ function replacementFollowers({ name }: FollowedRecord<unknown>): Audience {
   return { topics: [machineTopic(machine), ...withTemplate(unit).flatMap(observerTopics)] };
 }
 
-/** The operation that asks for a successor. A `move` is that of a drain, or one that spreads replicas. */
-export type SuccessorCause = "update" | "move" | "rebalance" | "volume-move" | "shutdown";
+/**
+ * The operation that asks for a successor. A `move` is that of a drain, or one that spreads replicas.
+ * `replace` is a request that gives a unit another file without a rollout.
+ */
+export type SuccessorCause =
+  "update" | "replace" | "move" | "rebalance" | "volume-move" | "shutdown";
 
 const successor = fields({
   cause: openCode<SuccessorCause>(),
