@@ -6,6 +6,7 @@ import { ClusterPlanner } from "../../state/placement/cluster-planner.js";
 import { encodeRecord, type RolloutRecord } from "../../state/records.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
 import { launchOf } from "../../state/runs/launch.js";
+import { currentRunOf } from "../../state/runs/run-record.js";
 import { UnitModels } from "../../state/units/unit-models.js";
 import { ClusterView } from "../../state/view/cluster-view.js";
 import { unitHash } from "../../state/writes/registry.js";
@@ -182,6 +183,27 @@ it("updates a global unit machine by machine, and rolls back if one fails", asyn
     phase: "reverted",
     reason: "exporter.service on m1 failed",
   });
+});
+
+it.for([
+  [{}, "deploy"],
+  [{ cause: "cluster" }, "cluster"],
+])("a rollout with %j, and its revert, are the causes of a job's runs", async ([more, cause]) => {
+  const name = "seed.service";
+  const { store, view, controller, leadership, putUnit, rollOut } = await startCluster("m1");
+  const job = (program: string) => `[Service]\nType=oneshot\nExecStart=${program}\n`;
+  await putUnit(name, job("/old"));
+  const origin = { run: "r", cause: "command", at: 1 };
+  const desired = encodeRecord("desired", { state: "launched", run: "r", origin });
+  await view.reaches((await store.put(keys.desired(name), desired)).revision);
+  await rollOut(name, job("/new"), [name], more);
+  await controller.run(leadership);
+  expect(currentRunOf(view, name)).toMatchObject({ id: "r", cause });
+
+  const back = encodeRecord("rollout", { ...view.rollouts.get(name).value, phase: "reverting" });
+  await view.reaches((await store.put(keys.rollout(name), back)).revision);
+  await controller.run(leadership);
+  expect(currentRunOf(view, name)).toMatchObject({ id: "r", cause: "rollback" });
 });
 
 it("a cluster timer is healthy once the engine has activated it", async () => {

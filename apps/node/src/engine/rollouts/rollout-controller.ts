@@ -2,10 +2,12 @@ import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { RegistryKeys } from "../../state/keys.js";
 import type { ClusterPlanner } from "../../state/placement/cluster-planner.js";
-import { encodeRecord, type RolloutRecord } from "../../state/records.js";
+import { encodeRecord, type RolloutRecord, type UnitRecord } from "../../state/records.js";
 import { givenIn } from "../../state/rollouts/file-on.js";
 import { baseOf } from "../../state/rollouts/rollout-history.js";
 import { replicasOf, surgeObstacle, surgeOf, wouldLackWrites } from "../../state/rollouts/surge.js";
+import { isBatch, timedRunOf } from "../../state/runs/launch.js";
+import { withCause } from "../../state/runs/start-run.js";
 import { nextFile } from "../../state/units/next-file.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -14,7 +16,7 @@ import { txnOpsMax } from "../../store/txn-limit.js";
 import { Attempts } from "../attempts.js";
 import { commit } from "../commit.js";
 import type { Controller } from "../engine.js";
-import { endExtra, startExtra } from "../extra-instances.js";
+import { claimExtra, releaseExtra } from "../extra-instances.js";
 import type { Successors } from "../successors/successors.js";
 import { admit, type RolloutGate } from "./gate.js";
 import { nextStep, type RolloutStep, type Turn, type UnitLook, wantedHash } from "./next-step.js";
@@ -99,6 +101,7 @@ export class RolloutController implements Controller {
   #byUnit(name: string, record: RolloutRecord): Write {
     const { keys, view } = this.#options;
     const look = (unit: string): UnitLook => this.#observer.look(unit, record);
+    const need = { template: name, reason: "rollout" } as const;
     // The record of a rollout that an earlier release has ended may still have its extra instance.
     if (record.surge && hasEnded(record)) {
       return this.#turn(name, record, { type: "turn", phase: record.phase, reason: record.reason });
@@ -107,7 +110,7 @@ export class RolloutController implements Controller {
     const { surge, ...withoutExtra } = record;
     if (surge && wouldLackWrites(name, record.contents[record.hash] ?? "", view)) {
       this.#observer.forget(surge.unit);
-      const { compare, success } = endExtra(this.#options, surge);
+      const { compare, success } = releaseExtra(this.#options, need);
       const put = putOp(keys.rollout(name), encodeRecord("rollout", withoutExtra));
       return { step: { type: "wait" }, compare, success: [put, ...success] };
     }
@@ -119,7 +122,9 @@ export class RolloutController implements Controller {
       surged !== admitted && surged.type === "turn" ? admit(gates, name, surged) : surged;
     if (step.type === "surge") {
       const file = { content: record.contents[step.hash] ?? "", hash: step.hash };
-      const { mark, compare, success } = startExtra(this.#options, name, file, record.surge);
+      const claim = claimExtra(this.#options, need, file);
+      if (claim === undefined) return { step: WAIT, compare: [], success: [] };
+      const { mark, compare, success } = claim;
       const put = putOp(keys.rollout(name), encodeRecord("rollout", { ...record, surge: mark }));
       return { step, compare, success: [put, ...success] };
     }
@@ -152,13 +157,16 @@ export class RolloutController implements Controller {
     return admit(this.#options.gates ?? [], name, prepared);
   }
 
-  /** Changes the phase. The extra instance is destroyed in the transaction that ends the rollout. */
+  /** Changes the phase. The extra instance is released in the transaction that ends the rollout. */
   #turn(name: string, before: RolloutRecord, step: Turn): Write {
     const turned = afterTurn(before, step);
-    const { surge, ...withoutExtra } = turned;
+    const { surge: _surge, ...withoutExtra } = turned;
     const record = hasEnded(turned) ? withoutExtra : turned;
-    const { compare, success } = endExtra(this.#options, hasEnded(turned) ? surge : undefined);
     const put = putOp(this.#options.keys.rollout(name), encodeRecord("rollout", record));
+    if (!hasEnded(turned)) return { step, compare: [], success: [put] };
+
+    const need = { template: name, reason: "rollout" } as const;
+    const { compare, success } = releaseExtra(this.#options, need);
     return { step, compare, success: [put, ...success] };
   }
 
@@ -230,14 +238,31 @@ export class RolloutController implements Controller {
       const content = hash === undefined ? undefined : record.contents[hash];
       if (hash === undefined || content === undefined) continue;
       const file = encodeRecord("unit", nextFile(view, unit, { content, hash }));
+      const cause = this.#causeWrite(unit, { content, hash }, record);
       bytes += Buffer.byteLength(file);
       // Those that are left have their turn in the next pass. Two comparisons are the transaction's own.
-      if (compare.length + 2 >= opsMax || (bytes > BYTES_MAX && given.length > 0)) break;
+      const isFull = compare.length + cause.compare.length + 2 >= opsMax;
+      if (isFull || (bytes > BYTES_MAX && given.length > 0)) break;
       given.push(unit);
       compare.push(unchanged(keys.unit(unit), view.units.get(unit)?.modRevision ?? 0));
-      success.push(putOp(keys.unit(unit), file));
+      compare.push(...cause.compare);
+      success.push(putOp(keys.unit(unit), file), ...cause.success);
     }
     return { step: given.length > 0 ? { type: "replace", units: given } : WAIT, compare, success };
+  }
+
+  /** Records why a job runs again with its next file. */
+  #causeWrite(unit: string, file: UnitRecord, record: RolloutRecord): Omit<Write, "step"> {
+    const { keys, view, models } = this.#options;
+    const known = view.desired.get(unit);
+    const { model } = models.get(unit, file);
+    const repeats = model !== undefined && isBatch(model) && timedRunOf(view, unit) === undefined;
+    if (known?.value.state !== "launched" || !repeats) return { compare: [], success: [] };
+
+    const cause = record.phase === "reverting" ? "rollback" : (record.cause ?? "deploy");
+    const desired = encodeRecord("desired", withCause(known.value, cause));
+    const key = keys.desired(unit);
+    return { compare: [unchanged(key, known.modRevision)], success: [putOp(key, desired)] };
   }
 
   /**

@@ -1,7 +1,11 @@
-import { expect, it } from "vitest";
+import { parseUnitName } from "@flotilla/units";
+import { describe, expect, it } from "vitest";
 import { service, startWorld } from "../../../test/support/deployment-world.js";
+import { RolloutController } from "../../engine/rollouts/rollout-controller.js";
+import { newRollout } from "../../state/rollouts/new-rollout.js";
 import { isBeingReplaced } from "../../state/rollouts/replacements.js";
 import { replicasOf } from "../../state/rollouts/surge.js";
+import { instancesOf } from "../../state/units/instances.js";
 import { DEFAULT_UPDATE } from "../deployments/plan/project-state.js";
 import { ReplacementController } from "./controller.js";
 
@@ -10,7 +14,7 @@ const WEB = "shop-web@1.service";
 const EXTRA = "shop-web@2.service";
 
 /** A deployed service whose machine has announced a move. The test plays the machines. */
-async function startMove({ surge = false, extraOf = TEMPLATE, newLines = "" } = {}) {
+async function startMove({ surge = false, extraOf = TEMPLATE, newLines = "", leads = true } = {}) {
   const world = await startWorld();
   const { view, put, clock } = world;
   const update = { ...DEFAULT_UPDATE, surge };
@@ -39,7 +43,7 @@ async function startMove({ surge = false, extraOf = TEMPLATE, newLines = "" } = 
       clock.ms += 1_000;
     }
   }
-  await lead(0);
+  if (leads) await lead(0);
   return { ...world, report, lead, record: () => view.records.replacement.get(`${WEB}/m1`)?.value };
 }
 
@@ -81,6 +85,73 @@ it.each([
 ])("starts no extra instance of %s", async (_, options) => {
   const { view, record } = await startMove(options);
   expect([record().awaitsExtra, view.records.extraInstance.size]).toEqual([false, 0]);
+});
+
+describe("a move during a rollout", () => {
+  /** The first controller that makes a pass starts the extra instance. */
+  async function startBoth() {
+    const world = await startMove({ surge: true, leads: false });
+    const { view, put, report } = world;
+    const strategy = { ...DEFAULT_UPDATE, healthyMs: 0, canaries: 0, surge: true };
+    const { content } = service("web", { version: 2 });
+    const rollout = newRollout(parseUnitName(TEMPLATE), content, strategy, view);
+    await put("rollout", TEMPLATE, rollout);
+    const controller = new RolloutController({ ...world, successors: undefined });
+    return {
+      ...world,
+      rollOut: () => controller.run(world.leadership()),
+      serve: (unit: string) => report(unit, { hash: view.units.get(unit).value.hash }),
+      isUpdated: (unit: string) => view.units.get(unit).value.hash === rollout.hash,
+      extras: () => instancesOf(TEMPLATE, view).filter((unit) => unit !== WEB),
+      phase: () => view.rollouts.get(TEMPLATE).value.phase,
+    };
+  }
+
+  it("shares the rollout's extra instance, which outlasts the rollout", async () => {
+    const { view, rollOut, lead, serve, extras, record, phase } = await startBoth();
+    await rollOut();
+    await lead(5);
+    expect([extras(), record().awaitsExtra]).toEqual([[EXTRA], true]);
+
+    await serve(EXTRA);
+    await lead(2);
+    expect([extras(), record().awaitsExtra]).toEqual([[EXTRA], false]);
+
+    await rollOut();
+    await serve(WEB);
+    await rollOut();
+    expect([phase(), extras(), replicasOf(TEMPLATE, view)]).toEqual(["done", [EXTRA], [WEB]]);
+    await lead(1);
+    expect(extras()).toEqual([]);
+  });
+
+  it("leaves the shared instance to a rollout that still needs it", async () => {
+    const { view, rollOut, lead, serve, extras, phase } = await startBoth();
+    await rollOut();
+    await serve(EXTRA);
+    await lead(2);
+    await serve(WEB);
+    await lead(1);
+    expect([view.records.extraInstance.size, extras()]).toEqual([0, [EXTRA]]);
+
+    await rollOut();
+    await serve(WEB);
+    await rollOut();
+    expect([phase(), extras()]).toEqual(["done", []]);
+  });
+
+  it("keeps its own extra instance, and the rollout waits for its turn", async () => {
+    const { rollOut, lead, serve, extras, isUpdated } = await startBoth();
+    await lead(0);
+    await serve(EXTRA);
+    await rollOut();
+    expect([extras(), isUpdated(EXTRA), isUpdated(WEB)]).toEqual([[EXTRA], false, false]);
+
+    await serve(WEB);
+    await lead(1);
+    await rollOut();
+    expect([extras().map(isUpdated), isUpdated(WEB)]).toEqual([[true], false]);
+  });
 });
 
 it("keeps an extra instance that a user has scaled up to", async () => {

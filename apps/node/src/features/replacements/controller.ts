@@ -1,6 +1,6 @@
 import { commit } from "../../engine/commit.js";
 import type { Controller } from "../../engine/engine.js";
-import { endExtra, startExtra } from "../../engine/extra-instances.js";
+import { claimExtra, releaseExtra } from "../../engine/extra-instances.js";
 import { isStoppedForData } from "../../state/ordering/move-order.js";
 import { stateOnTarget } from "../../state/placement/arrivals.js";
 import { encodeRecord, type UnitRecord } from "../../state/records.js";
@@ -129,8 +129,12 @@ export class ReplacementController implements Controller {
 
   async #startExtra(template: string, file: UnitRecord, leadership: number): Promise<void> {
     const { keys, view, log } = this.#options;
-    const { mark, compare, success } = startExtra(this.#options, template, file);
-    log.info({ unit: mark.unit }, "starting an extra instance");
+    const claim = claimExtra(this.#options, { template, reason: "replacement" }, file);
+    if (claim === undefined) return;
+
+    const { mark, compare, success } = claim;
+    const isShared = success.length === 0;
+    log.info({ unit: mark.unit }, `${isShared ? "sharing" : "starting"} an extra instance`);
     const key = keys.of("extraInstance", template);
     const templateRevision = view.units.get(template)?.modRevision ?? 0;
     await commit(this.#options, leadership, {
@@ -143,7 +147,7 @@ export class ReplacementController implements Controller {
     const { keys, log } = this.#options;
     const condition = this.#conditionOfExtra(mark);
     log.info({ unit: mark.unit, condition }, "removing an extra instance");
-    const { compare, success } = endExtra(this.#options, mark);
+    const { compare, success } = releaseExtra(this.#options, { template, reason: "replacement" });
     await commit(this.#options, leadership, {
       compare,
       success: [...success, deleteOp(keys.of("extraInstance", template))],

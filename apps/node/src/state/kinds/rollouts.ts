@@ -1,6 +1,7 @@
 import * as v from "valibot";
 import { rolloutFollowers } from "../view/topics.js";
-import { fields } from "./kind.js";
+import { fields, openCode } from "./kind.js";
+import type { RunCause } from "./runs.js";
 
 const PhaseSchema = v.picklist(["running", "paused", "done", "failed", "reverting", "reverted"]);
 
@@ -38,6 +39,8 @@ const schemas = {
       /** A unit that has yet to become healthy may be unhealthy until the deadline. */
       patient: v.exactOptional(v.boolean()),
     }),
+    /** The cause of the jobs' runs with the new file, unless that is `deploy`. */
+    cause: v.exactOptional(openCode<RunCause>()),
     /** The extra instance, and the run that marks it as the rollout's own: see `surgeOf`. */
     surge: v.exactOptional(fields({ unit: v.string(), run: v.string() })),
     /** The failure that stopped the rollout. `reason` describes it for people. */

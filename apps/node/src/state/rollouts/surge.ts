@@ -19,9 +19,25 @@ export function markedInstance(mark: ExtraMark | undefined, view: ClusterView): 
   return mark && view.desired.get(mark.unit)?.value.run === mark.run ? mark.unit : undefined;
 }
 
+/** A template has one extra instance, for its rollout, for restarts and moves, or for both. */
+export type ExtraReason = "rollout" | "replacement";
+
+/** Returns the mark that a reason has stored, if it still names an extra instance. */
+export function markOf(
+  template: string,
+  reason: ExtraReason,
+  view: ClusterView,
+): ExtraMark | undefined {
+  const mark =
+    reason === "rollout"
+      ? view.rollouts.get(template)?.value.surge
+      : view.records.extraInstance.get(template)?.value;
+  return markedInstance(mark, view) === undefined ? undefined : mark;
+}
+
 /** Returns the extra instance that a template's rollout runs. */
 export function surgeOf(template: string, view: ClusterView): string | undefined {
-  return markedInstance(view.rollouts.get(template)?.value.surge, view);
+  return markOf(template, "rollout", view)?.unit;
 }
 
 /** Tells whether an instance only serves while others are updated, restarted or moved. */
@@ -29,7 +45,7 @@ export function isExtraInstance(unit: string, view: ClusterView): boolean {
   if (!view.desired.get(unit)?.value.run?.startsWith(EXTRA_RUN_PREFIX)) return false;
   const template = unit.replace(/@.*\./, "@.");
   if (surgeOf(template, view) === unit) return true;
-  return markedInstance(view.records.extraInstance.get(template)?.value, view) === unit;
+  return markOf(template, "replacement", view)?.unit === unit;
 }
 
 /** Returns a template's instances without the extra ones. */

@@ -4,18 +4,14 @@ import { parseUnitName } from "@flotilla/units";
 import { withoutManagedKeys } from "@flotilla/units/internal";
 import { NodeError } from "../../../errors.js";
 import { claimFence, claimsByName } from "../../../state/data/claims.js";
-import { modelOf } from "../../../state/placement/ties.js";
 import { STABLE_MS } from "../../../state/readiness.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
 import { newRollout } from "../../../state/rollouts/new-rollout.js";
 import { newRollback } from "../../../state/rollouts/rollback.js";
-import { isBatch, timedRunOf } from "../../../state/runs/launch.js";
-import { withCause } from "../../../state/runs/start-run.js";
 import { instancesOf } from "../../../state/units/instances.js";
 import { checkPodChange } from "../../../state/units/pods.js";
 import { isFromFolder } from "../../../state/units/unit-models.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/view/unreadable.js";
-import { nested } from "../../../state/writes/guarded-writes.js";
 import {
   deleteOp,
   destroyOps,
@@ -160,29 +156,12 @@ function beginRollout(
   checkPodChange(unit, content, view);
   const record =
     back ?? withRevertFiles(newRollout(parseUnitName(unit), content, strategy, view), revertsTo);
+  const caused = run.cause === "deploy" ? record : { ...record, cause: run.cause };
   return {
     type: "next",
     compare: [unchanged(keys.rollout(unit), last?.modRevision ?? 0)],
-    writes: [
-      ...causeWrites(unit, run),
-      [putOp(keys.rollout(unit), encodeRecord("rollout", record))],
-    ],
+    writes: [[putOp(keys.rollout(unit), encodeRecord("rollout", caused))]],
   };
-}
-
-/** Returns the writes that record why the instances of a job run again with their next file. */
-function causeWrites(unit: string, { keys, view, models, cause }: StepRun): RequestOp[][] {
-  const instances = unit.includes("@.") ? instancesOf(unit, view) : [unit];
-  return instances.flatMap((name) => {
-    const known = view.desired.get(name);
-    const model = modelOf(name, view, models);
-    if (known?.value.state !== "launched" || timedRunOf(view, name)) return [];
-    if (model === undefined || !isBatch(model)) return [];
-
-    const record = encodeRecord("desired", withCause(known.value, cause));
-    const compare = [unchanged(keys.desired(name), known.modRevision)];
-    return [nested([{ compare, success: [putOp(keys.desired(name), record)] }])];
-  });
 }
 
 /** Makes a new rollout revert to `files`, which are keyed by the hashes of the files that they stand in for. */

@@ -123,7 +123,11 @@ export class SecretController implements Controller {
     const surge = startsFirst(name, view);
     const strategy = { ...last, canaries: 0, revert: true, surge };
     const reason = `${changed.map((reference) => reference.replace(":", " ")).join(", ")} changed`;
-    return { ...newRollout(parseUnitName(name), content, strategy, view), reason };
+    return {
+      ...newRollout(parseUnitName(name), content, strategy, view),
+      cause: "cluster",
+      reason,
+    };
   }
 
   /** Deletes the unused versions of one secret. The write starts the next pass. */
