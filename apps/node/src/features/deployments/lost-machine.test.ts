@@ -37,6 +37,19 @@ it.each([
   expect((await deploy({ action: "up", services })).failure.message).toMatch(/cannot be placed/);
 });
 
+it("fails for a service that loses its machine after its own wait", async () => {
+  const world = await startWorld();
+  const slow = service("db", { act: "migrate", lines: "Volume=shop_data:/data" });
+  await world.up([files()]);
+  const { id } = await world.submit({ action: "up", services: [slow, files()] });
+  const { failure } = await world.finish(id, async () => {
+    if (world.info(id).services.find((one) => one.service === "files").state !== "done") return;
+    await world.put("schedule", FILES, { machine: "m2", reason: "" });
+    await world.remove("state", `${FILES}/m1`);
+  });
+  expect(failure?.message).toMatch(/shop-files-1 cannot be placed/);
+});
+
 /** `db` has failed over from m2, which is down and may still run it. */
 async function startAfterFailover() {
   const world = await startWorld();

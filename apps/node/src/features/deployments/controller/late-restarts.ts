@@ -1,5 +1,6 @@
-// A container can pass its wait, and then exit and be restarted while the deployment waits for others.
-// The cause may be another service's update, so the deployment waits for it again. Its version is not proven.
+// A container can pass its wait, and then be restarted or lose its machine while the deployment
+// waits for others. It may well recover, so the deployment waits for it again.
+import { isOneOf } from "@flotilla/internal";
 import { isRestarting } from "../../../state/readiness.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectReader, ProjectUnit } from "../plan/project-reader.js";
@@ -11,14 +12,14 @@ export function restartsOf(units: readonly ProjectUnit[]): Record<string, number
   return Object.fromEntries(counts.filter(([, count]) => count > 0));
 }
 
-/** Returns the units that have exited, to be restarted, since a task found them ready, by that task's index. */
+/** Returns the indexes of the tasks with a container that must start again since it was ready. */
 export function findLateRestarts(
   project: string,
   program: Program,
   tasks: readonly TaskRecord[],
   reader: ProjectReader,
-): Map<number, ProjectUnit[]> {
-  const found = new Map<number, ProjectUnit[]>();
+): number[] {
+  const found: number[] = [];
   for (const [index, task] of tasks.entries()) {
     // A checkpoint's tasks, which have no service, wait for the old versions.
     const step = program.tasks[index]?.steps.at(-1);
@@ -29,10 +30,13 @@ export function findLateRestarts(
       countRestarts(unit) > (task.restarts?.[unit.name] ?? 0) ||
       unit.containers.some(({ state }) => isRestarting(state));
     const units = step.units.flatMap((name) => reader.unit(project, name) ?? []);
-    const restarted = units.filter(hasRestarted);
-    if (restarted.length > 0) found.set(index, restarted);
+    if (units.some((unit) => hasRestarted(unit) || hasLeftMachine(unit))) found.push(index);
   }
   return found;
+}
+
+function hasLeftMachine({ containers }: ProjectUnit): boolean {
+  return containers.some(({ status }) => isOneOf(status, ["unplaced", "pending"]));
 }
 
 function countRestarts({ containers }: ProjectUnit): number {

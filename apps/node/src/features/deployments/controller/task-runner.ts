@@ -108,7 +108,7 @@ export class TaskRunner {
   }
 
   /**
-   * Repeats the wait of each task whose containers have crashed since, unless the deployment has failed anyway.
+   * Repeats the wait of each task whose containers must start again, unless the deployment has failed anyway.
    * Returns the failures by task. The repeated step keeps its memory, so the task's time limit bounds it.
    */
   #judgeLateRestarts(
@@ -122,7 +122,7 @@ export class TaskRunner {
     const { reader, deployments } = this.#options;
     const givesWay = deployments.queue.list(project).length > 0;
     let isWaiting = false;
-    for (const index of findLateRestarts(project, this.#program, tasks, reader).keys()) {
+    for (const index of findLateRestarts(project, this.#program, tasks, reader)) {
       const work = this.#workOf({ stored, tasks }, index, this.#program.tasks[index]!);
       const outcome = this.#attemptStep({ stored, tasks }, work, index, work.task.steps.length - 1);
       if (outcome.type === "fail") failures.set(index, outcome.failure);
