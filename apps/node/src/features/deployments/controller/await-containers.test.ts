@@ -16,7 +16,13 @@ const running = (run: number, verdict: object) => ({
 /** A step that waits for one container. `look` shows it a report at a time, and returns the outcome. */
 function waiting(until: string, more = {}) {
   const name = "shop-web@1.service";
-  const unit = { name, service: "web", shown: "web-1", model: { service: {}, unit: {} }, containers: [] };
+  const unit = {
+    name,
+    service: "web",
+    shown: "web-1",
+    model: { service: {}, unit: {} },
+    containers: [],
+  };
   const run = {
     project: "shop",
     task: { deadlineMs: 300_000 },
