@@ -125,6 +125,11 @@ export interface JobOptions {
   /** Aborts the wait. The job continues. */
   readonly signal?: AbortSignal;
   readonly mode?: JobMode;
+  /**
+   * Units whose work is done, such as before a reboot. This request starts their dependencies and keeps
+   * their order, but runs nothing for them. Ignored over systemd.
+   */
+  readonly skip?: readonly string[];
 }
 
 /** The health check of a container: the unit's Health…= keys over the image's. Times are milliseconds. */

@@ -29,6 +29,27 @@ const active = (harness: Harness): string[] =>
     .map(({ name }) => name.split(".")[0]!);
 
 describe("starting", () => {
+  const MIGRATION = {
+    app: ["Requires=job.service\nAfter=job.service"],
+    job: ["Requires=db.service\nAfter=db.service", FALSE],
+    db: ["", ONESHOT],
+  } as const;
+
+  it("runs nothing for a skipped unit, but waits for its dependencies", async () => {
+    const harness = await withUnits(MIGRATION);
+    expect(await harness.supervisor.start("app.service", { skip: ["job.service"] })).toBe("done");
+    expect(transitions(harness)).toEqual(["db:start", "db:exited", "app:running"]);
+  });
+
+  it.each([
+    ["earlier", [[], ["job.service"]]],
+    ["later", [["job.service"], []]],
+  ])("runs a skipped unit if the %s of two requests needs it", async (_when, skips) => {
+    const { supervisor } = await withUnits(MIGRATION);
+    const starts = skips.map((skip) => supervisor.start("app.service", { skip }));
+    expect(await Promise.all(starts)).toEqual(["dependency", "dependency"]);
+  });
+
   it("starts required and wanted units in order, and stops them in reverse", async () => {
     const harness = await withUnits({
       a: ["Requires=b.service\nAfter=b.service\nWants=c.service absent.service\nAfter=c.service"],

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { describe, expect, it } from "vitest";
 import { BUSYBOX, canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
-import { prints, stateOf } from "../pods/support.js";
+import { prints, shell, stateOf } from "../pods/support.js";
 import { untilFinished } from "../support.js";
 import { writeFolder } from "./support.js";
 
@@ -59,11 +59,12 @@ describe.runIf(canRunNetworkCluster)("after a reboot", { timeout: 600_000 }, () 
     await prints(cluster, "web", "cat /data/repair", "run");
   });
 
-  it("a job that follows its group runs again only if it is enabled or required", async () => {
+  it("no job of a group runs again, unless it has RemainAfterExit=", async () => {
     const { cluster, folder, reboot } = await startFolder({
       "app.container": server(MIGRATES),
       "import.container": job("import"),
       "migrate.container": job("migrate"),
+      "prepare.container": job("prepare", `RemainAfterExit=yes\n${ENABLED}`),
       "repair.container": job("repair"),
     });
     expect((await cluster.api.unit("repair.service")).content).toContain("MachineOf=app.service");
@@ -82,17 +83,21 @@ describe.runIf(canRunNetworkCluster)("after a reboot", { timeout: 600_000 }, () 
     await hasRuns("import:2 migrate:2 repair:1");
 
     await reboot();
-    await hasRuns("import:3 migrate:3 repair:1");
+    await prints(cluster, "app", "grep -c run /data/prepare", "2");
+    await hasRuns("import:2 migrate:2 repair:1");
     await runByHand("repair");
-    await hasRuns("import:3 migrate:3 repair:2");
+    await hasRuns("import:2 migrate:2 repair:2");
+    await cluster.ok("restart", "app");
+    await hasRuns("import:2 migrate:3 repair:2");
   });
 
-  it("a pod repeats no job that a command or a timer has run, and neither does its start", async () => {
+  it("a pod repeats no job, and its start none that a command or a timer has run", async () => {
     const inPod = "[Container]\nPod=site.pod";
     const optional = `${inPod}\nStartWithPod=false`;
     const { cluster, reboot } = await startFolder({
       "site.pod": `[Pod]\n${ENABLED}\n`,
-      "app.container": server(inPod),
+      "app.container": server(`${MIGRATES}\n${inPod}`),
+      "migrate.container": job("migrate", inPod),
       "repair.container": job("repair", optional),
       "dump.container": job("dump", optional),
       "dump.timer": "[Timer]\nOnActiveSec=0\nAccuracySec=1ms\n",
@@ -109,12 +114,15 @@ describe.runIf(canRunNetworkCluster)("after a reboot", { timeout: 600_000 }, () 
       return run.type === "failed" && run.repeats === "never";
     });
 
+    const migrations = await shell(cluster, "app", "grep -c run /data/migrate");
+
     await reboot();
     await waitFor("a healthy pod, in spite of that", async () => {
       const [pod, broken] = [await stateOf(cluster, "site-pod"), await stateOf(cluster, "broken")];
       return broken?.active === "failed" && pod?.health === "healthy";
     });
     await hasRuns("dump:1 repair:1");
+    await prints(cluster, "app", "grep -c run /data/migrate", migrations);
     await cluster.ok("start", "site-pod");
     await cluster.ok("start", "repair");
     await untilRecorded(cluster, "repair");

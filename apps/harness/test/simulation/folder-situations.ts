@@ -27,7 +27,28 @@ const SITE = {
 };
 const WITH_JOB = { anchor: server(0), job: server(1, { kind: "job" }) };
 
+const WITH_MIGRATION = {
+  migrate: server(0, { kind: "job", isEnabled: false }),
+  seed: server(1, { kind: "job" }),
+  app: server(2, { requires: ["migrate"], wants: ["seed"] }),
+  front: server(3, { requires: ["app"] }),
+};
+
 export const FOLDER_SITUATIONS: Record<string, Scenario> = {
+  "a group with a required and an enabled job is rebooted, and fails over": {
+    seed: 1,
+    machines: 3,
+    isLocal: false,
+    projects: {},
+    steps: [
+      write(WITH_MIGRATION),
+      command("deploy ./", true),
+      { type: "reboot", machine: "all", seconds: 2 },
+      { type: "wait", seconds: 20 },
+      ...[0, 1, 2].map((n): Step => ({ type: "reboot", machine: `@machine:${n}`, seconds: 90 })),
+      command("deploy ./", true),
+    ],
+  },
   "a server has stopped with a crashing dependency, and the folder is rolled back": {
     seed: 1,
     machines: 1,

@@ -13,6 +13,7 @@ import type { UnitFences } from "./host/unit-host.js";
 import { staysDown, unitStatus } from "./host/unit-status.js";
 import { HANDOVER_SECONDS } from "./presence/handover.js";
 import { Agent } from "./reconcile/agent.js";
+import { JobCompletions } from "./runs/job-completions.js";
 import { RunRecorder } from "./runs/run-recorder.js";
 import { Sidekicks } from "./starts/sidekicks.js";
 import type { Lifetime } from "./status/creation-log.js";
@@ -32,7 +33,7 @@ const AGENT_INTERVAL_MS = 2_000;
 /**
  * Connects the components around this machine's supervisor. Each one uses only those above it:
  *
- * - `runs` and `health` observe the units.
+ * - `runs`, `completions` and `health` observe the units.
  * - `traffic` decides which of them get connections.
  * - `stops` prepares every planned stop.
  * - `agent` loads, starts and stops units, as the cluster's records say.
@@ -50,6 +51,7 @@ export class MachineUnits {
   readonly endpoints: MachineEndpoints;
   readonly #context: UnitContext;
   readonly #runs: RunRecorder;
+  readonly #completions: JobCompletions;
   readonly #health: UnitHealth;
   readonly #traffic: UnitTraffic;
   readonly #outages: Outages;
@@ -88,6 +90,7 @@ export class MachineUnits {
       launchOf: (name) => context.loadedUnit(name)?.launch,
       parsed: (name) => files.loaded(name),
     });
+    this.#completions = new JobCompletions(context, (name) => this.#states.publisher.changed(name));
     this.successorPorts = watchSuccessorPorts(context, {
       isHealthy: (name) => this.#health.isHealthy(name),
       onChange: (name) => {
@@ -125,14 +128,17 @@ export class MachineUnits {
     this.#sidekicks = new Sidekicks({
       supervisor,
       wantedBy: (name) => files.startedBy(name),
+      skippedWith: (name) => this.#agent.skippedWith(name),
       log: log.child({ part: "agent" }),
     });
     this.#agent = this.#createAgent();
     this.#runs.observeAll();
+    this.#completions.observeAll();
 
     // Publish the states.
     this.#states = new UnitStates(context, {
       runs: this.#runs,
+      completions: this.#completions,
       health: this.#health,
       traffic: this.#traffic,
       outages: this.#outages,
@@ -305,6 +311,7 @@ export class MachineUnits {
       planner,
       hostUnits,
       runs: this.#runs,
+      completions: this.#completions,
       machineId,
       onLoaded: (name) => this.#afterLoadOrUnload(name),
       onLoadFailure: (name) => this.#states.publisher.changed(name),
@@ -340,6 +347,7 @@ export class MachineUnits {
     this.#updateSurvivor(name, loaded?.hash);
     this.#sidekicks.refresh(name);
     this.#runs.loaded(name, loaded?.hash);
+    if (loaded === undefined) this.#completions.unloaded(name);
 
     if (loaded === undefined) this.#health.checks.forget(name);
     else if (loaded.launch === undefined) this.#health.checks.resetRestarts(name);
@@ -371,8 +379,9 @@ export class MachineUnits {
 
   async #closeRuns(): Promise<void> {
     this.#runs[Symbol.dispose]();
-    const { runLog, creations } = this.#context;
-    await Promise.all([runLog.synced(), creations.synced()]);
+    this.#completions[Symbol.dispose]();
+    const { runLog, completionLog, creations } = this.#context;
+    await Promise.all([runLog.synced(), completionLog.synced(), creations.synced()]);
   }
 
   /** Moves the machine's records to a long lease. Returns the milliseconds that they remain valid. */

@@ -37,6 +37,7 @@ export class JobEngine {
     units: readonly string[],
     mode: JobMode = "replace",
     others: readonly string[] = [],
+    skip: readonly string[] = [],
   ): Promise<JobResult>[] | Refused {
     const transaction = planTransaction({
       type,
@@ -55,7 +56,10 @@ export class JobEngine {
     if (mode === "flush" || mode === "isolate") this.#cancelJobs(others, transaction.jobs);
     const results = new Map<string, Promise<JobResult>>();
     for (const planned of transaction.jobs) {
+      const queued = this.#queue.get(planned.unit);
       const job = this.#queue.install(planned);
+      const isRequestedToRun = job === queued && !queued.isSkipped;
+      job.isSkipped = skip.includes(planned.unit) && !isRequestedToRun;
       job.irreversible ||= mode === "replace-irreversibly";
       job.ignoresOrder ||= mode === "ignore-dependencies";
       if (planned.anchor) {
@@ -68,8 +72,10 @@ export class JobEngine {
 
   /** Restarts the jobs of a previous engine from their beginning. */
   restore(jobs: readonly KeptJob[]): void {
-    for (const { unit, type, insists = false } of jobs) {
-      this.#queue.add(unit, type).insists = insists;
+    for (const { unit, type, insists = false, isSkipped = false } of jobs) {
+      const job = this.#queue.add(unit, type);
+      job.insists = insists;
+      job.isSkipped = isSkipped;
     }
     this.#queue.schedule();
   }

@@ -13,6 +13,8 @@ export interface Job {
   cancelPermissionCheck: (() => void) | undefined;
   /** Retry if permission is denied, because nothing else would start the unit. */
   insists: boolean;
+  /** Every request for this start has named the unit in `skip`. */
+  isSkipped: boolean;
   /** Conflicting jobs are refused instead of replacing this one. */
   irreversible: boolean;
   /** The job waits for no other job. */

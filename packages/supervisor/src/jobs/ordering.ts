@@ -10,6 +10,7 @@ export interface OrderedJob {
 /** The state that a successor engine needs to resume a job. */
 export interface KeptJob extends OrderedJob {
   readonly insists?: boolean;
+  readonly isSkipped?: boolean;
 }
 
 /** True if `job` must wait for `other` to finish (After= and Before= of systemd.unit(5)). */

@@ -3,7 +3,7 @@ import { dependentsLost } from "./dependents.js";
 import type { JobEngineOptions } from "./engine-options.js";
 import type { Job } from "./job.js";
 import { type JobType, mergeJobs } from "./job-type.js";
-import { mustWait, orderedAgainst } from "./ordering.js";
+import { type KeptJob, mustWait, orderedAgainst } from "./ordering.js";
 import type { PlannedJob } from "./transaction.js";
 
 /**
@@ -67,6 +67,7 @@ export class JobQueue {
       permission: undefined,
       cancelPermissionCheck: undefined,
       insists: false,
+      isSkipped: false,
       irreversible: false,
       ignoresOrder: false,
       waiters: [],
@@ -98,9 +99,7 @@ export class JobQueue {
         if (!job.request && this.#jobs.get(job.unit) === job && this.#isRunnable(job))
           this.#run(job);
       }
-      this.#options.onJobs(
-        this.all().map(({ unit, type, insists }) => ({ unit, type, ...(insists && { insists }) })),
-      );
+      this.#options.onJobs(this.all().map(keptJob));
       if (this.#jobs.size > 0) return;
       const waiting = this.#waiting;
       this.#waiting = [];
@@ -154,6 +153,10 @@ export class JobQueue {
     }
     return true;
   }
+}
+
+function keptJob({ unit, type, insists, isSkipped }: Job): KeptJob {
+  return { unit, type, ...(insists && { insists }), ...(isSkipped && { isSkipped }) };
 }
 
 function endTimers(job: Job): void {

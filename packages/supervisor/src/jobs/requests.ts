@@ -110,11 +110,12 @@ export class JobRequests {
   }
 
   /** Submits a caller's job and waits for its result. */
-  async submit(type: JobType, name: string, { signal, mode }: JobOptions = {}): Promise<JobResult> {
+  async submit(type: JobType, name: string, options: JobOptions = {}): Promise<JobResult> {
+    const { signal, mode, skip } = options;
     signal?.throwIfAborted();
     const problem = this.#misuseOf(type, name, mode);
     if (problem !== undefined) throw new SupervisorError("refused", problem);
-    const submitted = this.#submit(type, name, mode);
+    const submitted = this.#submit(type, name, mode, skip);
     if (!Array.isArray(submitted)) {
       const { reason, message } = submitted;
       this.#options.log(name, `Cannot queue ${type} job: ${message}.`);
@@ -185,9 +186,15 @@ export class JobRequests {
     await Promise.all(stops);
   }
 
-  #submit(type: JobType, name: string, mode: JobMode | undefined): Promise<JobResult>[] | Refused {
+  #submit(
+    type: JobType,
+    name: string,
+    mode: JobMode | undefined,
+    skip?: readonly string[],
+  ): Promise<JobResult>[] | Refused {
     const clears = mode === "isolate" || mode === "flush";
-    return this.#engine.submit(type, [name], mode, clears ? this.#options.units.isolated() : []);
+    const others = clears ? this.#options.units.isolated() : [];
+    return this.#engine.submit(type, [name], mode, others, skip);
   }
 
   /** Submits a job. A restart goes ahead without a required unit that has since been unloaded. */

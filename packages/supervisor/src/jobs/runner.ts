@@ -53,6 +53,11 @@ export class JobRunner {
     // An activating unit was already checked when its start began.
     const isNew = unit.active !== "activating";
     if (isNew && job.permission === "asked") return;
+    if (isNew && job.isSkipped) {
+      this.#options.log(job.unit, "Start skipped: it has completed before.");
+      this.#queue.finish(job, "done", true);
+      return;
+    }
     const verdict = isNew ? this.#options.admit(job.unit) : "met";
     // As in systemd, a condition that is not met is no failure.
     if (verdict !== "met") this.#queue.finish(job, verdict === "assert" ? "assert" : "done", true);

@@ -22,13 +22,6 @@ function hasServer(folder: Folder, server: string): boolean {
   );
 }
 
-/** Tells whether a unit is a job that no timer and no other unit starts. */
-function isLoneJob(folder: Folder, stem: string): boolean {
-  const { kind, timer } = folder[stem] ?? {};
-  const links = Object.values(folder).flatMap(({ requires, wants }) => [...requires, ...wants]);
-  return kind === "job" && timer === undefined && !links.includes(stem);
-}
-
 export function watchFolders(world: World): void {
   const { clock } = world;
   const programs = new Set<Task>();
@@ -118,7 +111,7 @@ export function watchFolders(world: World): void {
     else world.report("5/a rollback after a failed deploy failed", command.output);
   }
 
-  // As under systemd, a boot runs the jobs of a group of units. It must repeat no other.
+  // A boot repeats no job. Only a timer may run one without a command.
   let rebooted: Folder | undefined;
   world.rebootChecks.push(async () => {
     rebooted = hasFailed || world.isDeploying ? undefined : lastGood;
@@ -129,7 +122,8 @@ export function watchFolders(world: World): void {
   });
   world.on("program", ({ sandbox }: Task) => {
     const hasRun = [...programs].some((one) => one.sandbox.id === sandbox.id);
-    if (rebooted && hasRun && isLoneJob(rebooted, sandbox.id.replace(/\.service$/, "")))
+    const unit = rebooted?.[sandbox.id.replace(/\.service$/, "")];
+    if (hasRun && unit?.kind === "job" && unit.timer !== "enabled")
       world.report("3/a job ran again", sandbox.id);
   });
 

@@ -7,11 +7,12 @@ import {
   withStarters,
 } from "../../state/ordering/dependencies.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
-import { hashOfLaunch, isBatch, servedBy, triggeredBy } from "../../state/runs/launch.js";
+import { hashOfLaunch, isBatch, launchOf, servedBy, triggeredBy } from "../../state/runs/launch.js";
 import { unitHash } from "../../state/writes/registry.js";
 import type { LaunchMemory } from "../host/unit-host.js";
 import { leftOutOffline } from "../offline/offline-plan.js";
 import type { MachinePresence } from "../presence/machine-presence.js";
+import type { JobCompletions } from "../runs/job-completions.js";
 import { resetJobLimits } from "../starts/job-limits.js";
 import { StartWaits, type StartWaitsOptions } from "../starts/start-waits.js";
 import { ConnectionTemplates, type NeededTemplate } from "./connection-templates.js";
@@ -25,6 +26,7 @@ export interface AgentOptions extends TargetSources, StartWaitsOptions, UnitRetr
   readonly presence: MachinePresence;
   /** The launch that each unit was started for, including starts by the previous flotillad. */
   readonly launches: LaunchMemory;
+  readonly completions?: Pick<JobCompletions, "completedFor" | "resume">;
   /**
    * Whether this machine's claim on the unit is stored, so that no other machine gets the unit. See
    * `StatePublisher`.
@@ -113,7 +115,7 @@ export class Agent implements AsyncDisposable {
   }
 
   #worker(name: string, adopted?: LoadedUnit): UnitWorker {
-    const { supervisor, log, launches, beforeStop, runs } = this.#options;
+    const { supervisor, log, launches, beforeStop, runs, completions } = this.#options;
     return new UnitWorker({
       name,
       supervisor,
@@ -122,6 +124,7 @@ export class Agent implements AsyncDisposable {
       onLoaded: (unit) => this.#onLoaded(unit),
       onLoadFailure: this.#options.onLoadFailure,
       beforeStart: (unit) => resetJobLimits(unit, supervisor, (one) => this.#modelHere(one)),
+      beforeResume: (unit, launch) => completions?.resume(unit, launch) ?? [],
       beforeStop,
       onLaunched: (unit, launched) => launches.set(unit, launched),
       onRestored: (unit, launch, exit) => runs?.restore(unit, launch, exit),
@@ -160,6 +163,15 @@ export class Agent implements AsyncDisposable {
   /** Returns the unit's local state, or undefined if it is not loaded. */
   loadedUnit(name: string): LoadedUnit | undefined {
     return this.#workers.get(name)?.loaded;
+  }
+
+  /** Returns the jobs that a unit's start leaves out. There are none unless it only resumes. */
+  skippedWith(name: string): readonly string[] {
+    const { view, completions } = this.#options;
+    const worker = this.#workers.get(name);
+    const launch = launchOf(view, name, worker?.loaded?.hash);
+    if (launch === undefined || !worker?.mayResume) return [];
+    return completions?.completedFor(name, launch) ?? [];
   }
 
   /** Returns why a unit's file cannot be loaded, if that is so. */

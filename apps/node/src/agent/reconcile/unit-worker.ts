@@ -45,6 +45,8 @@ export interface UnitWorkerOptions {
   readonly adopted?: LoadedUnit | undefined;
   /** Called before the unit is started for a launch. */
   readonly beforeStart?: (name: string) => void;
+  /** Called before a start that may only resume a launch. Returns the jobs that have completed for it. */
+  readonly beforeResume?: (name: string, launch: string) => readonly string[];
   /** Called and awaited before the unit is stopped. */
   readonly beforeStop: (name: string) => Promise<void>;
   /** Called when a start begins and when it ends, and with undefined when the unit is stopped. */
@@ -72,6 +74,7 @@ export class UnitWorker {
   readonly #onLaunched: UnitWorkerOptions["onLaunched"];
   readonly #onRestored: UnitWorkerOptions["onRestored"];
   readonly #beforeStart: UnitWorkerOptions["beforeStart"];
+  readonly #beforeResume: UnitWorkerOptions["beforeResume"];
   readonly #beforeStop: UnitWorkerOptions["beforeStop"];
   readonly #onLoadFailure: UnitWorkerOptions["onLoadFailure"];
   readonly #attempts = new LoadAttempts();
@@ -89,6 +92,7 @@ export class UnitWorker {
   #startedAt: number | undefined;
   /** The reason why the supervisor has refused the last start. */
   #refusal: string | undefined;
+  #mayResume: boolean;
 
   constructor(options: UnitWorkerOptions) {
     this.#name = options.name;
@@ -100,12 +104,14 @@ export class UnitWorker {
     this.#onLaunched = options.onLaunched;
     this.#onRestored = options.onRestored;
     this.#beforeStart = options.beforeStart;
+    this.#beforeResume = options.beforeResume;
     this.#beforeStop = options.beforeStop;
     const { adopted } = options;
     this.#loaded = adopted?.hash;
     this.#launched = adopted?.launch;
     this.#started = adopted?.started;
     this.#startedAt = adopted?.startedAt;
+    this.#mayResume = !hasRun(this.#started);
     if (this.#launched === undefined || this.#started !== undefined) return;
     // The earlier flotillad did not see the end of the start. If its job is gone, so is the result.
     const job = options.supervisor.pendingStart?.(this.#name);
@@ -133,6 +139,14 @@ export class UnitWorker {
   /** The reason why the wanted file is not loaded, if an attempt has failed. */
   get loadFailure(): LoadFailure | undefined {
     return this.#attempts.failure;
+  }
+
+  /**
+   * Whether the next start may follow a reboot, a move or a partition. Any other is a restart, which runs
+   * the unit's jobs again, as under systemd.
+   */
+  get mayResume(): boolean {
+    return this.#mayResume;
   }
 
   /** Whether the unit is stopping in order to start again. */
@@ -234,6 +248,7 @@ export class UnitWorker {
     const hasEnded = active === "failed" || (active === "inactive" && startedAt !== undefined);
     if (this.#launched !== undefined || hasEnded) this.#supervisor.resetFailed(this.#name);
     this.#beforeStart?.(this.#name);
+    const completed = this.#mayResume ? this.#beforeResume?.(this.#name, launch) : undefined;
     this.#refusedAt = undefined;
     this.#started = undefined;
     this.#refusal = undefined;
@@ -242,7 +257,8 @@ export class UnitWorker {
     this.#log.info("starting");
     // Notify now: a unit that is already up, or cannot be started at all, causes no state change.
     this.#onLoaded(this.#name);
-    this.#followStart(launch, this.#supervisor.start(this.#name), loads);
+    const job = this.#supervisor.start(this.#name, { skip: completed ?? [] });
+    this.#followStart(launch, job, loads);
   }
 
   #followStart(launch: string, job: Promise<JobResult>, loads?: number): void {
@@ -253,6 +269,7 @@ export class UnitWorker {
       this.#refusal = refusal;
       this.#started = result;
       this.#startedAt = Date.now();
+      if (hasRun(result)) this.#mayResume = false;
       const isRefused = result === "missing" || result === "refused";
       this.#setLaunched(isRefused ? undefined : launch);
       if (result === "missing") this.#refusedAt = loads;
@@ -267,7 +284,9 @@ export class UnitWorker {
    * have completed its work.
    */
   letGo(): void {
-    if (this.#isUp()) this.#stop(Promise.resolve());
+    if (!this.#isUp()) return;
+    this.#mayResume = true;
+    this.#stop(Promise.resolve());
   }
 
   /**
@@ -280,6 +299,7 @@ export class UnitWorker {
     const isDown = this.#launched !== undefined && (this.#started === "dependency" || hasFollowed);
     if (!this.#isUp() && !isDown) return;
     this.#pausing = true;
+    this.#mayResume = false;
     this.#stop(this.#beforeStop(this.#name), () => {
       this.#pausing = false;
       this.#onSettled();
@@ -324,6 +344,7 @@ export class UnitWorker {
 
   #unload(): void {
     this.#unloading = true;
+    this.#mayResume = false;
     this.#attempts.reset();
     this.#refusal = undefined;
     this.#setLaunched(undefined);
@@ -361,4 +382,9 @@ export class UnitWorker {
       },
     );
   }
+}
+
+/** Tells whether a start has reached the unit itself. */
+function hasRun(result: JobResult | undefined): boolean {
+  return result === "done" || result === "failed";
 }

@@ -35,8 +35,8 @@ export interface RunRecorderOptions {
 }
 
 /**
- * Records how jobs, and the containers of `compose` and `run`, start and end, so that a reboot repeats no
- * job, and a move no command that has finished. Other units follow systemd, and start at each boot.
+ * Records how batch jobs, single runs, and the containers of `compose` and `run` start and end, so that no
+ * reboot or move repeats one that has finished. `JobCompletions` covers the jobs of a group of units.
  */
 export class RunRecorder implements Disposable {
   readonly #options: RunRecorderOptions;

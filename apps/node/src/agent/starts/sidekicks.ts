@@ -7,6 +7,8 @@ export interface SidekicksOptions {
   readonly supervisor: Supervisor;
   /** Returns the units named by WantedBy= and RequiredBy= in a loaded unit's [Install] section. */
   readonly wantedBy: (unit: string) => readonly string[];
+  /** Returns the jobs that a unit's start leaves out, because it only resumes. */
+  readonly skippedWith?: (unit: string) => readonly string[];
   readonly log: Logger;
 }
 
@@ -49,7 +51,7 @@ export class Sidekicks implements Disposable {
     }
     if (this.#up.has(name)) return;
     this.#up.add(name);
-    const { supervisor, wantedBy, log } = this.#options;
+    const { supervisor, wantedBy, skippedWith, log } = this.#options;
     for (const follower of this.#followers) {
       const other = wantedBy(follower).includes(name) && unitStatus(supervisor, follower);
       if (!other || isUp(other.active)) continue;
@@ -57,7 +59,8 @@ export class Sidekicks implements Disposable {
         { unit: other.name, with: name },
         "starting a unit as its [Install] section requires",
       );
-      supervisor.start(other.name).catch((error: unknown) => {
+      const skip = skippedWith?.(name) ?? [];
+      supervisor.start(other.name, { skip }).catch((error: unknown) => {
         log.warn({ unit: other.name, reason: messageOf(error) }, "start failed");
       });
     }

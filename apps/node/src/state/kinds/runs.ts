@@ -67,6 +67,14 @@ export const RunReportSchema = fields({
 });
 export type RunReport = v.InferOutput<typeof RunReportSchema>;
 
+/** The jobs that have completed for one launch of a unit. They do not run again when it resumes. */
+export const CompletedJobsSchema = fields({
+  launch: v.string(),
+  /** The hash of the file with which each job has run, by its name. A job also lists itself. */
+  jobs: v.record(v.string(), v.string()),
+});
+export type CompletedJobs = v.InferOutput<typeof CompletedJobsSchema>;
+
 const schemas = {
   desired: fields({
     state: DesiredSchema,
@@ -160,6 +168,12 @@ export const RUN_KINDS = {
     schema: schemas.pastRuns,
     writer: "manager",
     followers: "managers",
+  },
+  completedJobs: {
+    folder: "completed-jobs",
+    schema: CompletedJobsSchema,
+    writer: "manager",
+    followers: "unit",
   },
   failure: {
     folder: "failures",

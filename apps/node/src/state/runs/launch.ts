@@ -36,17 +36,17 @@ export function isSameRun(a: string, b: string): boolean {
   return a === b || (run !== "" && run === b.slice(hashOfLaunch(b).length));
 }
 
-/**
- * Whether a unit is a batch job, which runs once per cluster and not again on each machine that it
- * moves to. A unit that leaves state for others (RemainAfterExit=) or follows others (MachineOf=)
- * runs wherever it is placed.
- */
-export function isBatch({ service, fleet }: UnitModel): boolean {
-  const once = service?.type === "oneshot" && !service.remainAfterExit;
-  return once && !fleet.global && fleet.machineOf.length === 0;
+/** Tells whether a unit is a job. With RemainAfterExit=, a oneshot unit is a service, and starts at each boot. */
+export function isJob({ service }: UnitModel): boolean {
+  return service?.type === "oneshot" && !service.remainAfterExit;
 }
 
-/** Tells whether the start and end of every run of a unit are recorded. Other units start at each boot. */
+/** Whether a unit is a batch job: one that is placed by itself, and gives up its machine once it has completed. */
+export function isBatch(model: UnitModel): boolean {
+  return isJob(model) && !model.fleet.global && model.fleet.machineOf.length === 0;
+}
+
+/** Tells whether the start and end of every run of a unit are recorded. */
 export function hasRecordedRuns({ isComposeService, isOneOff, model }: ParsedUnit): boolean {
   return isComposeService === true || isOneOff === true || (model !== undefined && isBatch(model));
 }
