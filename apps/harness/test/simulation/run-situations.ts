@@ -52,6 +52,23 @@ export const RUN_SITUATIONS: Record<string, Scenario> = {
     ],
     { machines: 3 },
   ),
+  "a service with restart: no moves back to the machine that has interrupted it": situation(
+    { ...services, tool: { ...services.tool, isRemoved: true } },
+    [
+      ...["m2", "m3"].map((machine) => succeed(`machine cordon ${machine}`)),
+      edit("tool", { isRemoved: false }),
+      succeed("compose up"),
+      succeed("machine uncordon m2"),
+      { type: "power-off", machine: "m1" },
+      succeed("restart shop-tool@1.service"),
+      { type: "power-on" },
+      wait(10),
+      succeed("machine drain m2"),
+      wait(5),
+      succeed("compose exec tool true"),
+    ],
+    { machines: 3 },
+  ),
   "a job loses power": situation(
     { migrate: job(), web },
     interruptJob([{ type: "reboot", machine: "all", seconds: 2 }, wait(20)]),

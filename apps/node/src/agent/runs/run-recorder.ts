@@ -61,7 +61,7 @@ export class RunRecorder implements Disposable {
 
   /** Returns this machine's record of a launch. */
   recordOf(unit: string, launch: string | undefined): RunReport | undefined {
-    const run = this.#options.runs.get(unit);
+    const run = this.#own(unit);
     return run?.launch === launch ? run : undefined;
   }
 
@@ -142,8 +142,19 @@ export class RunRecorder implements Disposable {
   }
 
   #known(unit: string): RunReport[] {
+    const { view } = this.#options;
+    return [this.#own(unit), recordedRunOf(view, unit)].flatMap((run) => run ?? []);
+  }
+
+  /** Returns this machine's record, unless it is of an interruption that another machine has resumed. */
+  #own(unit: string): RunReport | undefined {
     const { runs, view } = this.#options;
-    return [runs.get(unit), recordedRunOf(view, unit)].flatMap((run) => run ?? []);
+    const own = runs.get(unit);
+    const recorded = recordedRunOf(view, unit);
+    if (!own?.exit?.interrupted || recorded?.launch !== own.launch) return own;
+
+    const isElsewhere = recorded.machine !== undefined && recorded.machine !== own.machine;
+    return isElsewhere && recorded.exit === undefined ? undefined : own;
   }
 
   #observe(status: UnitStatus): void {
