@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
 import { service, startWorld } from "../../../../test/support/deployment-world.js";
+import { INTERRUPTED } from "../../../state/runs/interrupted-run.js";
 import { launchOf } from "../../../state/runs/launch.js";
 import { PROOF_MS } from "../../projects/index.js";
 import { VerdictController } from "./verdicts.js";
@@ -40,6 +41,7 @@ describe("a version that fails after its deployment", () => {
   it.each([
     ["a crash loop", failure("crash-loop"), 1],
     ["an exit without a restart", failure("failed"), 1],
+    ["a power cut", { ...failure("failed"), run: { launch: "", exit: INTERRUPTED } }, 2],
     ["failed health checks", failure("unhealthy"), 1],
     ["two crashes", { readiness: "serving", crashes: { count: 2, settleMs: 20_000 } }, 1],
     ["one crash", { readiness: "serving", restarts: 1 }, 2],

@@ -51,6 +51,8 @@ export function stableVersions(
 function hasFailed(unit: ProjectUnit, view: ClusterView): boolean {
   return upToDateContainers(unit).some(({ state }) => {
     if (state === undefined || readinessOf(state) === "stable") return false;
+    // The loss of its machine says nothing about the program.
+    if (state.run?.exit?.interrupted) return false;
     const hasCrashed = recentCrashesOf(view, unit.name, state) !== undefined;
     return hasCrashed || isOneOf(failureCauseOf(state), PROGRAM_FAILURES);
   });
