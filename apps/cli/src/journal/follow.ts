@@ -20,12 +20,12 @@ const EARLIER_MS = 5_000;
  * Follows the journals of the selected units, sorting lines that arrive close together by time. A
  * unit that matches later is followed from its first line, and an unscheduled one as soon as it has
  * a machine. Returns when all named units are destroyed, or never if the selection can match new
- * units.
+ * units. `query` selects the earlier lines of the units that match at first, and may depend on the unit.
  */
 export async function followUnits(
   { api, note, warn }: Context,
   selection: Selection,
-  query: JournalQuery,
+  query: JournalQuery | ((unit: string) => Promise<JournalQuery>),
   show: (batch: readonly JournalLine[]) => Promise<void>,
 ): Promise<void> {
   const over = new AbortController();
@@ -47,11 +47,12 @@ export async function followUnits(
     return shown;
   }
 
-  async function read(unit: string, which: JournalQuery): Promise<void> {
+  async function read(unit: string, which: typeof query): Promise<void> {
     reading.add(unit);
     destroyed.delete(unit);
     try {
-      for await (const batch of api.journalBatches(unit, { ...which, follow: true }, { signal })) {
+      const range = typeof which === "function" ? await which(unit) : which;
+      for await (const batch of api.journalBatches(unit, { ...range, follow: true }, { signal })) {
         for (const line of batch) waiting.push(line);
         lastTimes.set(unit, batch.at(-1)?.timestamp ?? 0);
         if (waiting.length >= WAITING_MAX) await flush();

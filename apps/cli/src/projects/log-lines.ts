@@ -1,4 +1,4 @@
-import type { JournalLine } from "@flotilla/client";
+import { ClientError, type JournalLine, type JournalQuery } from "@flotilla/client";
 import { PlainLog } from "@flotilla/client/internal/status";
 
 /** The number of additional lines to read for `--tail`, because some are left out. */
@@ -17,6 +17,37 @@ export async function* shownLines(
     else all.push(shown);
   }
   if (count) yield all.flat().slice(-count);
+}
+
+/**
+ * Returns a query whose `lines` also counts the lines that are left out, so that a follower shows as
+ * many as were asked for. `read` reads the container's journal.
+ */
+export async function withHiddenLines(
+  query: JournalQuery,
+  read: (query: JournalQuery) => AsyncIterable<readonly JournalLine[]>,
+): Promise<JournalQuery> {
+  const { lines } = query;
+  if (!lines) return query;
+
+  const plain = new PlainLog();
+  const shownPositions: number[] = [];
+  let total = 0;
+  try {
+    for await (const batch of read({ ...query, follow: false, lines: lines + TAIL_MARGIN })) {
+      for (const line of batch) {
+        if (plain.next(line) !== undefined) shownPositions.push(total);
+        total += 1;
+      }
+    }
+  } catch (error) {
+    // The follower waits for a container's machine, and reports any other error.
+    if (!ClientError.is(error)) throw error;
+    return query;
+  }
+
+  const first = shownPositions.at(-lines) ?? 0;
+  return { ...query, lines: Math.max(lines, total - first) };
 }
 
 /** Returns the lines that a Compose user gets to see. Pass the same `plain` for each batch of a stream. */

@@ -1,4 +1,4 @@
-import type { JournalLine } from "@flotilla/client";
+import type { JournalLine, JournalQuery } from "@flotilla/client";
 import { batchesInOrder, requested } from "@flotilla/client/internal";
 import { UNREADABLE_LOG } from "@flotilla/client/internal/docker";
 import { PlainLog } from "@flotilla/client/internal/status";
@@ -10,7 +10,7 @@ import { linesOf, queryOf } from "../../journal/journal.js";
 import { printableOutput } from "../../output/printable.js";
 import { selectDeployed, shortNameOf } from "../../projects/deployed.js";
 import { type Invocation, projectNameOf } from "../../projects/invocation.js";
-import { plainLines, shownLines, TAIL_MARGIN } from "../../projects/log-lines.js";
+import { plainLines, shownLines, TAIL_MARGIN, withHiddenLines } from "../../projects/log-lines.js";
 
 /** Options of `flotilla compose logs`. */
 export interface LogsOptions {
@@ -69,7 +69,9 @@ export async function logs(
       units.map(({ name }) => name.replace(/@.*/, "@")),
     );
     const plain = new PlainLog();
-    return followUnits(context, new Selection([...new Set(roots)]), query, (batch) =>
+    const queryFor = (unit: string): Promise<JournalQuery> =>
+      withHiddenLines(query, (past) => context.api.journalBatches(unit, past));
+    return followUnits(context, new Selection([...new Set(roots)]), queryFor, (batch) =>
       show(plainLines(batch, plain)),
     );
   }
