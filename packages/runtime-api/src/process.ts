@@ -146,7 +146,12 @@ export interface ProcessSpec {
 
 /** A process's exit status (wait(2)). `signal` is a name such as SIGTERM. */
 export type ProcessExit =
-  | { readonly type: "exited"; readonly code: number }
+  | {
+      readonly type: "exited";
+      readonly code: number;
+      /** Why its mounts, devices or namespaces could not be set up. The program has not run. */
+      readonly setUpFailure?: string;
+    }
   | {
       readonly type: "signaled";
       readonly signal: string;

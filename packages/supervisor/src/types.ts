@@ -176,6 +176,8 @@ export interface UnitStatus {
   readonly willRestart?: boolean;
   /** A container has a main process, which is still setting up its mounts and its user. */
   readonly isSettingUp?: boolean;
+  /** Why the mounts, devices or namespaces of the latest start could not be set up. */
+  readonly setUpFailure?: string;
   /** Describes the PostStart= command that failed at the start of a container, which keeps running. */
   readonly hookFailure?: string;
   /** The service's program ran and ended without being stopped, and Restart= does not start it again. */

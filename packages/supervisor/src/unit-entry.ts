@@ -258,6 +258,7 @@ export function statusOf(entry: UnitEntry): UnitStatus {
     ...(state.hasFinished && { hasFinished: true }),
     ...(ofTemplate !== undefined && { ofTemplate }),
     ...(exit?.type === "exited" && { exitCode: exit.code }),
+    ...(exit?.type === "exited" && exit.setUpFailure && { setUpFailure: exit.setUpFailure }),
     ...(exit?.type === "signaled" && { exitSignal: exit.signal }),
   };
 }

@@ -76,6 +76,17 @@ describe("simple", () => {
     await supervisor.load("e.service", "[Service]\nType=exec\nExecStart=/does/not/exist\n");
     expect(await supervisor.start("e.service")).toBe("failed");
   });
+
+  it("has the reason for a failed set-up while it waits to restart", async () => {
+    const { supervisor, reached } = await startHarness();
+    await supervisor.load(
+      A,
+      "[Service]\nExecStart=/unmounted/app\nRestart=always\nRestartSec=1h\n",
+    );
+    await supervisor.start(A);
+    const status = await reached(A, ({ sub }) => sub === "auto-restart");
+    expect(status).toMatchObject({ exitCode: 226, setUpFailure: "cannot mount /unmounted" });
+  });
 });
 
 describe("oneshot", () => {

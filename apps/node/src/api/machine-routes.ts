@@ -138,6 +138,7 @@ async function localStatus(call: CallOf<PeerRoute>, options: MachineRoutesOption
     cpuCounters: _cpuCounters,
     isSettingUp: _isSettingUp,
     hookFailure: _hookFailure,
+    setUpFailure: _setUpFailure,
     isLost: _isLost,
     hasFinished: _hasFinished,
     startedAt: _startedAt,

@@ -2,6 +2,8 @@
 
 import type { FailureCause, Readiness, UnitStateInfo } from "../api/units.js";
 
+const OBSTACLES: readonly FailureCause[] = ["unloadable", "unprepared", "cannot-run"];
+
 /** Returns a machine's verdict on a unit. */
 export function readinessOf(state: UnitStateInfo): Readiness {
   return state.readiness ?? derivedReadiness(state);
@@ -13,10 +15,9 @@ export function failureCauseOf(state: UnitStateInfo): FailureCause | undefined {
   return state.readiness === "failed" ? (state.problem?.cause ?? "failed") : undefined;
 }
 
-/** Returns why a machine cannot load or prepare a unit, if that is its problem. */
+/** Returns why a machine cannot load, prepare or set up a unit, if that is its problem. */
 export function startObstacleOf({ problem }: UnitStateInfo): string | undefined {
-  if (problem?.cause !== "unloadable" && problem?.cause !== "unprepared") return undefined;
-  return problem.reason;
+  return problem !== undefined && OBSTACLES.includes(problem.cause) ? problem.reason : undefined;
 }
 
 // A node of 0.7.0 reports only the facts. Nothing but these two functions makes up for that.

@@ -9,6 +9,7 @@ const DEAD = { active: "failed", sub: "failed", mainPid: 0 };
 const ENDED = { active: "inactive", sub: "dead", mainPid: 0 };
 
 /** Each kind of replica, as the differences of its unit and its state from one that runs. */
+const NO_MOUNT = { cause: "cannot-run", reason: "cannot mount /mnt/disk at /data" };
 const REPLICAS = {
   running: [{}, {}],
   starting: [{}, { health: "starting" }],
@@ -31,6 +32,11 @@ const REPLICAS = {
   unloadable: [
     { run: { type: "waiting" } },
     { ...ENDED, readiness: "failed", problem: { cause: "unloadable", reason: "it is too long" } },
+  ],
+  unmounted: [{}, { ...PAUSED, ...exit(226), readiness: "failed", problem: NO_MOUNT }],
+  stoppedUnmounted: [
+    { desired: "loaded", run: { type: "stopped", by: "request" } },
+    { ...DEAD, ...exit(226), readiness: "failed", problem: NO_MOUNT },
   ],
   replaced: [
     { run: FAILED, replacing: true },
@@ -155,6 +161,16 @@ it("reports the problem that a container's machine has found", () => {
   expect(findingsOf(service(["unloadable"]))).toMatchObject([
     { code: "unit-not-started", what: expect.stringContaining("it is too long") },
   ]);
+});
+
+it("names the mount that a container lacks, until it is stopped", () => {
+  const unmounted = service(["unmounted"]);
+  const [{ reason }] = judgeServices(unmounted.units, unmounted.states);
+  expect(reason).toBe(`shop-web-1 cannot start: ${NO_MOUNT.reason}`);
+  expect(findingsOf(unmounted)).toMatchObject([{ what: expect.stringContaining(NO_MOUNT.reason) }]);
+
+  const stopped = service(["stoppedUnmounted"]);
+  expect(judgeServices(stopped.units, stopped.states)[0].reason).toBeUndefined();
 });
 
 it("shows a container as up between the crashes of a loop only while it serves", () => {

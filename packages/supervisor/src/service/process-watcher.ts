@@ -166,7 +166,8 @@ export class ProcessWatcher {
         return await running.exited;
       }
       this.#options.log(`Failed at step ${failure.step} running ${path}: ${failure.message}`);
-      return { type: "exited", code: failure.exitCode };
+      const exit = { type: "exited", code: failure.exitCode } as const;
+      return failure.step === "NAMESPACE" ? { ...exit, setUpFailure: failure.message } : exit;
     } catch (error) {
       this.#options.log(`The runtime lost process ${running.pid}: ${(error as Error).message}`);
       return { type: "signaled", signal: "SIGKILL", coreDumped: false, isLost: true };

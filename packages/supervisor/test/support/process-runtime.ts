@@ -114,11 +114,13 @@ export class ProcessSandbox implements Sandbox {
 
   #notExecuted(child: ChildProcess, spec: ProcessSpec): RunningProcess {
     child.on("error", () => {});
-    const failure = { step: "EXEC", exitCode: 203, message: `cannot execute ${spec.path}` };
+    const failure = spec.path.startsWith("/unmounted/")
+      ? { step: "NAMESPACE", exitCode: 226, message: "cannot mount /unmounted" }
+      : { step: "EXEC", exitCode: 203, message: `cannot execute ${spec.path}` };
     return {
       pid: 4_000_000 + this.specs.length,
       executed: Promise.resolve(failure),
-      exited: Promise.resolve({ type: "exited", code: 203 }),
+      exited: Promise.resolve({ type: "exited", code: failure.exitCode }),
     };
   }
 

@@ -33,13 +33,20 @@ interface Streaks {
 
 const NO_STREAKS: Streaks = { quick: NONE, slow: NONE };
 
+interface Exit {
+  readonly at: number;
+  readonly isClean: boolean;
+  /** False if the machine could not set up the run, as without a mount. That is no crash. */
+  readonly wasSetUp: boolean;
+}
+
 interface Known {
   readonly hash: string;
   readonly restarts: number;
   /** The start of the latest run, in milliseconds since the epoch. */
   readonly startedAt: number | undefined;
   /** The end of that run, if the pause after it was seen. */
-  readonly exit?: { readonly at: number; readonly isClean: boolean } | undefined;
+  readonly exit?: Exit | undefined;
   readonly streaks: Streaks;
   readonly series: CrashSeries | undefined;
 }
@@ -107,6 +114,7 @@ function seriesAfter(
   exit: Known["exit"],
 ): CrashSeries | undefined {
   if (exit === undefined || before?.exit !== undefined) return before?.series;
+  if (!exit.wasSetUp) return before?.series;
   const ranMs = Math.max(0, exit.at - (startedAt ?? exit.at));
   if (exit.isClean && ranMs >= STARTED_MS) return undefined;
   return afterCrash(before?.series, ranMs, exit.at);
@@ -115,7 +123,7 @@ function seriesAfter(
 /** Adds the restarts since the previous observation to the streaks. */
 function extended({ restarts, startedAt, exit, streaks }: Known, status: UnitStatus): Streaks {
   const added = status.restarts - restarts;
-  if (added === 0) return streaks;
+  if (added === 0 || exit?.wasSetUp === false) return streaks;
 
   const endedAt = exit?.at ?? status.stateChangedAt;
   const ranMs = Math.max(0, endedAt - (startedAt ?? endedAt));
@@ -142,5 +150,9 @@ function joined(earlier: Crashes, later: Crashes): Crashes {
 
 function exitOf(status: UnitStatus): Known["exit"] {
   if (!isPaused(status)) return undefined;
-  return { at: status.stateChangedAt, isClean: status.result === "success" };
+  return {
+    at: status.stateChangedAt,
+    isClean: status.result === "success",
+    wasSetUp: status.setUpFailure === undefined,
+  };
 }

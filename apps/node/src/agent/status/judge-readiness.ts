@@ -43,8 +43,8 @@ export interface UnitHistory {
   readonly hasLasted: boolean;
   /** It has kept crashing, and has not settled since. */
   readonly isLooping: boolean;
-  /** The latest attempt that has ended could not execute the program, and a repetition will not help. */
-  readonly cannotRun: boolean;
+  /** Present if the latest attempt that has ended could not execute the program, and the next will not. */
+  readonly cannotRun: Problem | undefined;
 }
 
 /** The range of all exit codes that the supervisor uses for steps before the program. */
@@ -60,7 +60,7 @@ export function judgeReadiness(facts: UnitFacts, history: UnitHistory): Verdict 
   if (status.active === "deactivating" && loaded.launch === undefined) {
     return { readiness: "stopped" };
   }
-  if (history.cannotRun) return failed("cannot-run");
+  if (history.cannotRun) return { readiness: "failed", problem: history.cannotRun };
 
   const isServing = isUp(status) && takesRequests(facts);
   if (isUp(status) && health === "unhealthy") return failed("unhealthy");
@@ -78,7 +78,7 @@ export function takesRequests(facts: Pick<UnitFacts, "health" | "awaitsPorts">):
 /** Judges a unit that is down, and that Restart= is not going to start. */
 function judgeEnded({ status, loaded, gaveUp }: UnitFacts, history: UnitHistory): Verdict {
   if (status.active === "failed") {
-    if (history.cannotRun) return failed("cannot-run");
+    if (history.cannotRun) return { readiness: "failed", problem: history.cannotRun };
     return failed(gaveUp ? "crash-loop" : "failed");
   }
 

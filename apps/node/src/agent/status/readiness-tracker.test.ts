@@ -120,6 +120,54 @@ describe("a start", () => {
   });
 });
 
+describe("a failed set-up", () => {
+  const MOUNT = "cannot mount /mnt/disk at /data: it does not exist";
+  const PAUSED = { active: "activating", sub: "auto-restart", result: "exit-code", exitCode: 226 };
+  const SETTING_UP = { active: "activating", sub: "start", mainPid: 7, isSettingUp: true };
+
+  /** Fails eight starts, which would be a crash loop. */
+  function failedStarts(setUpFailure) {
+    const unit = launched();
+    for (const [index, pause] of PAUSES.entries()) {
+      unit.change({ ...PAUSED, setUpFailure });
+      unit.wait(pause);
+      unit.change({ ...SETTING_UP, restarts: index + 1, startedAt: Date.now() });
+    }
+    return unit;
+  }
+
+  it.for([MOUNT, "cannot add device /dev/dri: it does not exist"])("reports: %s", (reason) => {
+    const unit = failedStarts(reason);
+    unit.restartDaemon();
+    expect(unit.state.problem).toEqual({ cause: "cannot-run", reason });
+  });
+
+  it("does not report an error that may quote the unit", () => {
+    expect(failedStarts("invalid value s3cret").state.problem).toEqual({ cause: "cannot-run" });
+  });
+
+  it("is no crash, also after the unit has recovered", () => {
+    const unit = failedStarts(MOUNT);
+    expect(unit.state.crashes).toBeUndefined();
+    unit.start(PAUSES.length);
+    expect(unit.state.crashes).toBeUndefined();
+    expectStableAfter(unit, 10, "serving");
+  });
+
+  it("is no crash loop after it has used up the restarts", () => {
+    const unit = launched();
+    unit.change({ active: "failed", sub: "failed", exitCode: 226, setUpFailure: MOUNT });
+    unit.set({ gaveUp: true });
+    unit.set({ gaveUp: false });
+    unit.start();
+    expectStableAfter(unit, 1, "serving");
+  });
+
+  it("is told from a program that exits with the same code", () => {
+    expect(failedStarts(undefined).state.crashes.count).toBe(PAUSES.length);
+  });
+});
+
 describe("crashes", () => {
   it("are no failure while a program waits half a minute for its database", () => {
     const unit = launched({ health: "healthy" });

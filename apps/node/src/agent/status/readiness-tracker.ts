@@ -1,5 +1,11 @@
 import type { UnitStatus } from "@flotilla/supervisor";
-import { failureCauseOf, RECOVERED_MS, readinessOf, STABLE_MS } from "../../state/readiness.js";
+import {
+  failureCauseOf,
+  type Problem,
+  RECOVERED_MS,
+  readinessOf,
+  STABLE_MS,
+} from "../../state/readiness.js";
 import type { StateRecord } from "../../state/records.js";
 import { staysDown } from "../host/unit-status.js";
 import { type CrashHistory, CrashStreaks } from "./crash-streaks.js";
@@ -11,6 +17,7 @@ import {
   type UnitFacts,
   type Verdict,
 } from "./judge-readiness.js";
+import { cannotRunProblem } from "./obstacles.js";
 
 /** The longest time that crashes add without being a loop. */
 const RECOVERED_MS_MAX = 60_000;
@@ -35,7 +42,7 @@ interface Memory {
   readonly hash: string;
   /** The run that is up, by its `startedAt`, and the `performance.now()` at which it came up. */
   up: { readonly run: number | undefined; readonly sinceMs: number } | undefined;
-  cannotRun: boolean;
+  cannotRun: Problem | undefined;
   /** The latest launch that was looked up with `isRetry`. */
   checkedLaunch: string | undefined;
   /** The launch that a machine has given up on, until it has settled. */
@@ -67,8 +74,11 @@ export class ReadinessTracker {
 
     // The next attempt has no result until it has ended or has executed the program.
     const isExecuting = isUp(status) || (status.mainPid > 0 && status.isSettingUp !== true);
-    if (staysDown(status) || isPaused(status)) memory.cannotRun = cannotRun(status);
-    else if (isExecuting) memory.cannotRun = false;
+    if (staysDown(status) || isPaused(status)) {
+      memory.cannotRun = cannotRun(status) ? cannotRunProblem(status) : undefined;
+    } else if (isExecuting) {
+      memory.cannotRun = undefined;
+    }
 
     return this.#streaks.observe(status, hash);
   }
@@ -116,7 +126,7 @@ export class ReadinessTracker {
 
   #noteRetry(memory: Memory, { status, loaded: { launch }, gaveUp }: UnitFacts): void {
     if (launch === undefined) return;
-    if (gaveUp) memory.retriedLaunch = launch;
+    if (gaveUp && status.setUpFailure === undefined) memory.retriedLaunch = launch;
     if (launch === memory.checkedLaunch) return;
     memory.checkedLaunch = launch;
 
@@ -140,10 +150,11 @@ export class ReadinessTracker {
     clearTimeout(known?.timer);
 
     const published = this.#options.publishedOf(unit);
+    const couldNotRun = published?.hash === hash && failureCauseOf(published) === "cannot-run";
     const memory: Memory = {
       hash,
       up: undefined,
-      cannotRun: published?.hash === hash && failureCauseOf(published) === "cannot-run",
+      cannotRun: couldNotRun ? (published.problem ?? { cause: "cannot-run" }) : undefined,
       checkedLaunch: undefined,
       retriedLaunch: undefined,
       timer: undefined,
