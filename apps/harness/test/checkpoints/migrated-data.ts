@@ -30,7 +30,11 @@ export async function expectNoOldCodeOnNewData(cluster: NetworkCluster): Promise
   };
   await project.ok("flotilla compose up");
 
-  expect(await failedUp(3, { devices: ["/dev/no-such-device"] })).toContain("it was rolled back");
+  expect(await failedUp(3, { devices: ["/dev/no-such-device"] })).toContain("it keeps running");
+  expect(await starts()).toBe("1");
+
+  // Only the start finds that this path leads through a file.
+  expect(await failedUp(3, { tmpfs: ["/bin/busybox/tmp"] })).toContain("it was rolled back");
   expect(await starts()).toBe("11");
 
   const output = await failedUp(2);
