@@ -53,7 +53,7 @@ it.runIf(canRunNetworkCluster && canRunIngress)(
         `ExecStartPre=/bin/sh -c "printenv PASSWORD >>${seen}"\n[X-Flotilla]\nSecret=password,type=env,target=PASSWORD`,
       ),
     };
-    const job = `[Service]\nType=oneshot\nExecStart=/bin/sh -c "echo >>${ran}; sleep 100000"\n[X-Flotilla]\nMachine=n3\n`;
+    const job = `[Service]\nType=oneshot\nRestart=on-failure\nExecStart=/bin/sh -c "echo >>${ran}; sleep 100000"\n[X-Flotilla]\nMachine=n3\n`;
     for (const [name, content] of Object.entries({ ...units, job })) {
       await n1.api.put(`${name}.service`, { content, desired: "launched" });
     }
