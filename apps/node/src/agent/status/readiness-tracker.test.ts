@@ -87,7 +87,7 @@ describe("a start", () => {
     expect(launched({ name: "web.socket" }).verdict).toBe("stable");
   });
 
-  it("is not judged anew by the next daemon, a reload or a clock that is set back", () => {
+  it("is not judged again by the next daemon, a reload or a clock that is set back", () => {
     const unit = launched();
     unit.wait(5);
     unit.restartDaemon();
@@ -163,7 +163,7 @@ describe("a failed set-up", () => {
     expectStableAfter(unit, 1, "serving");
   });
 
-  it("is told from a program that exits with the same code", () => {
+  it("is distinguished from a program that exits with the same code", () => {
     expect(failedStarts(undefined).state.crashes.count).toBe(PAUSES.length);
   });
 });

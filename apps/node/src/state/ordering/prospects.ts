@@ -80,7 +80,7 @@ function afterStart(name: string, state: StateRecord, view: ClusterView): Prospe
   // The machine has yet to begin a launch that follows the one that it reports.
   if (state.ended !== undefined && state.ended !== launchOf(view, name)) return "starting";
 
-  // Each restart begins the limits of the health check anew.
+  // Each restart resets the limits of the health check.
   const hasExited = state.ended !== undefined || state.restarts > 0;
   return hasExited || readinessOf(state) === "failed" ? "failing" : "starting";
 }
