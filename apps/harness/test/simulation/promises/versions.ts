@@ -186,9 +186,8 @@ function watchPreparations(world: World, starts: Starts): void {
       const published = world.published.get(name)?.map(({ version }) => version) ?? [];
       const own = isBuilt(service) ? [...command.versions] : published;
       const version = own.find((one) => unfetched.get(command).has(one));
-      const successors = starts.all.filter(
-        (one) => one.service === name && one.version === version,
-      );
+      // The command may have deployed a later version while the copy of this one kept failing.
+      const successors = starts.all.filter((one) => one.service === name && one.version >= version);
       // Each replica that has got a successor had to stop for it.
       const [stopped] = servingBefore
         .get(command)
