@@ -55,6 +55,8 @@ export function watchCheckpoints(world: World): void {
       for (const revision of world.cluster.isWhole ? good : []) {
         const probe = await world.probe(`compose -p ${project} rollback --data ${revision}`);
         if (/not confirmed|in progress|being moved|has no checkpoint/.test(probe.error)) continue;
+        // This refusal is a question too, which --accept answers.
+        if (probe.error.includes("the request can open access")) continue;
         world.transcript.shell(`${probe.line} </dev/null`);
         refused(probe);
       }
