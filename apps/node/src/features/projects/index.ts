@@ -33,6 +33,7 @@ export {
   versionOf,
 } from "./revisions/deployed-state.js";
 export { type AmendedRevision, isFit, lastGoodState } from "./revisions/last-good.js";
+export type { Revision } from "./revisions/records.js";
 export {
   lastFilesKey,
   type RevisionListing,

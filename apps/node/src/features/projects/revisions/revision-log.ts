@@ -13,7 +13,7 @@ import type { GuardedWrite } from "../../../state/writes/guarded-writes.js";
 import { deleteOp, noneUnder, putOp, unchanged } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import { deployedSpec } from "../declaration/read.js";
-import { type ProjectSpec, ProjectSpecSchema } from "../declaration/records.js";
+import { ProjectSpecSchema } from "../declaration/records.js";
 import { type ProjectChange, type ProjectWriter, unknownProject } from "../project-writer.js";
 import type { ProjectRecord } from "../records.js";
 import { resourcesOf } from "../resources.js";
@@ -40,18 +40,10 @@ import {
   unchangedGroups,
 } from "./deployed-state.js";
 import { lastGoodState } from "./last-good.js";
+import type { Revision } from "./records.js";
 
-/**
- * A revision with everything that a rollback needs. Only {@link RevisionLog.known} gives it the
- * present verdicts. The stored `unconfirmed` is that of its creation, which release 0.7.0 reads.
- */
-export interface StoredRevision extends ProjectRevision {
-  readonly groups: readonly UnitGroup[];
-  /** The named volumes that its units had. */
-  readonly volumes: readonly string[];
-  /** The declaration of its services. Absent in a very large revision, and in those of early releases. */
-  readonly spec?: ProjectSpec;
-}
+/** A revision with its result. Only {@link RevisionLog.known} gives it the present verdicts. */
+export interface StoredRevision extends Revision, ProjectRevision {}
 
 /** A project's stored revisions, oldest first. */
 export interface RevisionListing {
@@ -166,6 +158,16 @@ export class RevisionLog {
     const all = next ? [...stored, next] : this.#restated(project, stored);
     const verdicts = this.#verdicts(project, stored);
     return all.map((revision) => withVerdicts(revision, verdicts));
+  }
+
+  /** Returns the newest revision, also while the project is down. */
+  async deployed(project: string): Promise<StoredRevision | undefined> {
+    return (await this.known(project)).at(-1);
+  }
+
+  /** Returns the revision with this number, if it is kept and readable. */
+  async get(project: string, number: number): Promise<StoredRevision | undefined> {
+    return (await this.known(project)).find(({ revision }) => revision === number);
   }
 
   /** Like `known`, without the unit files. Unless `isBrief`, it checks each checkpoint. */
