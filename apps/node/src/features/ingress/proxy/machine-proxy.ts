@@ -138,6 +138,8 @@ export class MachineProxy {
   #suppliedPid = 0;
   /** The revision of the view that the written backends agree with. */
   #writtenRevision = 0;
+  /** The lease under which the backends were last written. */
+  #lease: bigint | undefined;
   #session: Session | undefined;
   /** This daemon has configured a Caddy before, so the next one is a restart. */
   #hadSession = false;
@@ -168,7 +170,7 @@ export class MachineProxy {
   start(supervisor: Supervisor, lease: () => bigint | undefined): void {
     const { view, network, log } = this.#options;
     const tasks = [
-      { task: "update the proxy's backends", pass: () => this.#updateBackends() },
+      { task: "update the proxy's backends", pass: () => this.#updateBackends(lease()) },
       { task: "configure the proxy", pass: () => this.#configure(lease) },
     ];
     const rest = { when: () => lease() !== undefined && !this.#needsPolling(), until: [] };
@@ -261,9 +263,14 @@ export class MachineProxy {
     this.#files.forget();
   }
 
-  async #updateBackends(): Promise<void> {
+  async #updateBackends(lease: bigint | undefined): Promise<void> {
     const pid = this.#pid;
     if (pid === 0) return;
+    // The watchdog changes the files of a machine that has lost its lease.
+    if (lease !== undefined && lease !== this.#lease) {
+      this.#lease = lease;
+      this.#files.forget();
+    }
     try {
       await this.#writeBackends();
     } finally {

@@ -5,20 +5,21 @@ import { Connection, readText } from "@flotilla/client/internal";
 import { expectMachine } from "../../../api/auth/managers.js";
 import { PeerKey } from "../../../api/auth/peer-key.js";
 import type { PeerAccess } from "../../../api/peers.js";
-import { readBackends } from "../proxy/backend-files.js";
+import { BackendFiles, readBackends } from "../proxy/backend-files.js";
 import { loadConfig, readConfig } from "../proxy/caddy-admin.js";
 import { bootstrapConfig } from "../proxy/caddy-config.js";
 import { type ProxyPaths, proxyPaths } from "../proxy/caddy-unit.js";
 import { BACKENDS_ROUTE, type CurrentBackends, type WatchdogSettings } from "./settings.js";
-import { isStale } from "./staleness.js";
+import { isStale, remainingBackends } from "./staleness.js";
 
 const ANSWER_MS = 3_000;
 const NEVER = new AbortController().signal;
 
 /**
  * Closes the listeners of a Caddy whose backends are stale, so that clients turn to other machines.
- * Only a manager with a quorum can prove that, so a proxy that reaches none keeps serving. Resolves
- * to true once the daemon is in charge again.
+ * If it has a site that no other machine serves, it only loses the stale backends. Only a manager with
+ * a quorum can prove staleness, so a proxy that reaches none keeps serving. Resolves to true once the
+ * daemon is in charge again.
  */
 export async function checkProxy(settings: WatchdogSettings): Promise<boolean> {
   const paths = proxyPaths(settings.machineId);
@@ -32,10 +33,17 @@ export async function checkProxy(settings: WatchdogSettings): Promise<boolean> {
   }
 
   if (!(await isListening(paths))) return false;
-  const { folders } = await askManagers(settings);
+  const { folders, widerRoutes = {} } = await askManagers(settings);
   if (folders === undefined) return false;
-  if (!isStale(await readBackends(paths.backends), new Map(Object.entries(folders)))) return false;
+  const own = await readBackends(paths.backends);
+  const current = new Map(Object.entries(folders));
+  if (!isStale(own, current)) return false;
 
+  const remaining = remainingBackends(own, current, new Map(Object.entries(widerRoutes)));
+  if (remaining !== undefined) {
+    await new BackendFiles(paths.backends, 0).update(remaining);
+    return false;
+  }
   await writeFile(closedMark, "");
   await loadConfig(paths.adminSocket, JSON.stringify(bootstrapConfig(paths)), NEVER);
   return false;

@@ -7,6 +7,8 @@ export const BACKENDS_ROUTE = "GET /flotilla/v1/local/ingress/backends";
 export interface CurrentBackends {
   /** The addresses by folder of `BackendFiles`. Absent while the machine still has its lease. */
   readonly folders?: Readonly<Record<string, readonly string[]>>;
+  /** By the folder of each protected route: those of the routes that also match its requests. */
+  readonly widerRoutes?: Readonly<Record<string, readonly string[]>>;
 }
 
 /** All that a watchdog needs to work without its daemon. It has the machine's credentials. */

@@ -13,3 +13,27 @@ export function isStale(own: Folders, current: Folders): boolean {
     return known.length === 0 || known.some((address) => !addresses.includes(address));
   });
 }
+
+/**
+ * Returns the backends that a stale proxy may keep, or undefined if it can close because no site
+ * depends on it. It gets no new ones, since the other machines have dropped it from their networks.
+ */
+export function remainingBackends(
+  own: Folders,
+  current: Folders,
+  widerRoutes: Folders,
+): Folders | undefined {
+  // The proxy would give the requests of a protected route that it lacks to a wider route.
+  const unknown = widerRoutes.entries().filter(([folder]) => !own.has(folder));
+  const exposed = new Set(unknown.flatMap(([, wider]) => wider));
+
+  const remaining = new Map<string, readonly string[]>();
+  let isNeeded = false;
+  for (const [folder, known] of own) {
+    const addresses = exposed.has(folder) ? undefined : current.get(folder);
+    const isOnlyHere = addresses?.length === 0 && known.length > 0;
+    isNeeded ||= isOnlyHere;
+    remaining.set(folder, isOnlyHere ? known : known.filter((one) => addresses?.includes(one)));
+  }
+  return isNeeded ? remaining : undefined;
+}
