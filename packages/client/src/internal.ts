@@ -1,5 +1,6 @@
 // What Flotilla's own packages share. It is no public API: any release may change it.
 
+export { MACHINE_FACT_PREFIX, type Pins, splitPins, withPins } from "@flotilla/internal/compose";
 export { CA_HEADER, caGeneration, RENEWAL_STATEMENT } from "./api/ca-rotation.js";
 export { HEARTBEAT_MS, HEARTBEAT_OPTION, SILENCE_MS } from "./api/heartbeat.js";
 export { INGRESS_UNIT } from "./api/ingress.js";
@@ -34,7 +35,6 @@ export { readLineBatches, readLines } from "./lines.js";
 export { managerWithout } from "./managers.js";
 export { oneOffSection } from "./one-offs.js";
 export { withRetries } from "./outages.js";
-export { MACHINE_FACT_PREFIX, type Pins, splitPins, withPins } from "./pins.js";
 export { isOvertaken, QueueTicket } from "./queue-ticket.js";
 export { isActiveRollout } from "./rollouts.js";
 export { type MountingUnit, secondWriter } from "./second-writer.js";

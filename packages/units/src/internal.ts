@@ -28,6 +28,7 @@ export {
   UPLOAD_VERSION_COMMAND,
 } from "./container/uploads.js";
 export { isVolumeName } from "./container/volumes.js";
+export * from "./definition/index.js";
 export { AUTOSCALE_LIMITS } from "./keys/autoscale-keys.js";
 export { CAPABILITIES, ERROR_NUMBERS, SYSTEM_CALLS } from "./keys/kernel-names.js";
 export { findSection } from "./keys/sections.js";

@@ -1,6 +1,5 @@
-import { isUploadSource } from "@flotilla/internal/compose";
+import { isUploadSource, splitPins } from "@flotilla/internal/compose";
 import type { DeclaredHostConfig, NetworkAttachment, VolumeInfo } from "../index.js";
-import { splitPins } from "../pins.js";
 import type { DockerContainer } from "./names.js";
 import { type DockerHealth, type DockerState, healthOf, stateOf } from "./state.js";
 

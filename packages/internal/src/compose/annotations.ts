@@ -14,11 +14,15 @@ const TEMPORARY = ", removed when it stops";
 const DOCKER_RUN = new RegExp(`^Docker container (\\S+?)(${TEMPORARY})?$`);
 const COMPOSE_RUN = /^One-off of Compose service (\S+) of project (\S+)$/;
 const HAS_COPIES = "# It writes to copies of local paths";
-const RECREATE_MARK = /^# Recreated [\w-]+\n/;
+const RECREATE_MARK = /^# Recreated ([\w-]+)\n/;
 
 /** Returns the value of a service's Description=. */
 export function describeService(project: string, service: string, containerName?: string): string {
-  const description = `Compose service ${service} of project ${project}`;
+  return withContainerName(`Compose service ${service} of project ${project}`, containerName);
+}
+
+/** Adds a `container_name` to a service's description. */
+export function withContainerName(description: string, containerName?: string): string {
   return containerName ? `${description}, named ${containerName}` : description;
 }
 
@@ -71,6 +75,11 @@ function originIn(description: string): OneOffOrigin | undefined {
 /** Adds a comment that gives a file a new hash, so that its container is recreated. */
 export function withRecreateMark(content: string, id: string): string {
   return `# Recreated ${id}\n${content}`;
+}
+
+/** Returns the ID in the comment of {@link withRecreateMark}. */
+export function recreateMarkOf(content: string): string | undefined {
+  return RECREATE_MARK.exec(content)?.[1];
 }
 
 /** Tells whether a file has the comment of {@link withRecreateMark}. */

@@ -87,6 +87,12 @@ function parse(text: string): unknown {
   }
 }
 
+/** Parses a value of Share=. Returns undefined if it is invalid. */
+export function readShare(text: string): ContainerShare | undefined {
+  const share = parse(text);
+  return isShare(share) ? (share as ContainerShare) : undefined;
+}
+
 /** Reports the values that cannot be read. A container must not start without one. */
 export function checkComposeKeys(settings: Settings, files: readonly UnitFile[]): void {
   for (const file of files) {

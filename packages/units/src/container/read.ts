@@ -144,7 +144,8 @@ export function readMounts(own: ContainerSettings): Pick<ContainerSection, Mount
   };
 }
 
-function isReadOnly({ options }: Mount): boolean {
+/** Whether a Mount= is read-only. */
+export function isReadOnly({ options }: Pick<Mount, "options">): boolean {
   return isSet(options["ro"] ?? options["readonly"]) || !isSet(options["rw"] ?? true);
 }
 

@@ -61,7 +61,13 @@ export function isUploadPath(source: string): boolean {
  * ```
  */
 export function readUploadCommand(line: string): readonly string[] | undefined {
-  if (line === `-/bin/rm -rf ${ROOT}`) return [];
+  return line === `-/bin/rm -rf ${ROOT}` ? [] : readUpload(line)?.parts;
+}
+
+/** If a command line unpacks or releases one upload, returns its directory and its credentials. */
+export function readUpload(
+  line: string,
+): { readonly directory: string; readonly parts: readonly string[] } | undefined {
   if (!/^-?\/bin\/sh -c /.test(line)) return undefined;
   const { commands, problems } = parseExecLine(line);
   const [, , given, directory = "", ...parts] = commands[0]?.argv ?? [];
@@ -71,5 +77,7 @@ export function readUploadCommand(line: string): readonly string[] | undefined {
     Object.values(UPLOAD_SCRIPTS).some((script) => script.replaceAll("$", "$$$$") === given) &&
     DIRECTORY.test(directory) &&
     parts.every((part) => /^%d\/upload-\d+-\d+$/.test(part));
-  return isExpected ? parts.map((part) => part.slice("%d/".length)) : undefined;
+  return isExpected
+    ? { directory, parts: parts.map((part) => part.slice("%d/".length)) }
+    : undefined;
 }

@@ -54,6 +54,16 @@ export const volumePolicies: ValueType<readonly VolumePolicy[]> = {
   },
 };
 
+/** Interprets the words of a `VolumePolicy=` line. Returns undefined if they are invalid. */
+export function readVolumePolicy(words: readonly string[]): VolumePolicy | undefined {
+  try {
+    return readPolicy(words);
+  } catch (error) {
+    if (!(error instanceof Invalid)) throw error;
+    return undefined;
+  }
+}
+
 class Invalid extends Error {
   readonly hint: string;
 

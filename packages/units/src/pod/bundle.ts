@@ -3,9 +3,9 @@ import type { SectionNode, UnitFile } from "../syntax/tree.js";
 import type { PodContainerFile } from "./types.js";
 
 /** The section that opens a container's file, followed by the file's name. */
-const FILE = "X-Pod-Container:";
+export const CONTAINER_FILE_PREFIX = "X-Pod-Container:";
 /** Put before the name of each section of that file, so that it does not apply to the pod. */
-const SECTION = "X-Pod:";
+export const CONTAINER_SECTION_PREFIX = "X-Pod:";
 
 /**
  * Appends the files of a pod's containers to the pod's file. The cluster stores the result as one
@@ -20,8 +20,11 @@ const SECTION = "X-Pod:";
  */
 export function withPodContainers(pod: string, containers: readonly PodContainerFile[]): string {
   const parts = containers.map(({ file, content }) => {
-    const text = renameSections(content.replace(/^\uFEFF/, ""), (name) => `${SECTION}${name}`);
-    return `[${FILE}${file}]\n${text}`;
+    const text = renameSections(
+      content.replace(/^\uFEFF/, ""),
+      (name) => `${CONTAINER_SECTION_PREFIX}${name}`,
+    );
+    return `[${CONTAINER_FILE_PREFIX}${file}]\n${text}`;
   });
   // The empty line ends a last line that is continued with a backslash.
   return [pod, ...parts].map((part) => `${part.trimEnd()}\n`).join("\n");
@@ -36,12 +39,16 @@ export function withPodContainers(pod: string, containers: readonly PodContainer
  * ```
  */
 export function podContainerFiles({ text, nodes }: UnitFile): PodContainerFile[] {
-  const own = nodes.filter(isSection).filter(({ name }) => !name.startsWith(SECTION));
+  const own = nodes
+    .filter(isSection)
+    .filter(({ name }) => !name.startsWith(CONTAINER_SECTION_PREFIX));
   return own.flatMap(({ name, start }, index) => {
-    if (!name.startsWith(FILE)) return [];
+    if (!name.startsWith(CONTAINER_FILE_PREFIX)) return [];
     const body = text.slice(start, own[index + 1]?.start).replace(/^.*\r?\n?/, "");
-    const content = renameSections(body, (section) => section.slice(SECTION.length));
-    return { file: name.slice(FILE.length), content: `${content.trimEnd()}\n` };
+    const content = renameSections(body, (section) =>
+      section.slice(CONTAINER_SECTION_PREFIX.length),
+    );
+    return { file: name.slice(CONTAINER_FILE_PREFIX.length), content: `${content.trimEnd()}\n` };
   });
 }
 
@@ -55,7 +62,9 @@ export function podContainerFiles({ text, nodes }: UnitFile): PodContainerFile[]
  * ```
  */
 export function withoutPodContainers({ text, nodes }: UnitFile): string {
-  const firstContainer = nodes.filter(isSection).find(({ name }) => name.startsWith(FILE));
+  const firstContainer = nodes
+    .filter(isSection)
+    .find(({ name }) => name.startsWith(CONTAINER_FILE_PREFIX));
   return text.slice(0, firstContainer?.start);
 }
 

@@ -14,7 +14,7 @@ function parseRange(text: string): PortRange | undefined {
 }
 
 /** Parses `ip:host:container/protocol`. Only the container port is required. */
-function parsePort(text: string, allowsChoice = false): PortMapping | undefined {
+export function parsePort(text: string, allowsChoice = false): PortMapping | undefined {
   const match = /^(?:(\[[^\]]*\]|[^:[\]]*):)?(?:([^:[\]]*):)?([^:/]+)(?:\/([^/]*))?$/.exec(text);
   if (match === null) return undefined;
   const [, first, second, container = "", protocol = "tcp"] = match;

@@ -9,17 +9,20 @@ const optionsOf = (text: string | undefined): readonly string[] =>
 const isAbsolute = (path: string | undefined): path is string =>
   path !== undefined && /^(\/|%[a-zA-Z])/.test(path);
 
-/** Volume=: `source:destination:options`. Only the destination is required. */
+/** Parses `source:destination:options`. Only the destination is required. */
+export function parseVolumeMount(text: string): VolumeMount | undefined {
+  const [first = "", second, options, ...more] = text.split(":");
+  const destination = second ?? first;
+  if (!isAbsolute(destination) || more.length > 0) return undefined;
+  const source = second === undefined ? "" : first;
+  return { ...(source === "" ? {} : { source }), destination, options: optionsOf(options) };
+}
+
+/** Volume=. */
 export const volumeMounts: ValueType<readonly VolumeMount[]> = lines(
   "volume",
   "/srv/data:/data:ro or data.volume:/data",
-  (text) => {
-    const [first = "", second, options, ...more] = text.split(":");
-    const destination = second ?? first;
-    if (!isAbsolute(destination) || more.length > 0) return undefined;
-    const source = second === undefined ? "" : first;
-    return { ...(source === "" ? {} : { source }), destination, options: optionsOf(options) };
-  },
+  parseVolumeMount,
 );
 
 /** Tmpfs=. */
@@ -49,16 +52,19 @@ function optionMap(text: string): Readonly<Record<string, string | true>> {
   );
 }
 
-/** Mount=: `type=…,source=…,destination=…`. The default type is `volume`. */
+/** Parses `type=…,source=…,destination=…`. The default type is `volume`. */
+export function parseMount(text: string): Mount | undefined {
+  const { type = "volume", source, src, ...others } = optionMap(text);
+  const from = source ?? src;
+  if (typeof type !== "string" || !MOUNT_TYPES.has(type) || from === true) return undefined;
+  return { type, ...(from ? { source: from } : {}), options: others };
+}
+
+/** Mount=. */
 export const mounts: ValueType<readonly Mount[]> = words(
   "mount",
   "type=bind,source=/srv,destination=/srv",
-  (text) => {
-    const { type = "volume", source, src, ...others } = optionMap(text);
-    const from = source ?? src;
-    if (typeof type !== "string" || !MOUNT_TYPES.has(type) || from === true) return undefined;
-    return { type, ...(from ? { source: from } : {}), options: others };
-  },
+  parseMount,
 );
 
 /** AddDevice=: `host:container:rwm`. A leading `-` makes the device optional. */

@@ -89,7 +89,7 @@ export function removeAssignment(
 }
 
 /** Matches text that ends in a continuation, possibly followed by comment lines. */
-const ENDS_IN_CONTINUATION =
+export const ENDS_IN_CONTINUATION: RegExp =
   /(?<!\\)(?:\\\\)*\\(?:[\n\r\0]+[ \t]*[#;][^\n\r\0]*)*(?:(?:\n\r?|\r\n?)\0?|\0)?$/;
 
 function insert(file: UnitFile, offset: number, lines: string): UnitFile {

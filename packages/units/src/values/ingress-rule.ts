@@ -72,6 +72,16 @@ export function readIngressRule(words: readonly string[]): IngressRule | Ingress
   return { host, path, port, ...options };
 }
 
+/** Like {@link readIngressRule}, but leaves out invalid words. Returns undefined for an invalid address. */
+export function readValidIngressRule(words: readonly string[]): IngressRule | undefined {
+  const rule = readIngressRule(words);
+  if (!("message" in rule)) return rule;
+  if (rule.word > 0) return readValidIngressRule(words.toSpliced(rule.word, 1));
+  // Only the port may be missing.
+  const withPort = readIngressRule([words[0] ?? "", "1"]);
+  return "message" in withPort ? undefined : withPort;
+}
+
 function isHost(host: string): boolean {
   const labels = host.replace(/^\*\./, "").split(".");
   // A numeric last label is an IP address, which TLS clients do not send as a server name.

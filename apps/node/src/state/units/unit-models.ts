@@ -70,7 +70,7 @@ interface CachedUnit {
 export class UnitModels {
   readonly #cache = new Map<string, readonly CachedUnit[]>();
 
-  get(name: string, unit: { readonly hash: string; readonly content: string }): ParsedUnit {
+  get(name: string, unit: { readonly hash?: string; readonly content: string }): ParsedUnit {
     const { content } = unit;
     const cached = this.#cache.get(name) ?? [];
     const known = cached.find((version) => version.content === content);
