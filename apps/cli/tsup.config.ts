@@ -8,7 +8,7 @@ import { esm, oneInitializerName, TEXT_LOADERS, toAscii } from "../../tsup.base.
 const LIBRARIES = ["commander", "valibot", "yaml"];
 /** The imports of everyday commands. */
 const BUNDLED =
-  /^(commander|yaml|@flotilla\/((client|compose|internal|deploy\/internal)(\/.*)?|units(\/node|\/internal)?|image\/(reference|build\/context|internal\/build-context)|raft))$/;
+  /^(commander|yaml|@flotilla\/((client|compose|internal|deploy)(\/.*)?|units(\/node|\/internal)?|image\/(reference|build\/context|internal\/build-context)|raft))$/;
 
 function licenceOf(name: string): string {
   const entry = createRequire(import.meta.url).resolve(name);
@@ -44,6 +44,8 @@ const directImports: NonNullable<Options["esbuildPlugins"]>[number] = {
   name: "direct-imports",
   setup(build) {
     const modules: Record<string, Map<string, string>> = {
+      "@flotilla/deploy": modulesOf("deploy/src/index.ts"),
+      "@flotilla/deploy/internal/units": modulesOf("deploy/src/units.ts"),
       "@flotilla/deploy/internal": modulesOf("deploy/src/internal.ts"),
       "@flotilla/deploy/internal/light": modulesOf("deploy/src/light.ts"),
       "@flotilla/client/internal": modulesOf("client/src/internal.ts"),

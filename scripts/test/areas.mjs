@@ -70,7 +70,11 @@ export const AREAS = {
     ],
   },
   "folders of units": {
-    sources: [packages("units"), cli("folder- unit- cluster-units"), commands("units")],
+    sources: [
+      packages("units deploy/src/folder deploy/src/unit deploy/test"),
+      cli("unit- cluster-units"),
+      commands("units"),
+    ],
     tests: [
       harnessTests("folders units fleet comparison/quadlet compatibility/timers"),
       harnessTests("compatibility/data simulation"),

@@ -43,11 +43,12 @@ export class Exit extends Error {
   }
 }
 
-/** Converts an error of a deployment's steps. A count that it refuses is a fault of the command line. */
+/** Converts an error of a deployment's steps. A refused count or file size is a usage error. */
 export function fromDeployError(error: DeployError): CliError {
   const { code, message, hint, details } = error;
   const isOfScale = code === "invalid-scale";
-  const options = { code, hint, details, cause: error, exitCode: isOfScale ? 2 : 1 };
+  const exitCode = isOfScale || code === "too-large" ? 2 : 1;
+  const options = { code, hint, details, cause: error, exitCode };
   return new CliError(isOfScale ? `--scale: ${message}` : message, options);
 }
 

@@ -1,11 +1,12 @@
 import { ClientError } from "@flotilla/client";
+import { DeployError } from "@flotilla/deploy/internal/light";
 import { type Command, CommanderError } from "commander";
 import { programWith } from "./command-line/base-program.js";
 import { watchOutput } from "./command-line/closed-pipe.js";
 import { type HelpTopic, helpTopic } from "./command-line/help.js";
 import { separatePassedOn } from "./command-line/passed-on.js";
 import { withFullVerb } from "./command-line/verb.js";
-import { CliError, Exit, errorText, INTERRUPTED } from "./errors.js";
+import { CliError, Exit, errorText, fromDeployError, INTERRUPTED } from "./errors.js";
 import { type Environment, normalizeOptions, wantsDebug } from "./options/global-options.js";
 import { forStream } from "./output/printable.js";
 
@@ -36,7 +37,8 @@ export async function main(
       // Do not wait for requests that are still in flight.
       process.exit(error.exitCode);
     }
-    return report(error, wantsDebug(program.getOptionValue("debug")));
+    const shown = DeployError.is(error) ? fromDeployError(error) : error;
+    return report(shown, wantsDebug(program.getOptionValue("debug")));
   }
 }
 

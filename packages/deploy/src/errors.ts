@@ -4,6 +4,16 @@ import type { Consequence, DeploymentInfo } from "@flotilla/client";
 export type DeployErrorCode =
   /** An option is not valid. */
   | "invalid-argument"
+  /** A unit file or a folder of them cannot be loaded. `details` has each problem with its place. */
+  | "bad-unit"
+  /** A unit file exceeds the size limit. */
+  | "too-large"
+  /** The directory has no unit files. */
+  | "unknown-unit"
+  /** The cluster has another version of a folder, or its units or volumes belong to another application. */
+  | "unit-differs"
+  /** A folder mounts a local path in a way that cannot work. */
+  | "unsupported"
   /** The options that the move from Docker has remembered for the project cannot be read. */
   | "unreadable-options"
   /** A count of `scale` is refused, or is for a service that has no replicas. */

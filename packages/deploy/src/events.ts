@@ -7,6 +7,10 @@ import type { ProjectPlan } from "./up/project-plan.js";
 export type DeployWarningCode =
   /** A Compose file has a doubtful value, such as a variable that is not set. */
   | "compose-file"
+  /** A unit file has a doubtful line. The message is its whole text, with its place and any hint. */
+  | "unit-file"
+  /** A folder may not be what the user takes it for. */
+  | "folder"
   /** The cluster warns of a plan or a deployment. The message is its whole text, with any hint. */
   | "cluster"
   /** A local path or a volume may not have the data that the user expects. */
@@ -31,6 +35,8 @@ export interface DeployWarning {
   readonly message: Warning;
   /** The position of the cause, if it is in a file. */
   readonly location?: SourceLocation;
+  /** What the user can do about it. */
+  readonly hint?: string;
 }
 
 /** A build, a pull, or the copy of a local path to its volume. All of its events have the same object. */
@@ -48,6 +54,8 @@ export type Transfer =
 /** A step of a deployment. Later releases may add types, so ignore those that you do not know. */
 export type DeployEvent =
   | ({ readonly type: "warning" } & DeployWarning)
+  /** A fact about the files that the user may want to know. */
+  | { readonly type: "note"; readonly message: string; readonly hint?: string }
   /** The keys of the files that are ignored, or that work differently than under Docker. */
   | { readonly type: "notices"; readonly notices: readonly Notice[] }
   /** Another deployment of the project is `active`, and `ahead` more wait before this one. */

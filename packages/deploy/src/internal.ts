@@ -5,6 +5,7 @@
  * @module
  */
 export type { DeployContext, Warn } from "./context.js";
+export { bindRow } from "./data/bind-rows.js";
 export type { PathSource } from "./data/cluster-conversion.js";
 export { dataLeftInDocker } from "./data/docker-volumes.js";
 export type { PlacementUnit } from "./data/eligibility.js";
@@ -23,6 +24,12 @@ export { reportFailure } from "./deployment/report-failure.js";
 export { reserve } from "./deployment/reservation.js";
 export { DeployError } from "./errors.js";
 export type { DeployEvent, Transfer } from "./events.js";
+export { contentOf } from "./folder/compiler/folder.js";
+export { loadFolder } from "./folder/compiler/load-folder.js";
+export { folderDataInDocker } from "./folder/docker-volumes.js";
+export { type PreparedFolder, prepareFolder } from "./folder/plan/prepare.js";
+export { placementRequest, refuseEdits, refuseStranded } from "./folder/refusals.js";
+export { DEPLOY, type DeploySettings, deployRequest, startRequest } from "./folder/request.js";
 export { implicitBuildArgs, sentContexts } from "./images/build-inputs.js";
 export { findCredentials } from "./images/credentials.js";
 export { fetchImages } from "./images/fetch-images.js";

@@ -3,7 +3,6 @@
 export { systemClock } from "./clock.js";
 export { shellExitCode } from "./container/shell-exit-code.js";
 export { healthCommand } from "./container/until-healthy.js";
-export { BUILTIN_TARGETS } from "./jobs/builtin.js";
 export { removeStalePaths } from "./service/cleanup-paths.js";
 export { shouldRestart } from "./service/restart.js";
 export { machineSize } from "./settings/machine-size.js";

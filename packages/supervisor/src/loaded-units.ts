@@ -1,8 +1,8 @@
 import type { UnitModel } from "@flotilla/units";
+import { BUILTIN_TARGETS } from "@flotilla/units/internal";
 import { type BackingDevice, backingDevice, hasUdev } from "./device/device-of.js";
 import { NeededDevices } from "./device/needed-devices.js";
 import { SupervisorError } from "./errors.js";
-import { BUILTIN_TARGETS } from "./jobs/builtin.js";
 import { DependencyGraph } from "./jobs/graph.js";
 import { isDown } from "./jobs/job-type.js";
 import type { SliceControl } from "./slice/limits.js";

@@ -33,6 +33,7 @@ export { AUTOSCALE_LIMITS } from "./keys/autoscale-keys.js";
 export { CAPABILITIES, ERROR_NUMBERS, SYSTEM_CALLS } from "./keys/kernel-names.js";
 export { findSection } from "./keys/sections.js";
 export { unitDropIns } from "./load/drop-ins.js";
+export { BUILTIN_TARGETS } from "./names/builtin-targets.js";
 export { UNIT_NAME_LENGTH_MAX } from "./names/unit-name.js";
 export { podContainerFiles, withoutPodContainers, withPodContainers } from "./pod/bundle.js";
 export { isPodOwnedKey } from "./pod/owned-keys.js";

@@ -1,5 +1,5 @@
+import type { UnitArgument } from "@flotilla/deploy/internal/units";
 import { Progress } from "../output/terminal.js";
-import type { UnitArgument } from "../unit-files/unit-argument.js";
 import { attempt, type UnitContext } from "./outcome.js";
 
 /**

@@ -1,10 +1,10 @@
 import { ClientError, type DesiredState, type MachineInfo, type UnitInfo } from "@flotilla/client";
+import { type UnitArgument, unitArgument } from "@flotilla/deploy/internal/units";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../command-context.js";
 import { CliError, errorText, INTERRUPTED } from "../errors.js";
 import { machineLegends } from "../output/machine-names.js";
 import type { Outcomes } from "../output/output.js";
-import { type UnitArgument, unitArgument } from "../unit-files/unit-argument.js";
 
 /** A command's outcome for one unit, as printed by `-o json`. */
 export interface UnitOutcome {

@@ -1,9 +1,12 @@
 import { dirname, join } from "node:path";
 import type { Client, UnitInfo } from "@flotilla/client";
+import {
+  podFileOf,
+  readTemplateFile,
+  readUnitFile,
+  unitArgument,
+} from "@flotilla/deploy/internal/units";
 import { podNameOf } from "@flotilla/units/internal";
-import { podFileOf } from "../unit-files/pod-files.js";
-import { unitArgument } from "../unit-files/unit-argument.js";
-import { readTemplateFile, readUnitFile } from "../unit-files/unit-source.js";
 
 /** Returns the path of the pod if an argument names the local file of one of its containers. */
 export function podPathOf(arg: string): string | undefined {

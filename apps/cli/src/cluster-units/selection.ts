@@ -1,9 +1,9 @@
 import { basename } from "node:path";
 import type { UnitInfo } from "@flotilla/client";
+import { unitArgument } from "@flotilla/deploy/internal/units";
 import { shellWord } from "@flotilla/internal";
 import { compilePattern, parseUnitName, serviceNameOf } from "@flotilla/units";
 import { CliError } from "../errors.js";
-import { unitArgument } from "../unit-files/unit-argument.js";
 import type { UnitContext } from "./outcome.js";
 
 /** A parsed argument: an exact unit name, or a matcher for a pattern or a template's instances. */

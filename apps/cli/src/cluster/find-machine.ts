@@ -1,6 +1,6 @@
 import type { Client, MachineInfo } from "@flotilla/client";
+import { unitArgument } from "@flotilla/deploy/internal/units";
 import { CliError } from "../errors.js";
-import { unitArgument } from "../unit-files/unit-argument.js";
 
 /** The minimum length of an ID prefix. A shorter one is probably a typing error. */
 const BEGINNING_MIN = 3;

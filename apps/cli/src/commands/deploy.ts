@@ -1,5 +1,11 @@
 import type { JournalLine, PutRollout, RolloutInfo, RolloutRevision } from "@flotilla/client";
 import { isActiveRollout } from "@flotilla/client/internal";
+import {
+  readDeployedFile,
+  singleDrafts,
+  unitArgument,
+  warnOfIdleLinks,
+} from "@flotilla/deploy/internal/units";
 import type { Command } from "commander";
 import { withOutcomes } from "../cluster-units/outcome.js";
 import { podPathOf } from "../cluster-units/pod-arguments.js";
@@ -12,16 +18,14 @@ import {
 } from "../cluster-units/wait-options.js";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
-import { singleDrafts, warnOfIdleLinks } from "../folder-plan/idle-links.js";
 import { numberOption } from "../options/number-option.js";
 import { spanOption } from "../options/span-option.js";
 import { formatOption, withFormat } from "../output/format-option.js";
 import { machineLegends } from "../output/machine-names.js";
 import { table } from "../output/table.js";
+import { reporting } from "../output/warnings.js";
 import { folderArgument } from "../unit-actions/folder/argument.js";
 import { refuseFolderMember } from "../unit-actions/unapplied-edit.js";
-import { unitArgument } from "../unit-files/unit-argument.js";
-import { readDeployedFile } from "../unit-files/unit-source.js";
 
 interface DeployOptions extends GivenWaitOptions {
   readonly atOnce: string;
@@ -171,7 +175,7 @@ async function deploy(context: Context, file: string, options: DeployOptions): P
   }
   const strategy = strategyOf(options);
   await refuseFolderMember(context.api, unit);
-  await warnOfIdleLinks(context, singleDrafts(unit, content));
+  await warnOfIdleLinks(reporting(context), singleDrafts(unit, content));
   await rollOut(context, unit.name.name, { content, ...strategy }, options);
 }
 

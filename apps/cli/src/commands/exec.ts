@@ -1,8 +1,8 @@
+import { unitArgument } from "@flotilla/deploy/internal/units";
 import { Command } from "commander";
 import type { Context } from "../command-context.js";
 import { containerInPlaceOf } from "../containers/names.js";
 import { type ExecOptions, exec } from "../exec/exec.js";
-import { unitArgument } from "../unit-files/unit-argument.js";
 
 /**
  * Creates `flotilla exec`, which runs a command in a service's context and passes on its output and

@@ -1,6 +1,7 @@
 import { getSystemErrorName } from "node:util";
 import type { Explanation, UnitStatusReport } from "@flotilla/client";
 import { splitPins } from "@flotilla/client/internal";
+import { unitArgument } from "@flotilla/deploy/internal/units";
 import type { Command } from "commander";
 import { withContainerArguments } from "../cluster-units/pod-arguments.js";
 import { Selection } from "../cluster-units/selection.js";
@@ -21,7 +22,6 @@ import {
 } from "../output/machine-names.js";
 import { printable } from "../output/printable.js";
 import { ago, bytes, longTime } from "../output/times.js";
-import { unitArgument } from "../unit-files/unit-argument.js";
 
 /** Adds `cat`, `status`, `journal`, `explain` and `cluster`. */
 export function addInspection(program: Command, context: ContextOf): void {

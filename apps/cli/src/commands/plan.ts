@@ -6,21 +6,25 @@ import type {
   PlanResult,
 } from "@flotilla/client";
 import { splitPins } from "@flotilla/client/internal";
+import {
+  readDeployedFile,
+  singleDrafts,
+  unitArgument,
+  warnOfIdleLinks,
+} from "@flotilla/deploy/internal/units";
 import { Argument, type Command } from "commander";
 import { getMachine } from "../cluster/find-machine.js";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
-import { singleDrafts, warnOfIdleLinks } from "../folder-plan/idle-links.js";
 import { numberOption } from "../options/number-option.js";
 import { formatOption } from "../output/format-option.js";
 import { type MachineNamer, machineNames } from "../output/machine-names.js";
+import { reporting } from "../output/warnings.js";
 import { printConsequences } from "../projects/deployment/plan.js";
 import { putRequest, runsAgain } from "../unit-actions/desire.js";
 import { folderArgument } from "../unit-actions/folder/argument.js";
 import { instancesToScale } from "../unit-actions/scale.js";
 import { refuseFolderMember } from "../unit-actions/unapplied-edit.js";
-import { unitArgument } from "../unit-files/unit-argument.js";
-import { readDeployedFile } from "../unit-files/unit-source.js";
 
 const UNIT_VERBS = ["submit", "load", "start", "stop", "unload"] as const;
 const MACHINE_VERBS = ["cordon", "uncordon", "drain"] as const;
@@ -143,7 +147,10 @@ async function raises(
   if (edit !== undefined) throw edit;
 
   const files = requests.flatMap(({ unit, body }) => singleDrafts(unit, body.content ?? ""));
-  await warnOfIdleLinks(context, files, { onlyHandlers: desired === "inactive", planned: desired });
+  await warnOfIdleLinks(reporting(context), files, {
+    onlyHandlers: desired === "inactive",
+    planned: desired,
+  });
   const units = requests.map(({ unit, known, body: { content, desired: state } }) => ({
     name: unit.name.name,
     desired: state,

@@ -25,6 +25,10 @@ export function deployContext(context: Context, options: PrintOptions = {}): Dep
 
   const report: DeployContext["report"] = async (event) => {
     switch (event.type) {
+      case "note":
+        context.note(printable(`note: ${event.message}`));
+        if (event.hint !== undefined) context.note(printable(`  hint: ${event.hint}`));
+        return;
       case "notices":
         return printNotices(context, event.notices);
       case "queued":

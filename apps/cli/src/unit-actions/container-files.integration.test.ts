@@ -3,12 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { UnitInfo } from "@flotilla/client";
 import { withPins } from "@flotilla/client/internal";
+import { readUnitFile, unitArgument } from "@flotilla/deploy/internal/units";
 import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../test/context.js";
 import { withOutcomes } from "../cluster-units/outcome.js";
 import { Selection } from "../cluster-units/selection.js";
-import { unitArgument } from "../unit-files/unit-argument.js";
-import { readUnitFile } from "../unit-files/unit-source.js";
 import { putRequest } from "./desire.js";
 import { reportStarts } from "./report-starts.js";
 

@@ -6,6 +6,22 @@ import type {
   UnitInfo,
   Warning,
 } from "@flotilla/client";
+import type { PreparedFolder } from "@flotilla/deploy/internal";
+import type { Draft } from "@flotilla/deploy/internal/units";
+import {
+  claimingFolder,
+  companionsOf,
+  folderOf,
+  isContainerPath,
+  isSameFile,
+  podFileOf,
+  readTemplateFile,
+  readUnitFile,
+  singleDrafts,
+  type UnitArgument,
+  unitArgument,
+  warnOfIdleLinks,
+} from "@flotilla/deploy/internal/units";
 import { isOneOf } from "@flotilla/internal";
 import { attemptAll } from "../cluster-units/attempt-all.js";
 import {
@@ -25,17 +41,8 @@ import {
 } from "../cluster-units/wait.js";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
-import type { Draft } from "../folder-compiler/draft.js";
-import { claimingFolder } from "../folder-plan/claimed-units.js";
-import { companionsOf } from "../folder-plan/companions.js";
-import { folderOf } from "../folder-plan/deployed.js";
-import { singleDrafts, warnOfIdleLinks } from "../folder-plan/idle-links.js";
-import type { PreparedFolder } from "../folder-plan/prepare.js";
+import { reporting } from "../output/warnings.js";
 import { findTemplateSource, instanceContent } from "../unit-files/instance-content.js";
-import { podFileOf } from "../unit-files/pod-files.js";
-import { isSameFile } from "../unit-files/same-file.js";
-import { type UnitArgument, unitArgument } from "../unit-files/unit-argument.js";
-import { isContainerPath, readTemplateFile, readUnitFile } from "../unit-files/unit-source.js";
 import { confirmStop } from "./confirm-stop.js";
 import { reportStarts } from "./report-starts.js";
 import { prepareSilently, unappliedEdit } from "./unapplied-edit.js";
@@ -71,7 +78,9 @@ export async function raiseState(
   units.push(
     ...(await attemptAll(context, containers, (own, one) => put(own, one, desired, putting))),
   );
-  await warnOfIdleLinks(context, putting.files, { onlyHandlers: desired === "inactive" });
+  await warnOfIdleLinks(reporting(context), putting.files, {
+    onlyHandlers: desired === "inactive",
+  });
 
   const companions = desired === "launched" ? await companionsOf(context, units, "start") : [];
   for (const name of companions) units.push((await context.api.put(name, { desired })).unit);

@@ -8,8 +8,7 @@ import { runCli } from "../../test/run-cli.js";
 import { instancesToScale } from "./scale.js";
 // The CLI loads this on demand, which would count against the first test's timeout.
 import "../commands/units/lint.js";
-import { unitArgument } from "../unit-files/unit-argument.js";
-import { readUnitFile } from "../unit-files/unit-source.js";
+import { readUnitFile, unitArgument } from "@flotilla/deploy/internal/units";
 
 const folder = mkdtempSync(join(tmpdir(), "flotilla-limits-"));
 afterAll(() => rmSync(folder, { recursive: true }));

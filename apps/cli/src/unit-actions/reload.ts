@@ -1,7 +1,7 @@
+import type { UnitArgument } from "@flotilla/deploy/internal/units";
 import { addressOf, attempt, placeText, type UnitContext } from "../cluster-units/outcome.js";
 import { Selection } from "../cluster-units/selection.js";
 import { CliError } from "../errors.js";
-import type { UnitArgument } from "../unit-files/unit-argument.js";
 
 /** `flotilla reload`: runs ExecReload=. A template's instances take turns, up to the first failure. */
 export async function reload(context: UnitContext, args: readonly string[]): Promise<void> {

@@ -1,5 +1,13 @@
 import type { Client, Consequence, UnitInfo } from "@flotilla/client";
 import { secondWriter } from "@flotilla/client/internal";
+import {
+  dropInOwner,
+  hasContainerSection,
+  instanceDropIns,
+  readTemplateFile,
+  readUnitFile,
+  unitArgument,
+} from "@flotilla/deploy/internal/units";
 import { INSTANCES_MAX } from "@flotilla/internal";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import type { UnitContext } from "../cluster-units/outcome.js";
@@ -7,14 +15,6 @@ import { podPathOf, withTheirContainers } from "../cluster-units/pod-arguments.j
 import { poll, type WaitOptions } from "../cluster-units/wait.js";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
-import { instanceDropIns } from "../unit-files/local-drop-ins.js";
-import { unitArgument } from "../unit-files/unit-argument.js";
-import {
-  dropInOwner,
-  hasContainerSection,
-  readTemplateFile,
-  readUnitFile,
-} from "../unit-files/unit-source.js";
 import { raiseState, report } from "./desire.js";
 import { destroy, reportRemovals } from "./destroy.js";
 

@@ -1,8 +1,8 @@
 import { join } from "node:path";
+import { unitArgument } from "@flotilla/deploy/internal/units";
 import { expect, it } from "vitest";
 import { contextOf } from "../../test/context.js";
 import { folderWith, service } from "../../test/folder.js";
-import { unitArgument } from "../unit-files/unit-argument.js";
 import { putRequest } from "./desire.js";
 import { reportUnappliedEdits } from "./unapplied-edit.js";
 

@@ -3,23 +3,26 @@
 import { existsSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import type { Client, UnitDetail } from "@flotilla/client";
+import type { PreparedFolder } from "@flotilla/deploy/internal";
+import {
+  claimingFolder,
+  dropInOwner,
+  dropInsOf,
+  folderNameOf,
+  folderOf,
+  hasContainerSection,
+  isDirectory,
+  isIncluded,
+  isSameFile,
+  readTemplateFile,
+  readUnitFile,
+  type UnitArgument,
+  unitArgument,
+} from "@flotilla/deploy/internal/units";
 import { serviceNameOf } from "@flotilla/units";
 import type { UnitContext } from "../cluster-units/outcome.js";
 import type { Context } from "../command-context.js";
 import { CliError } from "../errors.js";
-import { folderNameOf, isDirectory } from "../folder-compiler/listing.js";
-import { claimingFolder } from "../folder-plan/claimed-units.js";
-import { folderOf } from "../folder-plan/deployed.js";
-import type { PreparedFolder } from "../folder-plan/prepare.js";
-import { dropInsOf, isIncluded } from "../unit-files/local-drop-ins.js";
-import { isSameFile } from "../unit-files/same-file.js";
-import { type UnitArgument, unitArgument } from "../unit-files/unit-argument.js";
-import {
-  dropInOwner,
-  hasContainerSection,
-  readTemplateFile,
-  readUnitFile,
-} from "../unit-files/unit-source.js";
 
 /**
  * Returns an error if the local files of an argument differ from the cluster's version of the unit or its
@@ -71,8 +74,9 @@ export async function prepareSilently(
   context: Context,
   directory: string,
 ): Promise<PreparedFolder> {
-  const { prepareFolder } = await import("../folder-plan/prepare.js");
-  const silent = { ...context, note: () => undefined, warn: () => undefined };
+  const { prepareFolder } = await import("@flotilla/deploy/internal");
+  const { api, consent } = context;
+  const silent = { api, consent, report: () => undefined, warn: () => undefined };
   return prepareFolder(silent, directory, { replace: false });
 }
 

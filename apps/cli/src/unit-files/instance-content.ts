@@ -1,10 +1,15 @@
 import { type Client, ClientError, type UnitDetail, type UnitInfo } from "@flotilla/client";
 import { splitPins } from "@flotilla/client/internal";
+import type { UnitArgument } from "@flotilla/deploy/internal/units";
+import {
+  dropInOwner,
+  hasContainerSection,
+  instanceDropIns,
+  readTemplateFile,
+  withDropIns,
+} from "@flotilla/deploy/internal/units";
 import { parseUnitName } from "@flotilla/units";
 import { CliError } from "../errors.js";
-import { instanceDropIns, withDropIns } from "./local-drop-ins.js";
-import type { UnitArgument } from "./unit-argument.js";
-import { dropInOwner, hasContainerSection, readTemplateFile } from "./unit-source.js";
 
 /** The units at the time of a command's first question. `scale` asks once for each instance. */
 const listed = new WeakMap<Client, Promise<readonly UnitInfo[]>>();

@@ -2,12 +2,16 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { withPins } from "@flotilla/client/internal";
+import {
+  readDeployedFile,
+  readUnitFile,
+  type UnitArgument,
+  unitArgument,
+} from "@flotilla/deploy/internal/units";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../test/context.js";
 import { putRequest } from "../unit-actions/desire.js";
-import { type UnitArgument, unitArgument } from "./unit-argument.js";
-import { readDeployedFile, readUnitFile } from "./unit-source.js";
 
 const modelOf = (name: string, text: string) =>
   loadUnit(name, parseUnitFile(text)).unit ?? expect.unreachable(text);

@@ -1,12 +1,11 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { readUnitFile, unitArgument } from "@flotilla/deploy/internal/units";
 import { parseUnitFile } from "@flotilla/units";
 import { podContainerFiles } from "@flotilla/units/internal";
 import { expect, it, onTestFinished } from "vitest";
 import { podPathOf } from "../cluster-units/pod-arguments.js";
-import { unitArgument } from "./unit-argument.js";
-import { readUnitFile } from "./unit-source.js";
 
 function folder(files: Record<string, string>): (name: string) => string {
   const directory = mkdtempSync(join(tmpdir(), "flotilla-pods-"));

@@ -1,4 +1,5 @@
 import type { Autoscaler, PutAutoscale } from "@flotilla/client";
+import { unitArgument } from "@flotilla/deploy/internal/units";
 import { formatTimeSpan } from "@flotilla/units";
 import { AUTOSCALE_LIMITS } from "@flotilla/units/internal";
 import { requireKeptSettings } from "../../cluster/kept-settings.js";
@@ -8,7 +9,6 @@ import { CliError } from "../../errors.js";
 import { numberOption } from "../../options/number-option.js";
 import { spanOption } from "../../options/span-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
-import { unitArgument } from "../../unit-files/unit-argument.js";
 
 /** Options of `flotilla autoscale set`. Those that are left out keep their values. */
 export interface PolicyOptions {

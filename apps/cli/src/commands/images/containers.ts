@@ -1,9 +1,9 @@
+import { unitArgument } from "@flotilla/deploy/internal/units";
 import { getMachine } from "../../cluster/find-machine.js";
 import type { Context } from "../../command-context.js";
 import { showImages } from "../../images/image-names.js";
 import { printable } from "../../output/printable.js";
 import { TransferProgress } from "../../output/transfer-progress.js";
-import { unitArgument } from "../../unit-files/unit-argument.js";
 
 /** Options of `diff` and `commit`. */
 export interface ContainerOptions {

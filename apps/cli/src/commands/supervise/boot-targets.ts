@@ -1,4 +1,4 @@
-import { BUILTIN_TARGETS } from "@flotilla/supervisor/internal";
+import { BUILTIN_TARGETS } from "@flotilla/units/internal";
 
 /** The boot target, which pulls in all other units. */
 export const DEFAULT_TARGET = "default.target";

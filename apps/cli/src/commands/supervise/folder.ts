@@ -1,7 +1,7 @@
 import { readdir } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
+import { limitedFileSystem } from "@flotilla/deploy/internal/units";
 import { messageOf } from "@flotilla/internal";
-import { BUILTIN_TARGETS } from "@flotilla/supervisor/internal";
 import {
   isValidUnitName,
   parseUnitFile,
@@ -9,8 +9,8 @@ import {
   type StoredUnit,
   UnitStore,
 } from "@flotilla/units";
+import { BUILTIN_TARGETS } from "@flotilla/units/internal";
 import { CliError } from "../../errors.js";
-import { limitedFileSystem } from "../../unit-files/unit-file-limit.js";
 import { bootTargets, DEFAULT_TARGET } from "./boot-targets.js";
 
 /**

@@ -1,4 +1,5 @@
 import { dirname, isAbsolute, relative } from "node:path";
+import { limitedFileSystem } from "@flotilla/deploy/internal/units";
 import {
   checkUnit,
   type Diagnostic,
@@ -8,7 +9,6 @@ import {
   type UnitStore,
 } from "@flotilla/units";
 import { isQuadletName } from "@flotilla/units/internal";
-import { limitedFileSystem } from "../../unit-files/unit-file-limit.js";
 import { judge, masked } from "./judge.js";
 import { judgeQuadlet } from "./judge-quadlet.js";
 import { checkOrderOf, filesOf, loadWithNamed } from "./order.js";

@@ -1,4 +1,12 @@
 import { dirname, join, resolve } from "node:path";
+import { contentOf, loadFolder } from "@flotilla/deploy/internal";
+import { DeployError } from "@flotilla/deploy/internal/light";
+import {
+  dropInsOf,
+  isContainerPath,
+  readPodContainers,
+  readUnitText,
+} from "@flotilla/deploy/internal/units";
 import { whyUnsupported } from "@flotilla/supervisor/internal";
 import {
   checkUnit,
@@ -10,13 +18,6 @@ import {
   type UnitFile,
 } from "@flotilla/units";
 import { podContainerFiles, withPodContainers } from "@flotilla/units/internal";
-import { CliError } from "../../errors.js";
-import { contentOf } from "../../folder-compiler/folder.js";
-import { loadFolder } from "../../folder-compiler/load-folder.js";
-import { dropInsOf } from "../../unit-files/local-drop-ins.js";
-import { readPodContainers } from "../../unit-files/pod-files.js";
-import { readUnitText } from "../../unit-files/unit-file-limit.js";
-import { isContainerPath } from "../../unit-files/unit-source.js";
 import { labelOf } from "./check-sources.js";
 import { refusedByCluster } from "./judge.js";
 import type { Source } from "./sources.js";
@@ -108,7 +109,7 @@ function orFailure(path: string, check: () => readonly Diagnostic[]): readonly D
   try {
     return check();
   } catch (error) {
-    if (!(error instanceof CliError)) throw error;
+    if (!DeployError.is(error)) throw error;
     return [errorIn(path, "bad-unit", error.message, error.hint)];
   }
 }

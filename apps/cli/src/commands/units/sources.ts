@@ -1,10 +1,11 @@
 import { stat } from "node:fs/promises";
 import { basename, resolve } from "node:path";
+import { DeployError } from "@flotilla/deploy/internal/light";
+import { checkUnitSize, readUnitBytes } from "@flotilla/deploy/internal/units";
 import { messageOf } from "@flotilla/internal";
 import { isValidUnitName, UnitStore } from "@flotilla/units";
 import { decodeUnitFile, findUnitFiles, nodeFileSystem, ownerOfDropIn } from "@flotilla/units/node";
 import { CliError } from "../../errors.js";
-import { checkUnitSize, readUnitBytes } from "../../unit-files/unit-file-limit.js";
 import { NO_FOLDER } from "./unit-folder.js";
 
 /** A unit file that was named on the command line. */
@@ -66,7 +67,7 @@ function read(path: string): string {
   try {
     return decodeUnitFile(readUnitBytes(path));
   } catch (cause) {
-    if (cause instanceof CliError) throw cause;
+    if (DeployError.is(cause)) throw cause;
     throw new CliError(`cannot read ${path}: ${messageOf(cause)}`, {
       cause,
       hint: hintOfName(path),

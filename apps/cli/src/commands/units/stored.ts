@@ -1,5 +1,6 @@
 import { statSync } from "node:fs";
 import { basename, delimiter, dirname, resolve } from "node:path";
+import { limitedFileSystem } from "@flotilla/deploy/internal/units";
 import {
   compilePattern,
   isValidUnitName,
@@ -10,7 +11,6 @@ import {
 } from "@flotilla/units";
 import { CliError, Exit } from "../../errors.js";
 import { isDataFormat, showData } from "../../output/output.js";
-import { limitedFileSystem } from "../../unit-files/unit-file-limit.js";
 import { printError, printOut } from "./terminal.js";
 
 export interface StoreOptions {

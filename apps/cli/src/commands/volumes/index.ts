@@ -6,6 +6,7 @@ import type {
   RemoveVolumeQuery,
   VolumeInfo,
 } from "@flotilla/client";
+import { unitArgument } from "@flotilla/deploy/internal/units";
 import { type Command, Option } from "commander";
 import { untilArrived } from "../../cluster-units/replaced.js";
 import type { Context, ContextOf } from "../../command-context.js";
@@ -13,7 +14,6 @@ import { lossText, standbyText } from "../../descriptions/standby.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { bytes } from "../../output/times.js";
-import { unitArgument } from "../../unit-files/unit-argument.js";
 import { addSnapshots } from "./snapshots.js";
 import { unlinkedText } from "./unlinked.js";
 

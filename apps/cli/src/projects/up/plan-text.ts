@@ -1,12 +1,11 @@
 import type { CopyPlan, DeploymentPlan, ServicePlan } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import { isTimer, PROJECT_TERMS, type ProjectPlan } from "@flotilla/deploy/internal";
+import { bindRow, isTimer, PROJECT_TERMS, type ProjectPlan } from "@flotilla/deploy/internal";
 import { composeKeysText } from "@flotilla/internal/compose";
 import { printable } from "../../output/printable.js";
 import { longTime } from "../../output/times.js";
 import { checkpointText, dataRows } from "../checkpoints.js";
 import { shownName } from "../deployed.js";
-import { bindRow } from "./bind-rows.js";
 import { protectionRow } from "./protection-rows.js";
 
 /** Formats a plan as aligned lines: verb, object, explanation. */

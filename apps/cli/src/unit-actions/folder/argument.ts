@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import type { Client } from "@flotilla/client";
+import { isDirectory, unitFilesIn } from "@flotilla/deploy/internal/units";
 import { isValidUnitName } from "@flotilla/units";
 import { CliError } from "../../errors.js";
-import { isDirectory, unitFilesIn } from "../../folder-compiler/listing.js";
 
 const FOLDER_VERBS = ["start", "deploy", "stop", "destroy"];
 

@@ -2,24 +2,32 @@
 
 import type { SubmittedDeployment, UpRequest } from "@flotilla/client";
 import { isActiveDeployment, isOvertaken, type QueueTicket } from "@flotilla/client/internal";
-import { queueTicket, reportFailure, reserve } from "@flotilla/deploy/internal";
+import {
+  type DeploySettings,
+  deployRequest,
+  folderDataInDocker,
+  type PreparedFolder,
+  prepareFolder,
+  queueTicket,
+  refuseEdits,
+  refuseStranded,
+  reportFailure,
+  reserve,
+  startRequest,
+} from "@flotilla/deploy/internal";
 import { requireSupported } from "@flotilla/deploy/internal/light";
+import { folderNameOf } from "@flotilla/deploy/internal/units";
 import type { UnitContext } from "../../cluster-units/outcome.js";
 import { withTheirContainers } from "../../cluster-units/pod-arguments.js";
 import { limitOf } from "../../cluster-units/wait.js";
 import type { Context } from "../../command-context.js";
-import { folderNameOf } from "../../folder-compiler/listing.js";
-import { type PreparedFolder, prepareFolder } from "../../folder-plan/prepare.js";
 import { interruptibly } from "../../local-process/on-interrupt.js";
 import { deployContext } from "../../projects/deploy-context.js";
 import { follow } from "../../projects/deployment/follow.js";
 import { acceptPlan, printWarnings } from "../../projects/deployment/plan.js";
 import { muted } from "../../projects/muted.js";
 import { type DesireOptions, report } from "../desire.js";
-import { refuseEdits, refuseStranded } from "./checks.js";
-import { folderDataInDocker } from "./docker-volumes.js";
 import { folderPlanText, pathsText } from "./plan-text.js";
-import { type DeploySettings, deployRequest, startRequest } from "./request.js";
 
 /** What a command asks for. */
 interface Intent {
@@ -102,7 +110,7 @@ async function attempt(
   const deployments = await api.deployments.list(folderNameOf(directory));
   if (deployments.some(isActiveDeployment)) return "busy";
 
-  const prepared = await prepareFolder(context, directory, { replace });
+  const prepared = await prepareFolder(deployContext(context), directory, { replace });
   const request = requestOf(prepared);
   await refuseStranded(api, directory, prepared);
   await output.say(pathsText(prepared));

@@ -1,5 +1,5 @@
 import type { DeploymentPlan } from "@flotilla/client";
-import type { PreparedFolder } from "../../folder-plan/prepare.js";
+import type { PreparedFolder } from "@flotilla/deploy/internal";
 import { printable } from "../../output/printable.js";
 import { checkpointText } from "../../projects/checkpoints.js";
 import { changesText } from "../../projects/up/plan-text.js";

@@ -1,12 +1,18 @@
 import type { PlanRequest, PlanResult } from "@flotilla/client";
+import {
+  DEPLOY,
+  deployRequest,
+  folderDataInDocker,
+  placementRequest,
+  prepareFolder,
+  refuseEdits,
+  startRequest,
+} from "@flotilla/deploy/internal";
 import { requireSupported } from "@flotilla/deploy/internal/light";
 import type { Context } from "../../command-context.js";
-import { prepareFolder } from "../../folder-plan/prepare.js";
+import { deployContext } from "../../projects/deploy-context.js";
 import { printConsequences } from "../../projects/deployment/plan.js";
-import { placementRequest, refuseEdits } from "./checks.js";
-import { folderDataInDocker } from "./docker-volumes.js";
 import { folderPlanText, pathsText } from "./plan-text.js";
-import { DEPLOY, deployRequest, startRequest } from "./request.js";
 import { membersOf } from "./stop.js";
 
 /** Simulates `start`, `deploy`, `stop` or `destroy` of a folder. */
@@ -38,7 +44,7 @@ async function requestOf(
 ): Promise<PlanRequest> {
   if (verb === "start" || verb === "deploy") {
     requireSupported(await context.api.machines(), `deploy ${directory}`);
-    const prepared = await prepareFolder(context, directory, {
+    const prepared = await prepareFolder(deployContext(context), directory, {
       replace: replace || verb === "deploy",
     });
     if (verb === "start" && !replace) refuseEdits(directory, prepared);

@@ -1,10 +1,13 @@
 /** `stop` and `destroy` of a folder. They go by the cluster's units, so they work whatever the files say now. */
 import type { Client } from "@flotilla/client";
+import {
+  type DeployedUnit,
+  folderNameOf,
+  Graph,
+  readDeployed,
+} from "@flotilla/deploy/internal/units";
 import type { UnitContext } from "../../cluster-units/outcome.js";
 import { CliError } from "../../errors.js";
-import { Graph } from "../../folder-compiler/graph.js";
-import { folderNameOf } from "../../folder-compiler/listing.js";
-import { type DeployedUnit, readDeployed } from "../../folder-plan/deployed.js";
 import { muted } from "../../projects/muted.js";
 import { type DesireOptions, report, takeAll } from "../desire.js";
 import { destroy, reportRemovals } from "../destroy.js";

@@ -1,7 +1,7 @@
 import { basename } from "node:path";
-import { compile } from "../../../../cli/src/folder-compiler/compile.js";
-import { draftsOf } from "../../../../cli/src/folder-compiler/folder.js";
-import { singleDirectory } from "../../../../cli/src/folder-compiler/tree/tree.js";
+import { compile } from "../../../../../packages/deploy/src/folder/compiler/compile.js";
+import { draftsOf } from "../../../../../packages/deploy/src/folder/compiler/folder.js";
+import { singleDirectory } from "../../../../../packages/deploy/src/folder/compiler/tree/tree.js";
 import { type Facts, mountFact, networkFact, sorted } from "./facts.js";
 
 /** The warnings of `podman-habits.ts`. */

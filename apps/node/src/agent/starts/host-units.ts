@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { promisify } from "node:util";
-import { BUILTIN_TARGETS } from "@flotilla/supervisor/internal";
 import { isValidUnitName, NEEDS, namedBy, type UnitModel } from "@flotilla/units";
+import { BUILTIN_TARGETS } from "@flotilla/units/internal";
 import type { Logger } from "pino";
 import { backgroundTask } from "../../background-task.js";
 
