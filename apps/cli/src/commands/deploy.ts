@@ -66,6 +66,7 @@ export function addRollouts(program: Command, context: (command: Command) => Con
     )
     .option("--no-revert", "if a unit fails, stop the rollout instead of rolling back")
     .option("--checkpoint", "keep a folder's data first, for compose rollback --data")
+    .option("--no-checkpoint", "take no checkpoint of a folder's data, even before a new image")
     .addOption(formatOption())
     .action((file: string, options: DeployOptions, command: Command) =>
       deploy(context(command), file, options),

@@ -6,10 +6,12 @@ import { numberOption } from "../options/number-option.js";
 import { printable } from "../output/printable.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 
+const DAY_MS = 86_400_000;
+
 /** Formats the checkpoint that a deployment takes, and those that it deletes. */
 export function checkpointText({ checkpoint, dropsCheckpoints = [] }: CheckpointChanges): string {
   if (checkpoint === undefined) return "";
-  const { revision, reason, data, omitted, pauseMs, offers } = checkpoint;
+  const { revision, reason, data, omitted, pauseMs, keptMs, offers } = checkpoint;
   const made = revision === undefined ? "Copy of the data" : `Checkpoint of revision ${revision}`;
   const rows = data.map((one) => [one.method, nameOf(one), `on ${one.machineName}${pauseOf(one)}`]);
   const drops = dropsCheckpoints.map((one) => [
@@ -19,8 +21,10 @@ export function checkpointText({ checkpoint, dropsCheckpoints = [] }: Checkpoint
   ]);
   const isPaused = pauseMs !== undefined && data.some(({ writers }) => writers.length > 0);
   const pause = isPaused ? `Estimated pause: ${Math.ceil(pauseMs / 1_000)} s\n` : "";
+  const days = Math.round((keptMs ?? 0) / DAY_MS);
+  const expiry = keptMs ? `It is kept for up to ${days} days; --no-checkpoint skips it.\n` : "";
   const heading = reason === undefined ? `${made}:` : `No checkpoint: ${printable(reason)}.`;
-  return `${heading}\n${dataRows([...rows, ...omitted.map(omittedRow), ...drops])}${pause}${offersText(offers)}`;
+  return `${heading}\n${dataRows([...rows, ...omitted.map(omittedRow), ...drops])}${pause}${expiry}${offersText(offers)}`;
 }
 
 /** Formats a plan's offers, each with the option that accepts it. */

@@ -133,7 +133,7 @@ export async function startCheckpointWorld() {
     coordinator = new Coordinator({ ...world, ask });
     return [coordinator];
   };
-  world.coordinator.check = (job) => coordinator.check(job);
+  world.coordinator.check = (...request) => coordinator.check(...request);
   let preparing = 0;
   world.effects.prepareData = (...request) => {
     preparing++;
@@ -202,6 +202,7 @@ export async function startCheckpointWorld() {
   return {
     ...world,
     disks,
+    machines,
     paused,
     hooks,
     boot,

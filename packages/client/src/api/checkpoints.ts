@@ -2,9 +2,11 @@
 export interface CheckpointPolicy {
   /**
    * Takes a checkpoint in each deployment that changes an image, and keeps this many, from 1 to 10.
-   * Without it, checkpoints are taken only on request, and three are kept.
+   * Without it, an `up` that replaces a pulled image takes a default checkpoint, which expires.
    */
   readonly keep?: number;
+  /** An `up` takes no default checkpoint. */
+  readonly onRequest?: boolean;
   /** The volumes and host paths to leave out. */
   readonly exclude?: readonly string[];
   /** The volumes and host paths to keep although units outside the project write to them. */
@@ -49,6 +51,8 @@ export interface CheckpointPlan {
   /** The revision whose data it holds. Absent if none is taken; `reason` then says why. */
   readonly revision?: number;
   readonly reason?: string;
+  /** Present for a default checkpoint: the longest time for which it is kept, in milliseconds. */
+  readonly keptMs?: number;
   /**
    * An estimate of how long the writers pause for the last changes, in milliseconds. Those that stop also
    * need time to stop and start. Absent if no data is copied, or if a machine cannot tell.
@@ -75,7 +79,7 @@ export interface DataRollbackPlan {
 export interface CheckpointInfo {
   /** Milliseconds since the epoch. */
   readonly at: number;
-  /** The size of its files. Snapshots and reflinks share that space with the live data. */
+  /** The size of its files. It may share that space with other checkpoints and the live data. */
   readonly sizeBytes: number;
   /** The longest time for which writers were frozen or stopped, in milliseconds. */
   readonly pausedMs: number;

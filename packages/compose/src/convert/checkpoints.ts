@@ -55,8 +55,8 @@ export function readCheckpoints(
       } else list.push(partOf(project.volumes[source]?.name ?? source, options?.subpath));
     }
   }
-  const given = setting(project["x-flotilla"], "checkpoints") ?? "0";
-  const keep = /^\d+$/.test(given) ? Number(given) : Infinity;
+  const given = setting(project["x-flotilla"], "checkpoints");
+  const keep = /^\d+$/.test(given ?? "0") ? Number(given ?? 0) : Infinity;
   if (keep > KEEP_MAX) {
     report.refuse(
       ["x-flotilla", "checkpoints"],
@@ -65,6 +65,7 @@ export function readCheckpoints(
   }
   return {
     ...(keep > 0 && { keep }),
+    ...(keep === 0 && given !== undefined && { onRequest: true }),
     exclude: [...new Set(exclude)].sort(),
     ...(include.length > 0 && { include: [...new Set(include)].sort() }),
   };

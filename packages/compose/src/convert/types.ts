@@ -54,6 +54,8 @@ export interface Conversion {
   readonly checkpoints: {
     /** How many to keep, if they are automatic. */
     readonly keep?: number;
+    /** The file has `checkpoints: 0`, so `up` takes none by default. */
+    readonly onRequest?: boolean;
     /** The volumes and host paths with `checkpoint: false`. */
     readonly exclude: readonly string[];
     /** Those with `checkpoint: true`, if there are any. They are kept even if other projects write to them. */

@@ -12,6 +12,11 @@ const file = (out: string, top = "") =>
     `volumes: { cache: { ${out} }, logs: {} }\n${top}`,
   );
 
+it("tells checkpoints: 0 from no setting", async () => {
+  const { checkpoints } = await convert(file("", "x-flotilla: { checkpoints: 0 }"));
+  expect(checkpoints).toEqual({ onRequest: true, exclude: [] });
+});
+
 it("reads the settings of checkpoints, which change no unit", async () => {
   const [plain, set] = [
     await convert(file("")),

@@ -20,7 +20,7 @@ const REPLACE: DeploySettings = { ...DEPLOY, healthyMs: 0, revert: false };
 export function deployRequest(prepared: PreparedFolder, settings: DeploySettings): UpRequest {
   const { checkpoint } = settings;
   const services = prepared.units.map((unit) => serviceOf(unit, settings));
-  return { ...requestOf(prepared, services), ...(checkpoint && { checkpoint }) };
+  return { ...requestOf(prepared, services), ...(checkpoint !== undefined && { checkpoint }) };
 }
 
 /**

@@ -13,7 +13,7 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .option("--wait-timeout <seconds>", "time limit for a replica to become healthy")
     .option("--dry-run", "print the plan and change nothing")
     .option("--checkpoint", "keep the project's data as it is before this deployment")
-    .option("--no-checkpoint", "take no checkpoint, even if the file asks for one")
+    .option("--no-checkpoint", "take no checkpoint, even before a new image")
     .option(
       "--leave-out <data>",
       "volume or absolute path to leave out of the checkpoint; may be repeated",

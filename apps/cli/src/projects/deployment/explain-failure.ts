@@ -1,12 +1,12 @@
 import type { DeploymentFailure, DeploymentInfo } from "@flotilla/client";
 import { withComposeNames } from "@flotilla/client/internal/status";
 import { isOneOf } from "@flotilla/internal";
-import { ownUndoOf, undoOf } from "@flotilla/internal/compose";
+import { undoOf } from "@flotilla/internal/compose";
 import type { Context } from "../../command-context.js";
 import { CliError, errorText } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { lastLines } from "./last-lines.js";
-import { earlierUndoText, undoCommand } from "./undo-command.js";
+import { checkpointUndoHint, earlierUndoText } from "./undo-command.js";
 import { versionLines } from "./version-lines.js";
 
 /** The exit code of timeout(1). */
@@ -34,7 +34,13 @@ export async function explainFailure(
   }
 
   const firstFailure = failures[0] ?? deployment.failure;
-  return firstFailure && errorOf(context, firstFailure);
+  const undoHint = await checkpointUndoHint(context, deployment);
+  if (firstFailure === undefined) {
+    if (undoHint) context.note(`  hint: ${undoHint}`);
+    return undefined;
+  }
+  const hint = [firstFailure.hint ?? [], undoHint ?? []].flat().join("\n  hint: ");
+  return errorOf(context, { ...firstFailure, ...(hint && { hint }) });
 }
 
 /** Adds the edits that no revert undoes to a service's failure, and says how to recover. */
@@ -52,9 +58,9 @@ function withEditedPaths(
   return { ...failure, details: [...details, ...notes], hint: hint ? `${fix}; ${hint}` : fix };
 }
 
-/** Prints the skipped services, the versions that run now, and the way back to a checkpoint. */
+/** Prints the skipped services, the versions that run now, and the way back from an earlier failure. */
 function printOutcome({ note }: Context, deployment: DeploymentInfo): void {
-  const { project, action, services, data, checkpointOf } = deployment;
+  const { project, action, services } = deployment;
   const skipped = services
     .filter((progress) => progress.state === "skipped" && progress.action !== "none")
     .filter((progress) => progress.action !== "remove" || action !== "up")
@@ -66,11 +72,6 @@ function printOutcome({ note }: Context, deployment: DeploymentInfo): void {
 
   for (const line of versionLines(deployment)) note(line);
 
-  const own = ownUndoOf(deployment);
-  if (own && data === "done" && checkpointOf) {
-    const command = undoCommand(project, own);
-    note(`To return to the services and the data from before this ${action}: ${command}`);
-  }
   const undo = undoOf(deployment);
   if (undo?.includesEarlier) note(earlierUndoText(project, undo));
 }

@@ -9,6 +9,7 @@ import { failIfUndone } from "../undone.js";
 import { explainFailure } from "./explain-failure.js";
 import { lastLines } from "./last-lines.js";
 import { type ProgressLine, ProgressLines, type ProgressOptions } from "./progress-lines.js";
+import { checkpointUndoText } from "./undo-command.js";
 
 /** A deployment to follow. */
 export interface Followed extends ProgressOptions {
@@ -66,6 +67,8 @@ export class ProgressPrinter implements Disposable {
     for (const line of this.#lines.next(state)) {
       await printProgress(this.#context, line);
     }
+    const undo = checkpointUndoText(state);
+    if (undo) await this.#context.output.say(undo);
   }
 
   /** Throws an error again. If it is the deployment's failure, it is first explained. */

@@ -80,11 +80,13 @@ export {
 export { commitWrites } from "./controller/commit-writes.js";
 export {
   type CaptureJob,
+  captureFailure,
   holderOfDeployment,
   type Origin,
   type Prepared,
 } from "./controller/coordinator.js";
 export { awaitsFiles, keptFileWarnings } from "./controller/kept-files.js";
+export { findOffers, fitQuickly } from "./controller/offers.js";
 export { choiceOf, type Entry, entriesOf, hasChoice, splitName } from "./entries.js";
 export { isBatchOrOneOff, runningJobs } from "./jobs.js";
 export { Capture, type CaptureSource } from "./machine/capture/capture.js";

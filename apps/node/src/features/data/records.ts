@@ -75,6 +75,8 @@ export const CheckpointSchema = fields({
   state: v.picklist(["taking", "ready", "discarded"]),
   /** The revision whose data it holds. Absent if it only serves to fill another project. */
   revision: v.exactOptional(v.number()),
+  /** Nobody has asked for it. It lacks the data that does not fit, fails no deployment, and expires. */
+  isDefault: v.exactOptional(v.boolean()),
   at: v.number(),
   pausedMs: v.number(),
   parts: v.array(PartSchema),

@@ -27,7 +27,7 @@ import { Deployer } from "./accept/deployer.js";
 import { whyNotRestorable } from "./accept/restorable.js";
 import { reservationsOf } from "./accept/staged-images.js";
 import { describeDeployment } from "./api/progress.js";
-import { checkpointFindings, openCheckpoints } from "./checkpoints/index.js";
+import { checkpointFindings, ExpiryController, openCheckpoints } from "./checkpoints/index.js";
 import { type ProjectData, projectData } from "./checkpoints/project-data.js";
 import { CopyController } from "./controller/copy-controller.js";
 import { DeclarationController } from "./controller/declarations.js";
@@ -204,6 +204,8 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     });
     engine.addController("verdicts", verdicts);
     engine.addController("sweep", sweep);
+    const expiry = { store, keys, view, log, revisions, deployments, now: Date.now };
+    engine.addController("checkpoint expiry", new ExpiryController(expiry));
   }
 
   // The resolvers of all features are known only at the start.

@@ -148,7 +148,7 @@ const DeploymentSchema = fields({
   isUnattended: v.exactOptional(v.boolean()),
   /** The images that it replaces, if it is an update. Its action is then `up`. */
   updates: v.exactOptional(UpdatesSchema),
-  /** Where its undoing returns to, if it is an update that replaces a failed version. */
+  /** Where its undoing returns to, if it replaces a failed version as an update or after a checkpoint. */
   lastWorked: v.exactOptional(
     fields({ revision: v.number(), checkpointAt: v.exactOptional(v.number()) }),
   ),
@@ -177,6 +177,8 @@ const DeploymentSchema = fields({
   revision: v.exactOptional(v.number()),
   /** The revision whose checkpoint it takes. */
   checkpointOf: v.exactOptional(v.number()),
+  /** Its default checkpoint has failed, and it has continued without one. */
+  hasSkippedData: v.exactOptional(v.boolean()),
   /** Absent until it is submitted. */
   claims: v.exactOptional(ClaimsSchema),
   /** The routes that it adds or changes. See protection/reserve-routes.ts. */

@@ -1,4 +1,4 @@
-import type { DeploymentFailure } from "@flotilla/client";
+import type { DeploymentFailure, OmittedData } from "@flotilla/client";
 import type { Controller } from "../../../engine/engine.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
@@ -11,6 +11,7 @@ import type { Report } from "../protocol.js";
 import { type CheckpointRecord, machinesOf, type Part, type Target } from "../records.js";
 import { CheckpointWriter } from "./checkpoint-writer.js";
 import { Lockstep, type LockstepOptions } from "./lockstep.js";
+import { fit } from "./offers.js";
 import { Settler } from "./settler.js";
 
 export { holderOfDeployment } from "./settler.js";
@@ -24,7 +25,7 @@ export interface CoordinatorOptions
 export interface CaptureJob
   extends Pick<
     CheckpointRecord,
-    "project" | "revision" | "parts" | "leftOut" | "units" | "workers"
+    "project" | "revision" | "isDefault" | "parts" | "leftOut" | "units" | "workers"
   > {
   /** Follows "cannot" in the message of a failure. */
   readonly verb: string;
@@ -40,13 +41,20 @@ export type Origin = Pick<CheckpointRecord, "deployment" | "term">;
 
 /** Data that is on the machines' disks, and that has no effect until a transaction commits it. */
 export type Prepared =
-  | { readonly id: string; readonly record: CheckpointRecord }
+  | {
+      readonly id: string;
+      readonly record: CheckpointRecord;
+      /** The parts of the job that a default checkpoint has left out. */
+      readonly omitted?: readonly OmittedData[];
+    }
   | { readonly failure: DeploymentFailure };
 
 /** The origin of a record that is never stored, and only describes a job to the machines. */
 const NO_ORIGIN: Origin = { deployment: "", term: 0 };
 /** The time limit of a check or an estimate. It is less than the 10 s that clients wait by default. */
 const CHECK_MS = 5_000;
+/** How long a default checkpoint delays its deployment to measure data, and again to wait for jobs. */
+const DEFAULT_WAIT_MS = 60_000;
 /** How often data is copied ahead of the pause, if jobs keep running in between. */
 const PRECOPIES_MAX = 3;
 
@@ -79,36 +87,28 @@ export class Coordinator implements Controller {
    * never rejects. The caller commits the result; otherwise it is discarded when the deployment ends.
    */
   async prepare(job: CaptureJob, origin: Origin, isTrial: boolean): Promise<Prepared> {
-    const id = newCopyId();
-    const record = this.#recordOf(id, job, origin);
-    using machines = new Lockstep(this.#options, id, record);
     try {
-      await this.#settler.settleBefore(record);
-      if (isTrial) {
-        await machines.all("check");
-        // The deployment stops services next, which would break the jobs that use them.
-        await machines.untilNoJobs(async () => this.#jobsToAwait(record, { stopsServices: true }));
-        return { id, record };
-      }
+      if (!job.isDefault) return await this.#attempt(job, origin, isTrial);
 
-      await this.#writer.create(id, record);
-      const taken = await this.#take(id, record, machines);
-      return { id, record: taken };
+      const { job: fitting, omitted } = await fit(job, (one) => this.check(one, DEFAULT_WAIT_MS));
+      if (fitting.parts.length === 0) {
+        throw new Error(omitted.map(({ name, reason }) => `${name}: ${reason}`).join("; "));
+      }
+      return { ...(await this.#attempt(fitting, origin, isTrial)), omitted };
     } catch (error) {
       const { message, hint = "fix the cause, and run the command again" } = toJobError(error);
-      const text = `cannot ${job.verb}: ${message}; nothing was changed`;
-      return { failure: { code: "checkpoint-failed", message: text, hint } };
+      return { failure: captureFailure(job, message, hint) };
     }
   }
 
   /**
    * Throws NodeError if a machine lacks a job's data, or the room for it. Any manager can call it. Returns
-   * the bytes that the machines have measured, or undefined if they need more than {@link CHECK_MS}.
+   * the bytes that the machines have measured, or undefined if they need more than `limitMs`.
    */
-  async check(job: CaptureJob): Promise<number | undefined> {
+  async check(job: CaptureJob, limitMs: number = CHECK_MS): Promise<number | undefined> {
     const id = newCopyId();
     const record = this.#recordOf(id, job, NO_ORIGIN);
-    return withLimit(new AbortController().signal, CHECK_MS, async (limit) => {
+    return withLimit(new AbortController().signal, limitMs, async (limit) => {
       using machines = new Lockstep(this.#options, id, record, limit);
       const reports = await machines.all("check").catch((error: unknown) => {
         if (limit.aborted) return undefined;
@@ -136,6 +136,22 @@ export class Coordinator implements Controller {
       if (reports?.size !== machinesOf({ parts: record.parts }).length) return undefined;
       return Math.ceil(longestPause(reports));
     });
+  }
+
+  async #attempt(job: CaptureJob, origin: Origin, isTrial: boolean): Promise<Prepared> {
+    const id = newCopyId();
+    const record = this.#recordOf(id, job, origin);
+    using machines = new Lockstep(this.#options, id, record);
+    await this.#settler.settleBefore(record);
+    if (isTrial) {
+      await machines.all("check");
+      // The deployment stops services next, which would break the jobs that use them.
+      await machines.untilNoJobs(async () => this.#jobsToAwait(record, { stopsServices: true }));
+      return { id, record };
+    }
+
+    await this.#writer.create(id, record);
+    return { id, record: await this.#take(id, record, machines) };
   }
 
   /** Returns the record with which an attempt at a job begins. */
@@ -188,7 +204,8 @@ export class Coordinator implements Controller {
   #awaitJobs(id: string, record: CheckpointRecord, machines: Lockstep): Promise<boolean> {
     const publish = (awaitedJobs: string[]): Promise<void> =>
       this.#writer.update(id, record.term, (stored) => ({ ...stored, awaitedJobs }));
-    return machines.awaitJobs(publish, () => this.#jobsToAwait(record, { stopsServices: false }));
+    const otherJobs = (): string[] => this.#jobsToAwait(record, { stopsServices: false });
+    return machines.awaitJobs(publish, otherJobs, record.isDefault ? DEFAULT_WAIT_MS : undefined);
   }
 
   /**
@@ -208,6 +225,12 @@ export class Coordinator implements Controller {
       stopsServices || pause === "stop" || (isUpgrade && method === "copy");
     return parts.some(conflictsWithJobs) ? runningJobs(this.#options, project) : [];
   }
+}
+
+/** Describes a job that has failed. The deployment continues without a default checkpoint. */
+export function captureFailure(job: CaptureJob, cause: string, hint: string): DeploymentFailure {
+  const result = job.isDefault ? "the deployment continues without it" : "nothing was changed";
+  return { code: "checkpoint-failed", message: `cannot ${job.verb}: ${cause}; ${result}`, hint };
 }
 
 /** Returns the longest pause that a machine has reported, in milliseconds. */

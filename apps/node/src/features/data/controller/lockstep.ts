@@ -101,27 +101,29 @@ export class Lockstep implements Disposable {
    * Waits until no machine has a job that uses the data, and `otherJobs` lists none. It precedes the
    * request `stop`, so that no machine stops writers while another waits. The deployment itself may have
    * stopped services already. Calls `onChange` whenever the list of jobs changes.
-   * Returns true if it had to wait, and throws after {@link JOB_WAIT_MS}.
+   * Returns true if it had to wait, and throws after `limitMs`.
    */
   awaitJobs(
     onChange: (jobs: string[]) => Promise<void>,
     otherJobs: () => readonly string[] = () => [],
+    limitMs: number = JOB_WAIT_MS,
   ): Promise<boolean> {
     const listJobs = async (): Promise<string[]> => {
       const reports = await this.all("quiesce");
       const reported = [...reports.values()].flatMap((report) => report.jobs ?? []);
       return [...reported, ...otherJobs()];
     };
-    return this.untilNoJobs(listJobs, onChange);
+    return this.untilNoJobs(listJobs, onChange, limitMs);
   }
 
   /** Like {@link Lockstep.awaitJobs}, but only for the jobs that `list` returns. It needs no session. */
   async untilNoJobs(
     list: () => Promise<readonly string[]>,
     onChange: (jobs: string[]) => Promise<void> = async () => {},
+    limitMs: number = JOB_WAIT_MS,
   ): Promise<boolean> {
     const { now } = this.#options;
-    const deadline = now() + JOB_WAIT_MS;
+    const deadline = now() + limitMs;
     let previous: string[] = [];
     while (true) {
       const listed = await list();

@@ -6,9 +6,9 @@ import type { Caller } from "../../../api/auth/caller.js";
 import { describeError } from "../../../api/http-errors.js";
 import { NodeError } from "../../../errors.js";
 import type { GuardedWrite } from "../../../state/writes/guarded-writes.js";
+import { findOffers } from "../../data/index.js";
 import type { TagDigests } from "../../images/index.js";
 import { waitUntil } from "../../volumes/index.js";
-import { findOffers } from "../checkpoints/offers.js";
 import { planCopy, saveCopy } from "../copies/plan-copy.js";
 import { reserveAsCopy } from "../copies/reserve-name.js";
 import type { Program } from "../plan/program.js";
@@ -75,12 +75,13 @@ export class Deployer {
       await coordinator.check(dataStep.job);
       return planOf(planned);
     }
-    if (!program.plan.checkpoint) return planOf(planned);
+    // A default checkpoint has checked its data already, and offers no choice.
+    if (!program.plan.checkpoint || dataStep.job.isDefault) return planOf(planned);
 
     // The machines look at their data for the estimate. If they find that a writer must stop, plan again.
     const [pauseMs, offers] = await Promise.all([
       coordinator.estimatePause(dataStep.job),
-      findOffers(dataStep.job, coordinator),
+      findOffers(dataStep.job, (job) => coordinator.check(job)),
     ]);
     await view.refresh();
     const isStale = view.versionOf("dataPlaces") !== placesBefore;

@@ -62,7 +62,7 @@ export function describeDeployment(
 /** Returns the progress of a deployment's checkpoint or restore, if it has one. */
 function dataProgress(record: DeploymentRecord): DeploymentInfo["data"] {
   const tasks = (record.tasks ?? []).filter(({ role }) => role === "data");
-  if (tasks.length === 0) return undefined;
+  if (tasks.length === 0 || record.hasSkippedData) return undefined;
   if (tasks.every(({ state }) => state === "done")) return "done";
   const hasFailed = tasks.some(({ state }) => state === "failed");
   return isActiveDeployment(record) && !hasFailed ? "applying" : "failed";

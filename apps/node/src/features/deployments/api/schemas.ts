@@ -169,6 +169,7 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     checkpointPolicy: optional(
       v.strictObject({
         keep: optional(v.pipe(count(1), v.maxValue(10))),
+        onRequest: flag,
         exclude: optional(names),
         include: optional(names),
       }),

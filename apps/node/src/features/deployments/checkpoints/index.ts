@@ -5,8 +5,10 @@ import type { ClusterView } from "../../../state/view/cluster-view.js";
 import { checkpointsOf, machinesOf } from "../../data/index.js";
 import type { Feature, FeatureContext } from "../../feature.js";
 import { cannotRemove, PROJECT_LEFTOVERS, REVISION_CHECKPOINTS } from "../../projects/index.js";
+import { requestedCheckpoints } from "./plan/policy.js";
 import { checkpointRoutes } from "./routes.js";
 
+export { ExpiryController } from "./expiry.js";
 export { findCheckpoint } from "./plan/choose.js";
 export { type Fill, withFill } from "./plan/plan-fill.js";
 
@@ -21,7 +23,7 @@ export function openCheckpoints(context: FeatureContext): Checkpoints {
   );
   const removalCheck = PROJECT_LEFTOVERS.contribute({
     async check(project) {
-      const { revision } = checkpointsOf(view, project)[0] ?? {};
+      const { revision } = requestedCheckpoints(view, project)[0] ?? {};
       const hint = `flotilla compose -p ${project} rm-checkpoint ${revision}`;
       if (revision) throw cannotRemove(project, `revision ${revision} has a checkpoint`, hint);
     },

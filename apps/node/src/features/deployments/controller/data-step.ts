@@ -1,4 +1,5 @@
-import type { DeploymentFailure, VolumeInfo } from "@flotilla/client";
+import type { DeploymentFailure, OmittedData, VolumeInfo, Warning } from "@flotilla/client";
+import { harmless } from "@flotilla/client/internal";
 import type { RequestOp } from "@flotilla/kv";
 import { encodeRecord } from "../../../state/records.js";
 import { isCompletedJob, runOf } from "../../../state/runs/run.js";
@@ -8,7 +9,9 @@ import { REQUEST_BYTES } from "../../../store/node-store.js";
 import { txnOpsMax } from "../../../store/txn-limit.js";
 import {
   type CheckpointRecord,
+  captureFailure,
   commitWrites,
+  dropWrites,
   type Part,
   type Prepared,
   type Target,
@@ -25,6 +28,34 @@ import { jointWrites } from "./write-steps.js";
  * volumes' new copies, and the units that use them.
  */
 export function dataStep(step: DataStep, run: StepRun): Outcome {
+  const outcome = commitData(step, run);
+  return outcome.type === "fail" && step.job.isDefault ? giveUp(outcome.failure, run) : outcome;
+}
+
+/** Lets a deployment continue without its default checkpoint. Discarding the attempt ends its pauses. */
+function giveUp({ message }: DeploymentFailure, run: StepRun): Outcome {
+  const attempts = [...run.view.records.checkpoint].filter(
+    ([, { value }]) => value.state === "taking" && value.deployment === run.origin.deployment,
+  );
+  return {
+    type: "next",
+    writes: attempts.map(([id]) => dropWrites([id], run)),
+    compare: attempts.map(([id, known]) =>
+      unchanged(run.keys.of("checkpoint", id), known.modRevision),
+    ),
+    revise: ({ checkpointOf: _, ...record }) => ({
+      ...record,
+      hasSkippedData: true,
+      warnings: [...record.warnings, harmless(`warning: ${message}`)],
+    }),
+  };
+}
+
+function omissionWarning({ name, reason }: OmittedData): Warning {
+  return harmless(`warning: the checkpoint lacks ${name}: ${reason}`);
+}
+
+function commitData(step: DataStep, run: StepRun): Outcome {
   const { view, keys, store, memory } = run;
   const { job, isTrial = false, units = [] } = step;
   const prepared = memory.answer("", () => prepare(step, run))?.value;
@@ -33,7 +64,7 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
   if (isTrial) return { type: "next" };
 
   // Nothing may have overtaken the deployment while the machines worked.
-  const { id, record } = prepared;
+  const { id, record, omitted = [] } = prepared;
   const fail = (reason: string): Outcome => ({ type: "fail", failure: failureOf(step, reason) });
   const known = view.records.checkpoint.get(id);
   if (known?.value.state !== "taking") return fail("it was interrupted");
@@ -70,6 +101,10 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
       ...unchangedVolumes(run),
       { ...desired, target: "mod", result: "less", revision: view.revision + 1 },
     ],
+    revise: (deployment) => ({
+      ...deployment,
+      warnings: [...deployment.warnings, ...omitted.map(omissionWarning)],
+    }),
   };
 }
 
@@ -88,8 +123,7 @@ function prepare(step: DataStep, run: StepRun): Promise<Prepared> {
 }
 
 function failureOf({ job }: DataStep, reason: string): DeploymentFailure {
-  const message = `cannot ${job.verb}: ${reason}; nothing was changed`;
-  return { code: "checkpoint-failed", message, hint: "run the command again" };
+  return captureFailure(job, reason, "run the command again");
 }
 
 /** Describes the first part whose volume copy is not among `volumes`. */

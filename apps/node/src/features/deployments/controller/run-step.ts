@@ -36,8 +36,10 @@ function waitStep(step: Exclude<Step, Parameters<typeof writeStep>[0]>, run: Ste
   const awaitEffect = (work: () => Promise<unknown>): Outcome =>
     memory.answer("", work) ? { type: "next" } : { type: "wait", ms: ANSWER_MS };
   switch (step.type) {
-    case "await":
-      return awaitContainers(step, run);
+    case "await": {
+      const outcome = awaitContainers(step, run);
+      return step.mayFail && outcome.type === "fail" ? { type: "next" } : outcome;
+    }
     case "data":
       return dataStep(step, run);
     case "await-idle":

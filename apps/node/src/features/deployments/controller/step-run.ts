@@ -6,6 +6,7 @@ import type { Origin, Prepared } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
 import type { DataJob, Program, Step, Task } from "../plan/program.js";
 import type { ProjectReader } from "../plan/project-reader.js";
+import type { DeploymentRecord } from "../records.js";
 import type { ContainerWatch } from "./container-watch.js";
 
 /** The result of looking at a step once. */
@@ -22,6 +23,8 @@ export type Outcome =
       /** Each group is applied atomically. The last is applied together with the task's progress. */
       readonly writes?: readonly (readonly RequestOp[])[];
       readonly compare?: readonly Compare[];
+      /** Changes the deployment's record, together with `writes`. */
+      readonly revise?: (record: DeploymentRecord) => DeploymentRecord;
       /** The following step has nothing to wait for. */
       readonly skips?: boolean;
       /** The restarts so far of the units that it has found ready. Absent if there are none. */

@@ -182,7 +182,9 @@ export class TaskRunner {
 
       // The progress of a step without writes is saved with the next write.
       if (outcome.type === "next" && outcome.writes !== undefined) {
-        const { stored, tasks } = pass;
+        const { tasks } = pass;
+        const record = outcome.revise?.(pass.stored.record) ?? pass.stored.record;
+        const stored = { ...pass.stored, record };
         const written = usesStaged(task.steps[before.step], this.#program, stored.record)
           ? await this.#writer.writeWithImages(stored, { tasks }, outcome)
           : await this.#writer.write(stored, { tasks }, outcome);

@@ -90,6 +90,8 @@ export interface AwaitStep {
   readonly excused?: readonly string[];
   /** An autoscaler may remove some. */
   readonly mayVanish?: boolean;
+  /** A failure only ends the wait. */
+  readonly mayFail?: boolean;
   /** The volumes and the digest of the files to record for the jobs that have completed by its end. */
   readonly inputs?: { readonly volumes: readonly string[]; readonly files?: string };
 }

@@ -20,8 +20,7 @@ export function withRecordSettings(
 ): ProjectRecord {
   const settings = settingsOf(applied);
   const services = { ...settings.services, ...pending?.settings };
-  const { keep, exclude = [], include } = pending?.checkpoints ?? settings.checkpoints;
-  const checkpointPolicy = { ...(keep && { keep }), exclude, ...(include && { include }) };
+  const checkpointPolicy = { exclude: [], ...(pending?.checkpoints ?? settings.checkpoints) };
   const isSame =
     isSamePolicy(record.checkpointPolicy, checkpointPolicy) &&
     isDeepStrictEqual(record.services ?? {}, services);

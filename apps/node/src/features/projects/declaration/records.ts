@@ -217,6 +217,7 @@ export const ServiceSettingsSchema: v.GenericSchema<ServiceSettings> = fields({
 /** The stored form of a checkpoint policy. */
 export const PolicySchema: v.GenericSchema<CheckpointPolicy> = fields({
   keep: optional(v.number()),
+  onRequest: optional(v.boolean()),
   exclude: optional(names),
   include: optional(names),
 });

@@ -27,6 +27,7 @@ export function isOnDemand(service: string, settings: ServiceSettings = {}): boo
 export function isSamePolicy(a: CheckpointPolicy = {}, b: CheckpointPolicy = {}): boolean {
   return (
     a.keep === b.keep &&
+    !a.onRequest === !b.onRequest &&
     isDeepStrictEqual(new Set(a.exclude), new Set(b.exclude)) &&
     isDeepStrictEqual(new Set(a.include), new Set(b.include))
   );

@@ -35,7 +35,7 @@ export interface Admitted extends Reserved {
 export interface Accepted extends Admitted {
   /** The revision that it records at its end. */
   readonly revision?: number | undefined;
-  /** The fields that only the record of an update has. */
+  /** The images of an update, and the way back from a failed version. */
   readonly update?: Pick<DeploymentRecord, "updates" | "lastWorked">;
 }
 

@@ -177,12 +177,14 @@ function releasesVersion(project: string, { tasks }: Program, parts: Parts): boo
   );
 }
 
-/** Returns the images and the way back of an update. Returns undefined for any other `up`. */
+/** Returns the images of an update, and the way back of an update or of an `up` with a checkpoint. */
 async function describeUpdate(
   { program: { plan }, state: { project } }: Admitted,
   parts: Parts,
 ): Promise<Accepted["update"]> {
-  if (plan.updates === undefined) return undefined;
+  if (plan.updates === undefined && !plan.checkpoint?.revision) return undefined;
+  const lastWorked = lastWorkedOf(await historyOf(project, parts));
+  if (plan.updates === undefined) return lastWorked && { lastWorked };
 
   // The caller has pulled the new images by now. A registry is asked only with the project's access.
   const described = plan.updates.map(async (update) => ({
@@ -190,7 +192,6 @@ async function describeUpdate(
     versions: await versionsOf(update, { project }, parts.imageTags),
   }));
   const updates = await Promise.all(described);
-  const lastWorked = lastWorkedOf(await historyOf(project, parts));
   return { updates, ...(lastWorked && { lastWorked }) };
 }
 

@@ -7,7 +7,7 @@ import { findCheckpoint } from "./choose.js";
 import { withDrops } from "./extend-program.js";
 import { withCheckpoint } from "./plan-checkpoint.js";
 import { planDataRollback } from "./plan-data-rollback.js";
-import type { PlanOptions } from "./select-data.js";
+import type { CaptureOptions } from "./select-data.js";
 
 export { chooseCheckpoint } from "./choose.js";
 export { withShorterRetention } from "./shorter-retention.js";
@@ -17,7 +17,7 @@ export async function withData(
   program: Program,
   { given, request }: { readonly given: Request; readonly request: PlanRequest },
   state: ProjectState,
-  options: PlanOptions,
+  options: CaptureOptions,
 ): Promise<Program> {
   const { project } = state;
   if (given.action === "up") {

@@ -1,10 +1,10 @@
-import type { Consequence, OmittedData, Warning } from "@flotilla/client";
+import type { CheckpointPlan, Consequence, OmittedData, Warning } from "@flotilla/client";
 import { consequence, harmless } from "@flotilla/client/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../../errors.js";
 import { workersAmong } from "../../../../state/ordering/stop-order.js";
 import { isServing } from "../../../../state/readiness.js";
-import { type Checkpoint, checkpointsOf, DataMap, type Part } from "../../../data/index.js";
+import { type Checkpoint, DataMap, fitQuickly, type Part } from "../../../data/index.js";
 import { retainedBy, type StoredRevision } from "../../../projects/index.js";
 import { isJob } from "../../plan/is-job.js";
 import type { DataJob, Program, Step } from "../../plan/program.js";
@@ -19,9 +19,16 @@ import { rollbackTarget } from "../../rollback/rollback-target.js";
 import { removalOfNew, withDataFirst, withDrops, withFacts } from "./extend-program.js";
 import { requireKnown } from "./leave-out.js";
 import { describeParts, requireMachines } from "./parts.js";
-import { bringsNewImage, expiredCheckpoints } from "./policy.js";
+import {
+  bringsNewImage,
+  DEFAULT_KEPT_MS,
+  expiredCheckpoints,
+  replacesPulledImage,
+  requestedCheckpoints,
+} from "./policy.js";
 import { restoredUnits, unitResults } from "./restored-units.js";
 import {
+  type CaptureOptions,
   describeOmitted,
   leftOutNames,
   type PlanOptions,
@@ -31,89 +38,170 @@ import {
 
 /** Deployments that fail delete no checkpoint, so their number needs a limit of its own. */
 const CHECKPOINTS_MAX = 20;
+/** How long a plan waits for the machines to measure the data of a default checkpoint. */
+const QUICK_CHECK_MS = 2_000;
+const NO_DATA = "the project has no data to keep";
 const SETTLE =
   "set x-flotilla: { checkpoint: true } on its mount if it is this project's data, and false if it is shared";
 
+/** The facts that a checkpoint is planned from. */
+interface Capture {
+  readonly request: UnattendedUp;
+  readonly state: ProjectState;
+  /** The revision whose data it holds. */
+  readonly current: StoredRevision;
+  readonly selection: Selection;
+  readonly job: DataJob & UpdateStop;
+}
+
 /**
  * Makes an `up` first take a checkpoint of the project's current revision. It does so with `--checkpoint`, or
- * if the project has a policy and the `up` brings a new image. Throws NodeError if none can be taken.
+ * if the project has a policy and the `up` brings a new image, and then throws NodeError if none can be taken.
+ * Without a policy, it takes a default checkpoint if the `up` replaces a pulled image.
  */
 export async function withCheckpoint(
   program: Program,
   request: UnattendedUp,
   state: ProjectState,
-  options: PlanOptions,
+  options: CaptureOptions,
 ): Promise<Program> {
   const { project } = state;
   // The request has the stored policy too: its handler has added that.
-  const { keep, ...settings } = request.checkpointPolicy ?? {};
+  const { keep, onRequest, ...settings } = request.checkpointPolicy ?? {};
   const { leaveOut = [] } = request;
   const isRequested = request.checkpoint === true;
-  const followsPolicy = request.checkpoint === undefined && keep !== undefined;
-  if (!isRequested && !followsPolicy) return program;
+  const isDefault = !isRequested && keep === undefined;
+  if (request.checkpoint === false || (isDefault && (onRequest || request.copy))) return program;
 
+  // Most deployments rebuild an image or edit a setting, and are not to pay for the default.
+  const changedNames = program.plan.services.filter(deploysNewVersion).map((row) => row.service);
+  if (isDefault && changedNames.length === 0) return program;
   const projectExists = options.ownership.project(project) !== undefined;
   const revisions = projectExists ? await options.revisions.known(project) : [];
   const current = revisions.at(-1);
   if (current === undefined) {
     return isRequested ? withSkipReason(program, "the project has no revision yet", []) : program;
   }
+  const incoming = request.services.map((service) => readWanted(service, state));
+  const changed = incoming.filter((wanted) => changedNames.includes(wanted.service));
+  if (isDefault && !replacesPulledImage(changed, current, state, options.view)) return program;
 
   // Find the data, and decide whether it needs a checkpoint.
-  const incoming = request.services.map((service) => readWanted(service, state));
-  const selection = selectData(
-    project,
-    { ...settings, leaveOut, incoming, last: current },
-    options,
-  );
+  const rules = { ...settings, leaveOut, incoming, last: current };
+  const selection = selectData(project, rules, options);
   const { parts } = selection;
-  const omitted = describeOmitted(selection.omitted);
   const map = new DataMap(options);
-  if (followsPolicy) {
-    const changedNames = program.plan.services.filter(deploysNewVersion).map((row) => row.service);
-    const changed = incoming.filter((wanted) => changedNames.includes(wanted.service));
+  if (!isRequested && !isDefault) {
     const writesData = (model: UnitModel): boolean => map.writes(model, parts);
     if (!bringsNewImage(changed, current, state, writesData)) return program;
   }
-  const verb = `take a checkpoint of project ${project}`;
   requireKnown(leaveOut, [...parts, ...selection.omitted], map);
-  const warned = withConsequences(
-    withWarnings(program, sweepingWarnings(selection)),
-    doubtfulOmissions(selection),
-  );
-  if (parts.length === 0) return withSkipReason(warned, "the project has no data to keep", omitted);
 
-  // Refuse a checkpoint that could not be taken, or not be restored.
-  const existing = checkpointsOf(options.view, project);
-  requireMachines(parts, verb, options, "start that machine first, or deploy with --no-checkpoint");
-  requireBelowLimit(existing, verb);
-  requireRestorable(current, verb, state, options);
-
-  // Put the capture before all other steps.
-  const { revision } = current;
   const workers = workersToStopFirst(parts, state);
   const leftOut = leftOutNames(selection.omitted);
   const job = {
     project,
-    verb,
-    revision,
+    verb: `take a checkpoint of project ${project}`,
+    revision: current.revision,
     parts,
+    ...(isDefault && { isDefault }),
     ...(leftOut.length > 0 && { leftOut }),
     retains: retainedBy([current]).references,
     units: unitResults(state, options),
     ...(workers.length > 0 && { workers }),
   };
-  const capture = captureSteps(job, stoppedFirst(request, state), state);
-  const extended = withDataFirst(warned, {
-    data: capture.data,
-    undo: [...removalOfNew(program), ...capture.undo],
-    next: awaitWritersReady(parts, afterStopping(request, state), map),
+  const capture = { request, state, current, selection, job };
+  const warned = withWarnings(program, sweepingWarnings(selection));
+  if (isDefault) return withDefault(warned, capture, options);
+
+  // The oldest checkpoints are deleted once the deployment has succeeded.
+  const existing = requestedCheckpoints(options.view, project);
+  const extended = withRequired(warned, capture, existing, options);
+  if (parts.length === 0) return extended;
+  return withDrops(extended, expiredCheckpoints(existing, revisions, keep));
+}
+
+/** Adds a checkpoint without which the deployment changes nothing. */
+function withRequired(
+  program: Program,
+  capture: Capture,
+  existing: readonly Checkpoint[],
+  options: PlanOptions,
+): Program {
+  const { state, current, selection } = capture;
+  const { verb, revision, parts } = capture.job;
+  const omitted = describeOmitted(selection.omitted);
+  const asking = withConsequences(program, doubtfulOmissions(selection));
+  if (parts.length === 0) return withSkipReason(asking, NO_DATA, omitted);
+
+  // Refuse a checkpoint that could not be taken, or not be restored.
+  requireMachines(parts, verb, options, "start that machine first, or deploy with --no-checkpoint");
+  requireBelowLimit(existing, verb);
+  const diagnostics = restoreProblems(current, state, options);
+  if (diagnostics !== undefined) {
+    const message = `cannot ${verb}: revision ${revision} could not be restored from it`;
+    throw new NodeError("project-conflict", message, {
+      diagnostics,
+      hint: "nothing was changed; run up with the earlier Compose file first, or deploy with --no-checkpoint",
+    });
+  }
+
+  const data = describeParts(parts, state.units, options);
+  const extended = withCaptureFirst(asking, capture, options);
+  return withFacts(extended, { checkpoint: { revision, data, omitted } });
+}
+
+/**
+ * Adds a checkpoint of the data that can be kept, and names the rest. It refuses nothing and has no
+ * consequence. The plan's digest does not depend on it, because the machines' answers may change.
+ */
+async function withDefault(
+  program: Program,
+  capture: Capture,
+  options: CaptureOptions,
+): Promise<Program> {
+  const { state, current, selection } = capture;
+  const { revision } = current;
+  if (capture.job.parts.length === 0 && capture.job.leftOut === undefined) return program;
+  const describe = ({ plan, ...rest }: Program, checkpoint: CheckpointPlan): Program => ({
+    ...rest,
+    plan: { ...plan, checkpoint },
   });
 
-  // Show it in the plan, and delete the oldest checkpoints once the deployment has succeeded.
-  const data = describeParts(parts, state.units, options);
-  const described = withFacts(extended, { checkpoint: { revision, data, omitted } });
-  return withDrops(described, expiredCheckpoints(existing, revisions, keep));
+  const problems = restoreProblems(current, state, options);
+  if (problems !== undefined) {
+    const reason = `revision ${revision} could not be restored from it: ${problems.join("; ")}`;
+    return describe(program, { reason, data: [], omitted: [] });
+  }
+
+  const check = (job: DataJob): Promise<number | undefined> => {
+    requireMachines(job.parts, job.verb, options);
+    return options.coordinator.check(job, QUICK_CHECK_MS);
+  };
+  const fitted = await fitQuickly(capture.job, check);
+  const job = { ...fitted.job, revision };
+  const omitted = [...describeOmitted(selection.omitted), ...fitted.omitted];
+  if (job.parts.length === 0) {
+    return describe(program, { reason: "all data is left out", data: [], omitted });
+  }
+
+  const data = describeParts(job.parts, state.units, options);
+  const extended = withCaptureFirst(program, { ...capture, job }, options);
+  return describe(extended, { revision, keptMs: DEFAULT_KEPT_MS, data, omitted });
+}
+
+/** Puts the capture before all other steps. */
+function withCaptureFirst(
+  program: Program,
+  { request, state, job }: Capture,
+  options: PlanOptions,
+): Program {
+  const { data, undo } = captureSteps(job, stoppedFirst(request, state), state);
+  return withDataFirst(program, {
+    data,
+    undo: [...removalOfNew(program), ...undo],
+    next: awaitWritersReady(job, afterStopping(request, state), new DataMap(options)),
+  });
 }
 
 /** Warns of the mounts around a project's data. They do not show whether their units really write to it. */
@@ -157,23 +245,19 @@ function requireBelowLimit(existing: readonly Checkpoint[], verb: string): void 
   });
 }
 
-/** Throws NodeError unless a rollback to the revision can be planned. The plan itself is thrown away. */
-function requireRestorable(
+/** Returns the reasons if no rollback to the revision can be planned. The plan itself is thrown away. */
+function restoreProblems(
   last: StoredRevision,
-  verb: string,
   state: ProjectState,
   options: PlanOptions,
-): void {
+): readonly string[] | undefined {
   try {
     const target = rollbackTarget(state, last, { data: true }, options);
     restoredUnits(target, { at: 0 }, last, state);
+    return undefined;
   } catch (error) {
     if (!NodeError.is(error) || error.code === "store-unavailable") throw error;
-    const message = `cannot ${verb}: revision ${last.revision} could not be restored from it`;
-    throw new NodeError("project-conflict", message, {
-      diagnostics: error.diagnostics ?? [error.message],
-      hint: "nothing was changed; run up with the earlier Compose file first, or deploy with --no-checkpoint",
-    });
+    return error.diagnostics ?? [error.message];
   }
 }
 
@@ -227,7 +311,11 @@ function workersToStopFirst(parts: readonly Part[], state: ProjectState): string
  * Returns the step that waits until the services which the capture may have stopped are ready again. Without
  * it, a job could find its database still starting, and a rolling update could find all replicas down.
  */
-function awaitWritersReady(parts: readonly Part[], state: ProjectState, map: DataMap): Step[] {
+function awaitWritersReady(
+  { parts, isDefault }: DataJob,
+  state: ProjectState,
+  map: DataMap,
+): Step[] {
   // During a copy, a machine stops a writer that would lose data in the planned freeze.
   const mayStop = parts.filter((part) => part.pause === "stop" || part.method === "copy");
   const units = state.units
@@ -235,5 +323,8 @@ function awaitWritersReady(parts: readonly Part[], state: ProjectState, map: Dat
     .filter(({ containers }) => containers.some((container) => isServing(container.state)))
     .filter(({ model }) => model && !isJob({ model }) && map.writes(model, mayStop))
     .map((unit) => unit.name);
-  return units.length === 0 ? [] : [{ type: "await", until: "ready", units, mayVanish: true }];
+  if (units.length === 0) return [];
+  return [
+    { type: "await", until: "ready", units, mayVanish: true, ...(isDefault && { mayFail: true }) },
+  ];
 }

@@ -1,6 +1,8 @@
 // A project's checkpoint policy decides when an `up` takes a checkpoint unasked, and how many are kept.
 import type { UnitModel } from "@flotilla/units";
-import type { Checkpoint } from "../../../data/index.js";
+import type { ClusterView } from "../../../../state/view/cluster-view.js";
+import { type Checkpoint, checkpointsOf } from "../../../data/index.js";
+import { mayBeInRegistry } from "../../../images/index.js";
 import { hasFailed, hasWorked, type StoredRevision } from "../../../projects/index.js";
 import { isJob } from "../../plan/is-job.js";
 import type { ProjectState } from "../../plan/project-state.js";
@@ -9,6 +11,36 @@ import { lastWorkedOf } from "../../rollback/failed-images.js";
 
 /** The number of checkpoints that a project without a policy keeps. */
 export const KEPT_BY_DEFAULT = 3;
+
+/** The longest time for which a default checkpoint is kept. */
+export const DEFAULT_KEPT_MS: number = 7 * 86_400_000;
+
+/** Lists a project's checkpoints without the default ones, which never count against the others. */
+export function requestedCheckpoints(view: ClusterView, project: string): Checkpoint[] {
+  return checkpointsOf(view, project).filter(({ isDefault }) => !isDefault);
+}
+
+/** Tells whether one of the services that an `up` changes gets another image, which comes from a registry. */
+export function replacesPulledImage(
+  changed: readonly Wanted[],
+  current: StoredRevision,
+  state: ProjectState,
+  view: ClusterView,
+): boolean {
+  const containers = changed.flatMap((wanted) => wanted.members);
+  return containers.some(({ service, model: { container } }) => {
+    const before = current.services.find((deployed) => deployed.service === service);
+    if (container === undefined || before === undefined) return false;
+    const { image, pull } = container;
+    const digest = state.digestOf(image);
+    const isSame = digest === undefined ? image === before.image : digest === before.digest;
+    if (isSame) return false;
+
+    // The cluster has no record of an image that is yet to be pulled.
+    const known = view.records.image.get(digest ?? "")?.value;
+    return known ? known.origin !== undefined : pull !== "never" && mayBeInRegistry(image);
+  });
+}
 
 /**
  * Tells whether the services that an `up` changes bring an image that could migrate the data. They are

@@ -6,6 +6,7 @@ import { parseUnit } from "../../../../state/units/unit-models.js";
 import {
   beforeCommands,
   below,
+  type Coordinator,
   DataMap,
   type DataRef,
   type Entry,
@@ -38,6 +39,11 @@ export interface PlanOptions
   readonly reader: ProjectReader;
   /** The caller is not limited to the project, so the plan may name and restart other units. */
   readonly seesAll?: boolean;
+}
+
+/** The parts of the daemon that plan a new checkpoint. */
+export interface CaptureOptions extends PlanOptions {
+  readonly coordinator: Pick<Coordinator, "check">;
 }
 
 /** Data that a checkpoint leaves out. */

@@ -1,9 +1,8 @@
 import type { CheckpointPolicy } from "@flotilla/client";
 import { consequence } from "@flotilla/client/internal";
-import { checkpointsOf } from "../../../data/index.js";
 import type { Program } from "../../plan/program.js";
 import { withConsequences } from "../../plan/with-consequences.js";
-import { expiredCheckpoints, KEPT_BY_DEFAULT } from "./policy.js";
+import { expiredCheckpoints, KEPT_BY_DEFAULT, requestedCheckpoints } from "./policy.js";
 import type { PlanOptions } from "./select-data.js";
 
 /** The checkpoint policy of a project, before and after a request. */
@@ -24,7 +23,7 @@ export async function withShorterRetention(
 ): Promise<Program> {
   const [present = KEPT_BY_DEFAULT, next = KEPT_BY_DEFAULT] = [before.keep, after.keep];
   if (next >= present) return program;
-  const existing = checkpointsOf(options.view, project);
+  const existing = requestedCheckpoints(options.view, project);
   if (existing.length === 0) return program;
 
   // `expiredCheckpoints` counts a new checkpoint, which only a request that deletes some has for certain.
