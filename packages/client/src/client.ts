@@ -73,8 +73,8 @@ export type { CallOptions };
 const RESTART_MS = 200_000;
 /** The node has the next machines fetch their images, and may try others. */
 const REBALANCE_MS = 1_800_000;
-/** The machine of a running unit first prepares the new file, for up to four minutes. */
-const REPLACE_MS = 300_000;
+/** A running unit's machine first prepares its new file, and a project's unit waits for a deployment. */
+const CHANGE_MS = 300_000;
 /** The node waits for machines that do not answer. */
 const DOCTOR_MS = 20_000;
 
@@ -223,8 +223,7 @@ export class Client {
 
   /** Creates a unit, replaces its file, or changes its desired state. */
   put(name: string, body: PutUnit, options?: CallOptions): Promise<PutUnitResult> {
-    const isPrepared = body.replace === true && body.desired === "launched";
-    const limited = isPrepared ? { timeoutMs: REPLACE_MS, ...options } : options;
+    const limited = body.content === undefined ? options : { timeoutMs: CHANGE_MS, ...options };
     return this.#call("PUT /flotilla/v1/units/:name", { ...limited, parameters: { name }, body });
   }
 
@@ -238,7 +237,7 @@ export class Client {
     name: string,
     { accept, ...options }: CallOptions & Acceptance = {},
   ): Promise<void> {
-    const input = { ...options, parameters: { name }, query: { accept } };
+    const input = { timeoutMs: CHANGE_MS, ...options, parameters: { name }, query: { accept } };
     await this.#call("DELETE /flotilla/v1/units/:name", input);
   }
 
@@ -386,7 +385,13 @@ export class Client {
     { keepProtection, ...options }: CallOptions & RolloutQuery = {},
   ): Promise<RolloutInfo> {
     const route = "PUT /flotilla/v1/rollouts/:name";
-    return this.#call(route, { ...options, parameters: { name }, query: { keepProtection }, body });
+    return this.#call(route, {
+      timeoutMs: CHANGE_MS,
+      ...options,
+      parameters: { name },
+      query: { keepProtection },
+      body,
+    });
   }
 
   /** Promotes a rolling update that is paused after its canaries, or rolls it back. */
@@ -396,7 +401,12 @@ export class Client {
     { keepProtection, ...options }: CallOptions & RolloutQuery = {},
   ): Promise<RolloutInfo> {
     const route = `POST /flotilla/v1/rollouts/:name/${how}` as const;
-    return this.#call(route, { ...options, parameters: { name }, query: { keepProtection } });
+    return this.#call(route, {
+      timeoutMs: CHANGE_MS,
+      ...options,
+      parameters: { name },
+      query: { keepProtection },
+    });
   }
 
   /** Returns the latest rolling restart of a template or unit. */

@@ -1,5 +1,6 @@
 import type { Acceptance } from "./api/consequences.js";
 import type { ImageCheck, PostImageCheck } from "./api/deployments/images.js";
+import type { OneOffUnit, PostOneOff } from "./api/deployments/one-off.js";
 import type { DeploymentPlan } from "./api/deployments/plan.js";
 import type { DeploymentInfo, DeploymentLine } from "./api/deployments/progress.js";
 import type { DeploymentRequest } from "./api/deployments/requests.js";
@@ -102,6 +103,12 @@ export class DeploymentClient {
   pin(name: string, body: PostPin, options: CallOptions = {}): Promise<PinnedService> {
     const input = { ...options, parameters: { name }, body };
     return call(this.#connection, "POST /flotilla/v1/deployments/:name/pin", input);
+  }
+
+  /** Derives a one-off container from a deployed service, for `images.run`. It changes nothing. */
+  oneOff(name: string, body: PostOneOff, options: CallOptions = {}): Promise<OneOffUnit> {
+    const input = { ...options, parameters: { name }, body };
+    return call(this.#connection, "POST /flotilla/v1/deployments/:name/one-off", input);
   }
 
   /** Sends a signal to a project's containers, even during a deployment. */

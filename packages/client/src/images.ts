@@ -29,6 +29,7 @@ import type { Route } from "./api/routes.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection, Request } from "./connection.js";
 import { ClientError } from "./errors.js";
+import { followRun } from "./follow-run.js";
 import { readLines } from "./lines.js";
 import { repeatIfInterrupted } from "./outages.js";
 import { pathOf } from "./path.js";
@@ -199,7 +200,15 @@ export class ImageClient {
 
   /** Runs a container once. Its output arrives as progress, and aborting the call stops it. */
   run(body: PostRun, options?: ProgressOptions<RunProgress>): Promise<RunResult> {
-    return this.#follow("POST /flotilla/v1/run", { body }, options);
+    return followRun(body, options, {
+      start: (given) => this.#follow("POST /flotilla/v1/run", { body }, given),
+      reattach: (name, position, given) =>
+        this.#follow(
+          "POST /flotilla/v1/units/:name/reattach",
+          { parameters: { name }, body: position },
+          given,
+        ),
+    });
   }
 
   async #follow<T, E>(

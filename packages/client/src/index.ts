@@ -17,6 +17,7 @@ export * from "./api/containers.js";
 export type * from "./api/copies.js";
 export type * from "./api/dashboard.js";
 export type * from "./api/deployments/images.js";
+export type * from "./api/deployments/one-off.js";
 export type * from "./api/deployments/plan.js";
 export type * from "./api/deployments/progress.js";
 export type * from "./api/deployments/requests.js";
@@ -49,6 +50,7 @@ export type {
   PostPrune,
   PostPull,
   PostPush,
+  PostReattach,
   PostRun,
   PostTag,
   ProjectImageQuery,

@@ -26,6 +26,7 @@ export { FINDING_CODES } from "./doctor/codes.js";
 export { type DiagnosisInput, diagnose } from "./doctor/diagnose.js";
 export { decodeExecFrames, EXEC_FRAMES, encodeExecMessage } from "./exec-frames.js";
 export { openExec } from "./exec-stream.js";
+export { isConnectionLost } from "./follow-run.js";
 export { watchConnection } from "./heartbeat.js";
 export { HIDDEN, HIDDEN_SECTION, hasHiddenValues } from "./hidden-values.js";
 export { readOutcome } from "./images.js";

@@ -31,6 +31,7 @@ export function followRollout(
   let isFirst = true;
 
   async function read(): Promise<RolloutInfo> {
+    if (known?.revision === 0) return known;
     const latest = await client.rollout(name, options);
     const [own, other] = [known?.revision, latest.revision];
     if (known === undefined || own === undefined || other === undefined || own === other) {

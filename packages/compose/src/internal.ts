@@ -26,6 +26,7 @@ export { linesOf, type MountLine, volumeLine, writableUploadName } from "./mount
 export { copyOptions, OPEN_TO_ALL } from "./mounts/local-files.js";
 export { type HostTie, MountPlan } from "./mounts/mount-plan.js";
 export type { PlannedMount } from "./mounts/planned-mount.js";
+export { storedNameOf } from "./mounts/uploads.js";
 export { type MountTerms, type WordedProblem, wordProblem } from "./mounts/wording.js";
 export { splitCommand } from "./syntax/command.js";
 export { parsePort } from "./syntax/port.js";

@@ -40,6 +40,7 @@ export { deployedFiles } from "./project/deployed-files.js";
 export {
   type DeployedService,
   deployedServices,
+  isInOthersPod,
   isTimer,
   replicaOf,
 } from "./project/deployed-services.js";

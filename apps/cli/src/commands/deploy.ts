@@ -115,13 +115,14 @@ async function turn(
 ): Promise<void> {
   const { name } = unitArgument(unit).name;
   const { block, ...wait } = waitOptions(options);
-  const backwards = verb === "rollback";
   const rollout = await context.api.turnRollout(
     name,
-    backwards ? "revert" : "promote",
+    verb === "rollback" ? "revert" : "promote",
     options.revertProtection ? { keepProtection: false } : {},
   );
   for (const warning of rollout.warnings ?? []) context.warn(warning);
+  // A project's service gets its earlier version from a new deployment, which goes forwards.
+  const backwards = rollout.phase === "reverting" || rollout.phase === "reverted";
   if (block) await follow(context, rollout, { backwards, ...wait });
   else await context.output.show(rollout, () => `Triggered ${verb} of ${name}\n`);
 }

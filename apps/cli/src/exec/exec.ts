@@ -1,5 +1,5 @@
 import { constants } from "node:os";
-import type { PostExec } from "@flotilla/client";
+import { ClientError, type PostExec } from "@flotilla/client";
 import { harmless } from "@flotilla/client/internal";
 import { getMachine } from "../cluster/find-machine.js";
 import type { Context } from "../command-context.js";
@@ -36,7 +36,7 @@ export async function exec(
   };
   using own = interactive ? new OwnInput({ hasTerminal: tty }) : undefined;
   let first = "";
-  for await (const piece of api.execRaw(unit, body, own)) {
+  for await (const piece of untilLost(api.execRaw(unit, body, own))) {
     if (piece.type === "output") {
       const { stream, data } = piece;
       if (first.length < REASON_BYTES) first += Buffer.from(data.subarray(0, REASON_BYTES));
@@ -52,7 +52,25 @@ export async function exec(
     if (piece.code !== 0) throw new Exit(piece.code ?? 1);
     return;
   }
-  throw new CliError("the connection closed before the command exited");
+  throw lostCommand("it was closed");
+}
+
+/** Explains a connection that breaks once the command has been sent. */
+async function* untilLost<Piece>(output: AsyncIterable<Piece>): AsyncGenerator<Piece> {
+  try {
+    yield* output;
+  } catch (error) {
+    if (!ClientError.is(error)) throw error;
+    const mayHaveRun = error.code === "uncertain" || error.reason === "connection-lost";
+    throw mayHaveRun ? lostCommand(error.message) : error;
+  }
+}
+
+/** A command belongs to its connection, so there is nothing to reconnect to. */
+function lostCommand(cause: string): CliError {
+  return new CliError(`lost the connection to the command, so its result is unknown: ${cause}`, {
+    hint: "it has either finished, or its machine stops it; check its effects before you repeat it",
+  });
 }
 
 /** Returns the shell's exit code for a process killed by this signal. */

@@ -15,6 +15,7 @@ import { writeStandard } from "../local-process/standard-streams.js";
 import { printable } from "../output/printable.js";
 import { TransferProgress } from "../output/transfer-progress.js";
 import { cleanUp, removeVolumes } from "./clean-up.js";
+import { RunInput } from "./run-input.js";
 import type { CopiedPath } from "./run-mounts.js";
 
 /** How a one-off container is connected to this process. */
@@ -47,7 +48,7 @@ export async function runOneOff(
   using progress = new TransferProgress(process.stderr, { quiet });
   using own = interactive ? new OwnInput({ hasTerminal: tty, forwardsSignals: false }) : undefined;
   const interruption = new AbortController();
-  const finished = new AbortController();
+  using input = own && new RunInput(api, inBase64(own.input), (error) => interruption.abort(error));
   const { signal } = interruption;
   let unit = "";
   let copyBack: (() => Promise<void>) | undefined;
@@ -58,18 +59,17 @@ export async function runOneOff(
       copyBack = await (await import("./copied-paths.js")).copyPathsIn(api, unit, copies);
     }
     if (hasCopies) await api.put(unit, { desired: "launched" }, { signal });
-    if (own === undefined) return;
-    const input = inBase64(own.input);
-    api.containers.input(unit, input, { signal: finished.signal }).catch((error: unknown) => {
-      // A short command may be over before its input is connected.
-      const isOver = ClientError.is(error) && error.code === "unknown-unit";
-      if (!isOver && !finished.signal.aborted) interruption.abort(error);
-    });
+    input?.send(unit, 0);
+  }
+
+  function onReattached(inputBytes: number | undefined): void {
+    if (inputBytes !== undefined) input?.send(unit, inputBytes);
   }
 
   async function onProgress(event: RunProgress): Promise<void> {
     if (event.type === "created") unit = event.unit;
     else if (event.type === "attached") await onAttached();
+    else if (event.type === "reattached") onReattached(event.inputBytes);
     else if (event.type !== "data") await progress.onProgress(event);
     else await abortable(writeStandard(event.stream, Buffer.from(event.data, "base64")), signal);
   }
@@ -78,7 +78,7 @@ export async function runOneOff(
   const interrupt = (received: NodeJS.Signals): void => interruption.abort(received);
   for (const each of SIGNALS) process.once(each, interrupt);
   const [outcome] = await Promise.allSettled([api.images.run(body, { signal, onProgress })]);
-  finished.abort();
+  input?.[Symbol.dispose]();
   own?.[Symbol.dispose]();
   for (const each of SIGNALS) process.off(each, interrupt);
 

@@ -17,10 +17,16 @@ export function isAsDocker({ command }: Invocation): boolean {
   return command.optsWithGlobals<{ asDocker?: boolean }>().asDocker === true;
 }
 
-/** Returns the project's name. With `-p` or `COMPOSE_PROJECT_NAME`, no Compose file is needed. */
-export async function projectNameOf({ command, environment }: Invocation): Promise<string> {
+/** Returns the name that `-p` or `COMPOSE_PROJECT_NAME` gives. */
+export function givenProjectName({ command, environment }: Invocation): string | undefined {
   const { projectName } = command.optsWithGlobals<{ projectName?: string }>();
-  const given = projectName || environment["COMPOSE_PROJECT_NAME"];
+  return projectName || environment["COMPOSE_PROJECT_NAME"];
+}
+
+/** Returns the project's name. With `-p` or `COMPOSE_PROJECT_NAME`, no Compose file is needed. */
+export async function projectNameOf(invocation: Invocation): Promise<string> {
+  const { command, environment } = invocation;
+  const given = givenProjectName(invocation);
   if (!given) return (await loadComposeProject(command, environment, { quiet: true })).name;
   // With a dot, the name would be a prefix of another project's secrets.
   if (/^[a-z0-9][a-z0-9_-]*$/.test(given)) return given;

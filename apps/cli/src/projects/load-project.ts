@@ -80,3 +80,8 @@ export async function withComposeErrors<T>(action: () => T | Promise<T>): Promis
     throw new CliError(error.message, { code, hint, details, exitCode, cause: error });
   }
 }
+
+/** Tells whether a project could not be loaded because no Compose file was named or found. */
+export function isMissingComposeFile(error: unknown): boolean {
+  return error instanceof CliError && error.message.startsWith("no Compose file");
+}

@@ -37,7 +37,17 @@ const stopAndRestore = (...stop: Step[]): Scenario =>
     ],
   );
 
+const TASK = "--rm -e TASK=1 -e TASK_SECONDS=0";
+
 export const RUN_SITUATIONS: Record<string, Scenario> = {
+  "a one-off container comes from files with an edited dependency": situation(
+    { db: server({ data: "plain" }), web: server({ dependsOn: { db: "healthy" } }) },
+    [
+      edit("db", { setting: 2 }),
+      succeed(`compose run ${TASK} web`),
+      succeed("compose up --dry-run"),
+    ],
+  ),
   "a service with restart: no is drained, and then loses its machine": situation(
     services,
     [

@@ -67,6 +67,11 @@ describe("a simulated cluster", () => {
     expect(output).toContain("it keeps running as it was");
   });
 
+  it("leaves the edit of a one-off container's dependency to the next up", () => {
+    const name = "a one-off container comes from files with an edited dependency";
+    expect(runs[names.indexOf(name)].commands.at(-1).output).toMatch(/update +db/);
+  });
+
   it.each(SEEDS)("keeps its promises with seed %i", (seed) => {
     const repeat = `npm run simulate -w @flotilla/harness -- --seed ${seed}`;
     const run = runs[names.length + SEEDS.indexOf(seed)];

@@ -38,6 +38,7 @@ import { Router } from "./router.js";
 import { runRoutes } from "./run-routes.js";
 import { storeGuard } from "./store-guard.js";
 import { tokenRoutes } from "./token-routes.js";
+import type { DeployChange } from "./unit-changes.js";
 import type { UnitExtension } from "./unit-extension.js";
 import { UnitReader } from "./unit-info.js";
 import { unitRoutes } from "./unit-routes.js";
@@ -81,6 +82,7 @@ export class NodeRoutes {
   readonly #options: NodeRoutesOptions;
   readonly #reader: UnitReader;
   readonly #unplaced: UnplacedReasons;
+  readonly #deployChange: DeployChange | undefined;
   #isUp = false;
   #doctor: Doctor | undefined;
 
@@ -88,6 +90,7 @@ export class NodeRoutes {
   constructor(options: NodeRoutesOptions) {
     const { config, view, models, planner, registry, health } = options;
     this.#options = options;
+    this.#deployChange = options.extensions.find((one) => one.deployChange)?.deployChange;
     this.#unplaced = new UnplacedReasons(view, planner);
     this.#reader = new UnitReader(view, models, this.#unplaced);
     this.router = new Router().guard(storeGuard({ view, health, isUp: () => this.#isUp }));
@@ -96,6 +99,7 @@ export class NodeRoutes {
       registry,
       reader: this.#reader,
       peers: options.peers,
+      deployChange: this.#deployChange,
       resolvers: options.resolvers ?? [],
       pageSize: config["token-limit"],
       unavailable: () => health().reason,
@@ -149,9 +153,10 @@ export class NodeRoutes {
       peers,
       resolvers,
       extensions,
+      deployChange: this.#deployChange,
     });
     planRoutes(router, { view, models, strategy: config.strategy });
-    rolloutRoutes(router, { view, registry, resolvers });
+    rolloutRoutes(router, { view, registry, resolvers, deployChange: this.#deployChange });
     dashboardRoutes(router);
     tokenRoutes(router, { view, registry });
     reportRoutes(router, { view, peers, supervisor, health, cluster, config, misspelt, checks });

@@ -26,6 +26,7 @@ import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { flagOption } from "./query.js";
 import { type Call, type CallOf, type Router, readJson } from "./router.js";
+import type { DeployChange } from "./unit-changes.js";
 import { checkUnit, unitName } from "./unit-routes.js";
 
 const count = (min: number) => v.pipe(v.number(), v.integer(), v.minValue(min));
@@ -45,6 +46,14 @@ export interface RolloutRoutesOptions {
   readonly view: ClusterView;
   readonly registry: Registry;
   readonly resolvers?: readonly UnitResolver[];
+  readonly deployChange?: DeployChange | undefined;
+}
+
+/** The result of a request that changes a unit's version. */
+interface Begun {
+  readonly warnings: readonly Warning[];
+  /** False if a project's deployment has made the whole change without a rollout. */
+  readonly hasRollout: boolean;
 }
 
 /**
@@ -56,8 +65,10 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
     const { name } = unitName(parameters);
     sendJson(response, 200, rolloutInfo(name, find(name, options), options));
   };
-  const infoWith = (name: string, warnings: readonly Warning[]): RolloutInfo => {
-    const rollout = rolloutInfo(name, find(name, options), options);
+  const infoWith = (name: string, { warnings, hasRollout }: Begun): RolloutInfo => {
+    const rollout: RolloutInfo = hasRollout
+      ? rolloutInfo(name, find(name, options), options)
+      : { name, revision: 0, phase: "done", reason: "", units: [] };
     return warnings.length === 0 ? rollout : { ...rollout, warnings };
   };
   router.on("GET /flotilla/v1/rollouts/:name", answer);
@@ -69,8 +80,8 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
     sendJson(response, 200, revisions);
   });
   router.on("PUT /flotilla/v1/rollouts/:name", async (call) => {
-    const warnings = await begin(call, options);
-    sendJson(call.response, 200, infoWith(unitName(call.parameters).name, warnings));
+    const begun = await begin(call, options);
+    sendJson(call.response, 200, infoWith(unitName(call.parameters).name, begun));
   });
   router.on("POST /flotilla/v1/rollouts/:name/promote", async ({ response, parameters }) => {
     const { name } = unitName(parameters);
@@ -86,16 +97,16 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
     const strategy = { ...known.strategy, canaries: 0 };
     const promoted = { ...known, phase: "running" as const, strategy, reason: "promoted" };
     await options.registry.putRollout(name, promoted);
-    sendJson(response, 200, infoWith(name, []));
+    sendJson(response, 200, rolloutInfo(name, find(name, options), options));
   });
   router.on("POST /flotilla/v1/rollouts/:name/revert", async (call) => {
-    const warnings = await revert(call, options);
-    sendJson(call.response, 200, infoWith(unitName(call.parameters).name, warnings));
+    const begun = await revert(call, options);
+    sendJson(call.response, 200, infoWith(unitName(call.parameters).name, begun));
   });
 }
 
-/** Starts a rollback, and returns the warnings about the files that it restores. */
-async function revert(call: Call, options: RolloutRoutesOptions): Promise<Warning[]> {
+/** Starts a rollback. Its warnings are about the files that it restores. */
+async function revert(call: Call, options: RolloutRoutesOptions): Promise<Begun> {
   const { view, registry, resolvers = [] } = options;
   const { name } = unitName(call.parameters);
   const keepsProtection = flagOption(call.query, "keepProtection", true);
@@ -105,9 +116,19 @@ async function revert(call: Call, options: RolloutRoutesOptions): Promise<Warnin
   const files = filesBefore(rollback).filter((file) => view.units.has(file.name));
   const undoesFailure = known.phase !== "done";
   warnings.push(...reviewRestored(name, files, { keepsProtection, undoesFailure }, resolvers));
+
+  // The deployment that has started a rollout records its end, so only a finished one needs another.
+  if (known.phase === "done") {
+    const content = rollback.contents[rollback.before[name] ?? ""] ?? "";
+    const strategy = { ...known.strategy, canaries: 0 };
+    const change = { type: "rollout", unit: name, content, strategy, isRestored: true } as const;
+    const deployed = await options.deployChange?.(change, call);
+    if (deployed !== undefined) return { ...deployed, warnings };
+  }
+
   const fencing = fenceFor(resolvers, files, { project: call.caller.project });
   await registry.putRollout(name, rollback, fencing);
-  return warnings;
+  return { warnings, hasRollout: true };
 }
 
 /**
@@ -165,8 +186,8 @@ function find(name: string, { view }: RolloutRoutesOptions): RolloutRecord {
   });
 }
 
-/** Starts a rollout, and returns the warnings about its references. */
-async function begin(call: Call, options: RolloutRoutesOptions): Promise<Warning[]> {
+/** Starts a rollout. Its warnings are about the file's references. */
+async function begin(call: Call, options: RolloutRoutesOptions): Promise<Begun> {
   const { view, registry, resolvers = [] } = options;
   const name = unitName(call.parameters);
   const {
@@ -183,15 +204,20 @@ async function begin(call: Call, options: RolloutRoutesOptions): Promise<Warning
   const rollout = newRollout(name, content, strategy, view);
   const files = filesAfter(name.name, rollout);
   // Only a rollback to a chosen revision has this option.
-  if (call.query.has("keepProtection")) {
+  const isRestored = call.query.has("keepProtection");
+  if (isRestored) {
     const keepsProtection = flagOption(call.query, "keepProtection");
     for (const line of reviewRestored(name.name, files, { keepsProtection }, resolvers)) warn(line);
   } else {
     checkEdits(resolvers, files);
     refuseUnaccepted(consequencesOf(resolvers, files), { accept });
   }
+
+  const change = { type: "rollout", unit: name.name, content, strategy, isRestored } as const;
+  const deployed = await options.deployChange?.(change, { ...call, accept });
+  if (deployed !== undefined) return { ...deployed, warnings: [...warnings] };
   await registry.putRollout(name.name, rollout, fenceFor(resolvers, files, { project }));
-  return [...warnings];
+  return { warnings: [...warnings], hasRollout: true };
 }
 
 function rolloutInfo(

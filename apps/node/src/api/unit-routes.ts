@@ -47,6 +47,7 @@ import { awaitedBy, explainState } from "./explain-state.js";
 import { sendJson } from "./http-errors.js";
 import type { Peers } from "./peers.js";
 import { type CallOf, type Router, readJson } from "./router.js";
+import type { DeployChange } from "./unit-changes.js";
 import type { UnitExtension } from "./unit-extension.js";
 import type { UnitReader } from "./unit-info.js";
 
@@ -62,6 +63,7 @@ export interface UnitRoutesOptions extends FileReplacementsOptions {
   readonly registry: Registry;
   readonly resolvers?: readonly UnitResolver[];
   readonly extensions?: readonly UnitExtension[];
+  readonly deployChange?: DeployChange | undefined;
   readonly reader: UnitReader;
   readonly peers: Peers;
 }
@@ -83,13 +85,7 @@ export function unitRoutes(router: Router, options: UnitRoutesOptions): void {
     })
     .on("GET /flotilla/v1/units/:name", (call) => getUnit(call, options))
     .on("PUT /flotilla/v1/units/:name", (call) => putUnit(call, options, replacements))
-    .on("DELETE /flotilla/v1/units/:name", async ({ response, parameters, query }) => {
-      const { name } = unitName(parameters);
-      const consequences = consequencesOf(options.resolvers ?? [], [{ name, content: "" }]);
-      refuseUnaccepted(consequences, { accept: query.getAll("accept") });
-      await options.registry.destroy(name);
-      response.writeHead(204).end();
-    })
+    .on("DELETE /flotilla/v1/units/:name", (call) => destroyUnit(call, options))
     .on("GET /flotilla/v1/units/:name/explain", (call) => explainUnit(call, options));
 }
 
@@ -121,6 +117,18 @@ function getUnit(
   sendJson(response, 200, detail);
 }
 
+async function destroyUnit(
+  call: CallOf<"DELETE /flotilla/v1/units/:name">,
+  { registry, resolvers = [], deployChange }: UnitRoutesOptions,
+): Promise<void> {
+  const { name } = unitName(call.parameters);
+  const accept = call.query.getAll("accept");
+  refuseUnaccepted(consequencesOf(resolvers, [{ name, content: "" }]), { accept });
+  const deployed = await deployChange?.({ type: "destroy", unit: name }, { ...call, accept });
+  if (deployed === undefined) await registry.destroy(name);
+  call.response.writeHead(204).end();
+}
+
 async function putUnit(
   call: CallOf<"PUT /flotilla/v1/units/:name">,
   options: UnitRoutesOptions,
@@ -141,7 +149,15 @@ async function putUnit(
   refuseUnaccepted(consequencesOfLaunch(resolvers, starting), body);
   let created = false;
   const warnings: Warning[] = [];
-  if (content === undefined) {
+  const isNew = !view.units.has(name.name);
+  const change = { type: "put", unit: name.name, content: body.content, desired } as const;
+  const deployed =
+    isNew || replace ? await options.deployChange?.(change, { ...call, ...body }) : undefined;
+  if (deployed !== undefined) {
+    created = isNew;
+    warnings.push(...deployed.warnings);
+    await registry.setDesired(name.name, desired);
+  } else if (content === undefined) {
     for (const one of extensions) await one.beforeDesired?.(name.name, desired);
     warnings.push(...(await stopIfActivated(name.name, desired, options)));
     await registry.setDesired(name.name, desired, { again });

@@ -270,4 +270,8 @@ function short(unit: string): string {
 }
 
 /** Makes an `up` of the given files count as that of an automatic update. */
-export const AS_AUTO_UPDATE = { isUnattended: true, update: { images: [], warnings: [] } };
+export const AS_AUTO_UPDATE = {
+  isUnattended: true,
+  isDerived: true,
+  update: { images: [], warnings: [] },
+};

@@ -260,12 +260,25 @@ export type ImageProgress =
       readonly total: number;
     };
 
+/** Continues a run whose connection was lost. */
+export interface PostReattach {
+  /** The number of `data` events that the client has received. */
+  readonly received: number;
+  /** As in the run's own request. */
+  readonly remove?: boolean;
+}
+
 /** A report from a one-off container. */
 export type RunProgress =
   | ImageProgress
   /** Its unit exists now. */
   | { readonly type: "created"; readonly unit: string }
   | { readonly type: "attached"; readonly machine: string }
+  /**
+   * The stream continues on a new connection. If the container still takes input, `inputBytes` says how
+   * much has arrived, and the rest must be sent in a new request.
+   */
+  | { readonly type: "reattached"; readonly inputBytes?: number }
   /** `data` is base64. */
   | { readonly type: "data"; readonly stream: "stdout" | "stderr"; readonly data: string };
 
@@ -389,6 +402,13 @@ export interface ImageRoutes {
   "POST /flotilla/v1/run": {
     role: "deploy";
     takes: PostRun;
+    gives: RunEvent;
+    stream: "application/x-ndjson";
+  };
+  /** Continues the response to a run, for up to two minutes after its manager has failed. */
+  "POST /flotilla/v1/units/:name/reattach": {
+    role: "deploy";
+    takes: PostReattach;
     gives: RunEvent;
     stream: "application/x-ndjson";
   };

@@ -38,6 +38,8 @@ export interface ProjectGrants {
   readonly images: readonly string[];
   /** The projects whose data it may copy. */
   readonly copies?: readonly string[];
+  /** The projects whose images it may deploy. */
+  readonly imagesFrom?: readonly string[];
 }
 
 /** Limits on the sum of a project's containers. An absent one is unlimited. */

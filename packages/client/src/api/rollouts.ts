@@ -55,7 +55,7 @@ export interface RolloutFailure {
 /** The progress of a rolling update. */
 export interface RolloutInfo {
   readonly name: string;
-  /** The number of its version in the history. */
+  /** The number of its version in the history. It is 0 if a project's deployment needed no rollout. */
   readonly revision?: number;
   readonly phase: "running" | "paused" | "done" | "failed" | "reverting" | "reverted";
   readonly reason: string;

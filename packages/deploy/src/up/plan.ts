@@ -91,7 +91,7 @@ export function projectPlan(
   return {
     project: project.name,
     ...(copy && { copy: withoutFiles(copy) }),
-    images: planImages(services, images, settings),
+    images: settings.imagesFrom === undefined ? planImages(services, images, settings) : [],
     uploads: [...new Set(missingFiles.map(({ origin }) => origin))],
     binds,
     services: rows.filter(({ service }) => !orphans.includes(service)),

@@ -26,6 +26,7 @@ export function upRequest(read: ReadProject, settings: UpSettings): UpRequest {
     checkpointPolicy: read.data.conversion.checkpoints,
     ...(settings.checkpoint !== undefined && { checkpoint: settings.checkpoint }),
     ...(settings.leaveOut && { leaveOut: settings.leaveOut }),
+    ...(settings.imagesFrom !== undefined && { imagesFrom: settings.imagesFrom }),
     ...settings.limits,
     ...(settings.copy && { copy: settings.copy }),
     ...resourcesOf(project, services),

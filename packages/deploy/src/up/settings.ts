@@ -28,6 +28,8 @@ export interface UpSettings extends ImageOptions {
   readonly replicas?: ReadonlyMap<string, number>;
   /** The time limits for the whole deployment, and for each stop of a container. */
   readonly limits?: Pick<UpRequest, "deadlineMs" | "stopTimeoutMs">;
+  /** The project whose deployed images the services get. Nothing is built or pulled. */
+  readonly imagesFrom?: string;
   /** Makes the project a copy of another. */
   readonly copy?: CopyRequest;
 }

@@ -91,6 +91,11 @@ function addStateChanges(compose: Command, action: VerbAction): void {
           up(given, names, { ...options, deps: true, start: false });
       }),
     );
+  withFormat(compose.command("scale <service=count...>"))
+    .description("change the number of a deployed service's replicas; needs no Compose file")
+    .option("--no-deps", "do not start the services' dependencies")
+    .option("--dry-run", "check the change, and make none")
+    .action(action(async () => (await import("./scale.js")).scale));
   compose
     .command("start [services...]")
     .description("start stopped containers and their dependencies")

@@ -1,9 +1,12 @@
 // A script's `docker compose` must reach the same services after a move as under Docker.
 import type { Project } from "@flotilla/compose";
 import { deployedServices } from "@flotilla/deploy/internal";
-import { CliError } from "../../errors.js";
 import type { Invocation } from "../../projects/invocation.js";
-import { type ComposeOptions, loadComposeProject } from "../../projects/load-project.js";
+import {
+  type ComposeOptions,
+  isMissingComposeFile,
+  loadComposeProject,
+} from "../../projects/load-project.js";
 
 /** Tells whether a command has `-p` without `-f`. Docker then reads no file, and takes all containers. */
 export function hasOnlyName({ command }: Invocation): boolean {
@@ -47,7 +50,7 @@ async function loadAsDocker(invocation: Invocation): Promise<Project | undefined
     return await loadComposeProject(command, environment, { quiet: true });
   } catch (error) {
     // COMPOSE_PROJECT_NAME works without a file too.
-    if (error instanceof CliError && error.message.startsWith("no Compose file")) return undefined;
+    if (isMissingComposeFile(error)) return undefined;
     throw error;
   }
 }

@@ -38,6 +38,10 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .option("--remove-orphans", "remove services that the Compose file no longer defines")
     .option("--scale <service=count>", "number of replicas; may be repeated", collect)
     .option(
+      "--images-from <project>",
+      "deploy the images that it has run; builds and pulls nothing",
+    )
+    .option(
       "--from <project>",
       "create this project as a copy of another, with its data (experimental)",
     )

@@ -80,7 +80,7 @@ function overridden(service: Service, oneOff: OneOff): Service {
     ...(user !== undefined && { user }),
     ...(workdir !== undefined && { working_dir: workdir }),
     environment: { ...service.environment, ...assignments(options.env, environment) },
-    labels: { ...service.labels, ...assignments(options.label?.map(withValue)) },
+    labels: { ...service.labels, ...labelsOf(options) },
     cap_add: [...(service.cap_add ?? []).filter((one) => !capDrop.includes(one)), ...capAdd],
     cap_drop: [...(service.cap_drop ?? []).filter((one) => !capAdd.includes(one)), ...capDrop],
     ports: [...((options.servicePorts && service.ports) || []), ...publish.flatMap(parsePort)],
@@ -98,6 +98,7 @@ function overridden(service: Service, oneOff: OneOff): Service {
   } as Service;
 }
 
-function withValue(label: string): string {
-  return label.includes("=") ? label : `${label}=`;
+/** Returns the labels that the options add. */
+export function labelsOf({ label = [] }: Overrides): Record<string, string> {
+  return assignments(label.map((text) => (text.includes("=") ? text : `${text}=`)));
 }

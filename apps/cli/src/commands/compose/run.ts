@@ -5,7 +5,7 @@ import { dockerContainers } from "@flotilla/client/internal/docker";
 import type { Mount, Project } from "@flotilla/compose";
 import type { BindPlan } from "@flotilla/compose/convert";
 import { bindMountsOf } from "@flotilla/compose/internal";
-import type { ImageOptions } from "@flotilla/deploy/internal";
+import type { ImageOptions, Selection } from "@flotilla/deploy/internal";
 import { CliError } from "../../errors.js";
 import { credentialsFor } from "../../images/credentials.js";
 import { refuseReturned } from "../../migrate/guard/returned.js";
@@ -20,7 +20,13 @@ import {
 import { printable } from "../../output/printable.js";
 import { lifecycleOf } from "../../projects/cluster-lifecycle.js";
 import { containersOf, readTargets } from "../../projects/containers.js";
-import { type Invocation, loadWithSelection } from "../../projects/invocation.js";
+import {
+  givenProjectName,
+  type Invocation,
+  loadWithSelection,
+  projectNameOf,
+} from "../../projects/invocation.js";
+import { isMissingComposeFile } from "../../projects/load-project.js";
 import { ownMachine } from "../../projects/own-machine.js";
 import { type Overrides, withOneOff } from "./one-off-service.js";
 import {
@@ -31,7 +37,8 @@ import {
   writesNotReturned,
 } from "./one-off-uploads.js";
 import { type ProvidedService, provideService } from "./provide.js";
-import { up } from "./up/index.js";
+import { provideDependencies, removeOrphans } from "./run-dependencies.js";
+import { type PreparedRun, prepareDeployed } from "./run-deployed.js";
 
 /** Options of `flotilla compose run`. */
 export interface RunInServiceOptions extends Overrides, ImageOptions {
@@ -48,34 +55,67 @@ export interface RunInServiceOptions extends Overrides, ImageOptions {
 /** `flotilla compose run`. Only the container writes to standard output. */
 export async function runInService(
   given: Invocation,
-  [service = "", ...command]: readonly string[],
+  args: readonly string[],
   options: RunInServiceOptions,
 ): Promise<void> {
   const { context, environment } = given;
+  const [service = ""] = args;
   const output = context.output.writingBy(async (text) => void process.stderr.write(text));
   const invocation = { ...given, context: { ...context, output } };
-  const { project, selected } = await loadWithSelection(invocation, [service]);
+  const suffix = `${service}-run-${randomBytes(6).toString("hex")}`;
+
+  const selection = await loadIfPresent(invocation, service);
+  const { project, content, image, mounts } = selection
+    ? await prepareFromFiles(invocation, selection, { args, suffix }, options)
+    : await prepareDeployed(invocation, await projectNameOf(invocation), args, options);
+
+  const name = options.name ?? `${project}-${suffix}`;
+  const unit = `${name}.service`;
+  if (options.detach) return detach(given, { service, unit }, content, mounts, options);
+  const credentials = await credentialsFor([image], environment, context);
+  const body = { image, credentials, content, name, remove: options.rm === true };
+  const tty =
+    options.tty !== false && process.stdin.isTTY === true && process.stdout.isTTY === true;
+  const { interactive = true } = options;
+  await runOneOff(context, body, { interactive, tty, copies: mounts.copies });
+}
+
+/** Loads the Compose files. Resolves to undefined if there are none, and the project has a name without them. */
+async function loadIfPresent(
+  invocation: Invocation,
+  service: string,
+): Promise<Selection | undefined> {
+  try {
+    return await loadWithSelection(invocation, [service]);
+  } catch (error) {
+    if (isMissingComposeFile(error) && givenProjectName(invocation)) return undefined;
+    throw error;
+  }
+}
+
+/** Provides a service's dependencies, and converts its one-off container from the local files. */
+async function prepareFromFiles(
+  invocation: Invocation,
+  selection: Selection,
+  { args, suffix }: { readonly args: readonly string[]; readonly suffix: string },
+  options: RunInServiceOptions,
+): Promise<PreparedRun> {
+  const { context, environment } = invocation;
+  const { project } = selection;
+  const [service = "", ...command] = args;
   await refuseReturned(invocation, project);
   const all = (options.volume ?? []).map((text) => parseRunMount(text, project.directory));
-  const { depends_on: needs = {}, network_mode: mode } = project.services[service] ?? {};
+  const { network_mode: mode } = project.services[service] ?? {};
   if (mode?.startsWith("service:")) {
     context.warn(
       harmless(printable(`warning: it joins the networks of ${mode}, but has its own localhost`)),
     );
   }
 
-  // Start the services that it depends on.
-  const { build, pull, removeOrphans } = options;
+  const { build, pull } = options;
   const images = { ...(build && { build }), ...(pull && { pull }) };
-  const dependencies = Object.keys(needs).filter((name) => Object.hasOwn(project.services, name));
-  if (options.deps && dependencies.length > 0) {
-    await up(invocation, dependencies, {
-      ...images,
-      deps: true,
-      awaited: awaitedBy(project, selected),
-      ...(removeOrphans && { removeOrphans }),
-    });
-  }
+  if (options.removeOrphans) await removeOrphans(context, project);
+  if (options.deps) await provideDependencies(invocation, selection, service, images);
 
   // Give the cluster the image, files and volumes that the container needs.
   const targets = all.map(({ target }) => target);
@@ -102,8 +142,7 @@ export async function runInService(
     const uploads = options.detach ? writableUploads(binds, service, targets) : [];
     await context.consent.require(uploads.map(writesNotReturned));
   };
-  const generated = `${project.name}-${service}-run-${randomBytes(6).toString("hex")}`;
-  const request = { service, unit: `${generated}.service`, change, check };
+  const request = { service, unit: `${project.name}-${suffix}.service`, change, check };
   const provided = await provideService(invocation, project, request, images);
   const { converted, binds } = provided;
 
@@ -120,27 +159,11 @@ export async function runInService(
     machine: plan.machine,
     hasCopies: writesToCopies(plan),
   });
-
-  const name = options.name ?? generated;
-  const unit = `${name}.service`;
-  if (options.detach) return detach(given, { service, unit }, content, plan, options);
-  const image = converted.image.reference;
-  const credentials = await credentialsFor([image], environment, context);
-  const body = { image, credentials, content, name, remove: options.rm === true };
-  const tty =
-    options.tty !== false && process.stdin.isTTY === true && process.stdout.isTTY === true;
-  const { interactive = true } = options;
-  await runOneOff(context, body, { interactive, tty, copies: plan.copies });
+  return { project: project.name, content, image: converted.image.reference, mounts: plan };
 }
 
 function targetOf({ target }: { readonly target: string }): string {
   return posix.resolve("/", target);
-}
-
-/** Returns the services that these need to be healthy or completed, rather than only started. */
-function awaitedBy({ services }: Project, names: ReadonlySet<string>): Set<string> {
-  const needs = [...names].flatMap((name) => Object.entries(services[name]?.depends_on ?? {}));
-  return new Set(needs.flatMap(([name, one]) => (one.condition === "service_started" ? [] : name)));
 }
 
 /** A volume or a path that the project itself mounts must be the same one as in its services. */

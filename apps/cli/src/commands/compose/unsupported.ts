@@ -11,7 +11,6 @@ const VERBS: Readonly<Record<string, string>> = {
   export: "flotilla compose cp SERVICE:/ - writes the container's files as a tar archive",
   pause: "flotilla compose stop, or flotilla compose kill -s STOP for the main process",
   publish: "flotilla compose push publishes the images; distribute the Compose file yourself",
-  scale: "flotilla compose up --scale SERVICE=N",
   stats: "flotilla top",
   unpause: "flotilla compose start, or flotilla compose kill -s CONT",
   volumes: "flotilla volume ls",
@@ -74,7 +73,7 @@ const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 const NO_DRY_RUN = {
-  "--dry-run": "only flotilla compose up, create, update, down and rollback have it",
+  "--dry-run": "only flotilla compose up, create, scale, update, down and rollback have it",
 };
 
 /** Options that only change how Docker draws its output, or that answer questions never asked. */

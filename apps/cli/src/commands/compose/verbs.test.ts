@@ -7,7 +7,6 @@ import { projectNameOf } from "../../projects/invocation.js";
 
 it.each([
   ["watch web --no-up", "up --build"],
-  ["scale web=3", "up --scale"],
   ["exec -d web ls", "run -d"],
   ["up --attach web", "logs -f"],
   ["stop --dry-run", "up, create, update, down and rollback"],

@@ -11,6 +11,7 @@ const KINDS = ["host", "port", "volume", "secret", "config", "network", "image"]
 /** Options of `flotilla project grant` and `revoke`. A limit is `true` in the latter. */
 export type GrantOptions = { readonly [K in (typeof KINDS)[number]]?: readonly string[] } & {
   readonly copyOf?: readonly string[];
+  readonly imagesFrom?: readonly string[];
   readonly cpu?: string | true;
   readonly memory?: string | true;
 };
@@ -62,6 +63,7 @@ export async function changeGrants(
   const grants: Partial<ProjectGrants> = Object.fromEntries([
     ...KINDS.flatMap((kind) => (options[kind] ? [[`${kind}s`, options[kind]]] : [])),
     ...(options.copyOf ? [["copies", options.copyOf]] : []),
+    ...(options.imagesFrom ? [["imagesFrom", options.imagesFrom]] : []),
   ]);
   const { cpu, memory } = options;
   const limits = {
@@ -120,6 +122,7 @@ function detailText(project: ProjectDetail): string {
     ["Memory limit", memoryText(limits)],
     ...KINDS.map((kind) => [`Granted ${kind}s`, listed(kind, grants[`${kind}s`])]),
     ["May copy", grants.copies?.join(", ")],
+    ["May deploy images of", grants.imagesFrom?.join(", ")],
     ...Object.entries(owns).map(([kind, names]) => [`Own ${kind}s`, listed(kind, names)]),
     ...revoked.map(({ kind, name, units, stops }) => [
       `Revoked ${kind}`,

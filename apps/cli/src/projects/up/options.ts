@@ -55,6 +55,8 @@ export function checkOptions(options: UpOptions): { deadlineMs?: number; stopTim
     [foreground, (detach && "--detach") || (wait && "--wait") || (start === false && "--no-start")],
     [foreground, wait === false && "--no-wait"],
     [forceRecreate && "--force-recreate", recreate === false && "--no-recreate"],
+    [options.imagesFrom && "--images-from", options.build && "--build"],
+    [options.imagesFrom && "--images-from", options.pull === "always" && "--pull always"],
   ];
   for (const [one, other] of pairs) {
     if (one && other) throw new CliError(`${one} cannot be used with ${other}`, { exitCode: 2 });

@@ -19,6 +19,7 @@ import { hideValues, isReader } from "../auth/readers/index.js";
 import { describeError } from "../http-errors.js";
 import type { Peers } from "../peers.js";
 import { type Call, type MountHandler, readBody } from "../router.js";
+import type { DeployChange } from "../unit-changes.js";
 import type { UnitReader } from "../unit-info.js";
 import { checkUnit, refuseRunningTemplate, unitName } from "../unit-routes.js";
 import { DISCOVERY_DOCUMENT } from "./discovery-document.js";
@@ -39,6 +40,7 @@ export interface FleetApiOptions {
   readonly pageSize: number;
   /** Pin the images and secrets that a new unit refers to. */
   readonly resolvers?: readonly UnitResolver[];
+  readonly deployChange?: DeployChange | undefined;
   /** Returns why this node cannot serve cluster requests now, or undefined if it can. */
   readonly unavailable: () => string | undefined;
 }
@@ -233,7 +235,11 @@ class FleetCall {
   async #deleteUnit(name: string): Promise<void> {
     this.#unit(name);
     refuseUnaccepted(consequencesOf(this.#options.resolvers ?? [], [{ name, content: "" }]), {});
-    await this.#options.registry.destroy(name);
+    const deployed = await this.#options.deployChange?.(
+      { type: "destroy", unit: name },
+      this.#call,
+    );
+    if (deployed === undefined) await this.#options.registry.destroy(name);
     this.#send(204);
   }
 
@@ -272,7 +278,10 @@ class FleetCall {
     const file = { name: item, content: isNew ? content : (known ?? "") };
     const starting = mayStart(desired, view.desired.get(item)?.value.state) ? [file] : [];
     refuseUnaccepted(consequencesOfLaunch(resolvers, starting), {});
-    if (isNew) {
+    const change = { type: "put", unit: item, content, desired } as const;
+    if (isNew && (await this.#options.deployChange?.(change, this.#call))) {
+      await registry.setDesired(item, desired);
+    } else if (isNew) {
       checkUnit(unit, content);
       const pinned = await resolveUnit(resolvers, item, content);
       const files = [{ name: item, content: pinned }];

@@ -23,6 +23,7 @@ const UNRECORDED: ReadonlySet<string> = new Set<Route>([
   "POST /flotilla/v1/deployments/:name/homes",
   "POST /flotilla/v1/deployments/:name/images",
   "POST /flotilla/v1/deployments/:name/machines",
+  "POST /flotilla/v1/deployments/:name/one-off",
   "POST /flotilla/v1/deployments/:name/plan",
   "POST /flotilla/v1/deployments/:name/:id/prepare",
   "PUT /flotilla/v1/deployments/:name/:id/turn",
@@ -51,6 +52,7 @@ const ACTIONS: Readonly<Partial<Record<string, string>>> = {
   "GET /flotilla/v1/units/:name/journal/search": "logs",
   "POST /flotilla/v1/units/:name/exec": "exec",
   "POST /flotilla/v1/units/:name/input": "attach",
+  "POST /flotilla/v1/units/:name/reattach": "attach",
   "POST /flotilla/v1/units/:name/port": "port-forward",
   "POST /flotilla/v1/images/build": "build",
   "POST /flotilla/v1/deployments/:name/kill": "kill",
@@ -64,7 +66,17 @@ const ACTIONS: Readonly<Partial<Record<string, string>>> = {
   [JOIN_ROUTE]: "join",
 } satisfies Partial<Record<Route | typeof JOIN_ROUTE, string>>;
 
-const DEPLOYMENT_ACTIONS = ["up", "update", "rollback", "down", "start", "stop", "restart", "rm"];
+const DEPLOYMENT_ACTIONS = [
+  "up",
+  "update",
+  "scale",
+  "rollback",
+  "down",
+  "start",
+  "stop",
+  "restart",
+  "rm",
+];
 
 const VERBS: Readonly<Partial<Record<string, string>>> = {
   GET: "get",

@@ -1,4 +1,5 @@
 import type { DeploymentInfo } from "@flotilla/client";
+import type { DeployChange } from "../../api/unit-changes.js";
 import type { Engine } from "../../engine/engine.js";
 import { withOriginPin } from "../../state/units/origin-pin.js";
 import type { UnitResolver } from "../../state/units/unit-resolver.js";
@@ -18,7 +19,7 @@ import {
   RESTORE_CHECKS,
 } from "../projects/index.js";
 import { restartsFeature } from "../restarts/index.js";
-import { scalingFeature } from "../scaling/index.js";
+import { PROJECT_SCALING, scalingFeature } from "../scaling/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { isPathMissing, type Volumes, volumesFeature } from "../volumes/index.js";
 import { deploymentClaims } from "./accept/claims.js";
@@ -27,6 +28,7 @@ import { Deployer } from "./accept/deployer.js";
 import { whyNotRestorable } from "./accept/restorable.js";
 import { reservationsOf } from "./accept/staged-images.js";
 import { describeDeployment } from "./api/progress.js";
+import { deployUnitChange } from "./api/unit-commands.js";
 import { checkpointFindings, ExpiryController, openCheckpoints } from "./checkpoints/index.js";
 import { type ProjectData, projectData } from "./checkpoints/project-data.js";
 import { CopyController } from "./controller/copy-controller.js";
@@ -210,12 +212,22 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
 
   // The resolvers of all features are known only at the start.
   let allResolvers: readonly UnitResolver[] = [];
+  const deployChange: DeployChange = (change, command) =>
+    deployUnitChange(change, command, {
+      view,
+      models,
+      ownership,
+      deployments,
+      deployer: deployer(allResolvers),
+    });
   return {
+    unitRoutes: { deployChange },
     checks: {
       cluster: () => [...checkpointFindings(view), ...deploymentFindings({ view, deployments })],
     },
     contributions: [
       ...checkpoints.contributions,
+      PROJECT_SCALING.contribute(deployChange),
       RESTORE_CHECKS.contribute((project, revision) =>
         whyNotRestorable(deployer(allResolvers), project, revision),
       ),

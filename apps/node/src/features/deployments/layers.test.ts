@@ -13,6 +13,7 @@ const LAYERS = [
   "sweep",
   "api",
   "accept",
+  "derived",
   "update",
   "protection",
   "paths",

@@ -19,6 +19,7 @@ import {
   HomesSchema,
   ImageCheckSchema,
   KillSchema,
+  OneOffSchema,
   PinSchema,
   PreparationSchema,
   RequestSchema,
@@ -27,6 +28,7 @@ import {
   TurnSchema,
 } from "./api/schemas.js";
 import { type KillOptions, killContainers } from "./controller/kill.js";
+import { oneOffOf } from "./derived/one-off.js";
 import { allowedMachines } from "./plan/allowed-machines.js";
 import { homesOfServices } from "./plan/volume-homes.js";
 import type { StoredDeployment } from "./queue/deployment-log.js";
@@ -77,6 +79,11 @@ function planningRoutes(router: Router, deployer: Deployer, options: RouteOption
       const request = checked(AllowedMachinesSchema, await readJson(call.request));
       await view.refresh();
       sendJson(call.response, 200, allowedMachines(nameOf(call), request, view));
+    })
+    .on("POST /flotilla/v1/deployments/:name/one-off", async (call) => {
+      const request = checked(OneOffSchema, await readJson(call.request));
+      await view.refresh();
+      sendJson(call.response, 200, oneOffOf(nameOf(call), request, options));
     })
     .on("POST /flotilla/v1/deployments/:name/pin", async (call) => {
       const request = checked(PinSchema, await readJson(call.request));

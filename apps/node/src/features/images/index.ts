@@ -294,6 +294,8 @@ async function openImages(
       });
       const attach: MachineHandlers["attach"] = (request, job) =>
         attached.during(request.unit, () => attachments.attach(request, job));
+      const reattach: MachineHandlers["reattach"] = (request, job) =>
+        attached.during(request.unit, () => attachments.reattach(request, job));
 
       // Run jobs on this machine, and on others.
       const privateNetworks = new PrivateNetworks(network, names);
@@ -305,6 +307,7 @@ async function openImages(
         containers,
         logins,
         attach,
+        reattach,
         sweep,
         privateNetworks,
       });

@@ -2,6 +2,7 @@ import type {
   CredentialsByRegistry,
   PostBuild,
   PostCommit,
+  PostReattach,
   PostRun,
   RunResult,
 } from "@flotilla/client";
@@ -30,6 +31,8 @@ export interface MachineJobs {
   commit: { takes: PostCommit & { unit: string }; gives: ImageSummary };
   /** Streams the output of a loaded unit's next run, and returns how it ended. */
   attach: { takes: Pick<PostRun, "interactive" | "terminal"> & { unit: string }; gives: RunResult };
+  /** Continues that stream after the pieces of output that the client has received. */
+  reattach: { takes: PostReattach & { unit: string }; gives: RunResult };
   /** Deletes the images that the cluster no longer has, and returns the bytes freed. */
   collect: { takes: { prune?: { buildCache: boolean } }; gives: number };
 }
@@ -60,15 +63,17 @@ export interface MachineParts {
   readonly logins: Logins;
   readonly privateNetworks: PrivateNetworks;
   readonly attach: MachineHandlers["attach"];
+  readonly reattach: MachineHandlers["reattach"];
   /** Deletes the writable layers of units that have left this machine. */
   readonly sweep: () => Promise<void>;
 }
 
 /** Creates this machine's handlers. */
 export function machineHandlers(parts: MachineParts): MachineHandlers {
-  const { view, catalog, service, local, containers, logins, sweep, attach } = parts;
+  const { view, catalog, service, local, containers, logins, sweep, attach, reattach } = parts;
   return {
     attach,
+    reattach,
     wake: () => service.wake().then(() => null),
     async hold({ digest, credentials }, options) {
       await local.keep(digest, { ...options, credentials });

@@ -52,6 +52,8 @@ export interface ImageTags {
    * project's own digest stays as it is, because a rollback may have set that meanwhile.
    */
   publish(reference: string, digest: string, project: string, caller: Caller): Promise<void>;
+  /** Lets a project's limited callers see and deploy an image. No tag moves. */
+  share(digest: string, project: string): Promise<void>;
 }
 
 type ManifestQuery = Omit<Jobs["manifests"]["takes"], "credentials">;
@@ -175,6 +177,7 @@ export function imageTags(parts: Parts): ImageTags {
       if (own) await own.tag(digest, [reference], isStaged);
       else await writer.use(digest, reference, project, isStaged);
     },
+    share: (digest, project) => writer.moveProjectTags(project, [], digest),
   };
 }
 

@@ -9,6 +9,7 @@ const NAMED = [
   ["networks", "network"],
   ["images", "image"],
   ["copies", "project"],
+  ["imagesFrom", "project"],
 ] as const;
 
 /** Returns the identity of a project, which a later one of its name does not share. */

@@ -14,6 +14,7 @@ const NAME = /^\w[\w.-]{0,127}$/;
 const HOST = /^(?=.{1,253}$)(\*\.)?([a-z\d]([a-z\d-]*[a-z\d])?\.)*[a-z\d]([a-z\d-]*[a-z\d])?$/;
 
 const named = (text: string): string | undefined => (NAME.test(text) ? text : undefined);
+const projectNamed = (text: string): string | undefined => (isProjectName(text) ? text : undefined);
 
 /** Each function returns the stored form of a grant, or undefined if it is invalid. */
 const FORMS: Record<GrantKind, [read: (text: string) => string | undefined, example: string]> = {
@@ -24,7 +25,8 @@ const FORMS: Record<GrantKind, [read: (text: string) => string | undefined, exam
   configs: [named, "nginx.conf"],
   networks: [named, "proxy"],
   images: [readImage, "localhost/base, without a tag"],
-  copies: [(text) => (isProjectName(text) ? text : undefined), "shop"],
+  copies: [projectNamed, "shop"],
+  imagesFrom: [projectNamed, "staging"],
 };
 
 /** The fields of a project's grants. */
@@ -80,7 +82,7 @@ function read(kind: GrantKind, text: string): string {
 }
 
 function singular(kind: GrantKind): string {
-  return kind === "copies" ? "source project" : kind.slice(0, -1);
+  return kind === "copies" || kind === "imagesFrom" ? "source project" : kind.slice(0, -1);
 }
 
 /** It lets a copy mount the path read-only. It lets no limited caller mount anything. */

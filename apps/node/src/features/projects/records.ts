@@ -36,6 +36,8 @@ const project = fields({
     images: names,
     /** The projects whose data it may copy. */
     copies: v.exactOptional(names),
+    /** The projects whose images it may deploy. */
+    imagesFrom: v.exactOptional(names),
   }),
   /** The identity of each granted resource that has existed, by `KIND/NAME`. See grant-identity.ts. */
   granted: v.exactOptional(v.record(v.string(), v.string())),

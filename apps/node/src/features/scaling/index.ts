@@ -1,7 +1,9 @@
 import { parseUnitName } from "@flotilla/units";
+import type { DeployChange } from "../../api/unit-changes.js";
 import { checkUnit } from "../../api/unit-routes.js";
 import { parseUnit } from "../../state/units/unit-models.js";
 import { fenceFor, type NamedFile, resolveUnit } from "../../state/units/unit-resolver.js";
+import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { AutoscaleController } from "./controller/autoscale-controller.js";
 import { scalingEvents } from "./events.js";
@@ -19,12 +21,19 @@ export const scalingFeature: FeatureDefinition = {
   open: openScaling,
 };
 
+/** Deploys a new count if the template is a project's service. */
+export const PROJECT_SCALING: ExtensionPoint<DeployChange> = new ExtensionPoint();
+
 /** Returns the most instances that a policy set through the API allows a template, or 0. */
 export function autoscaleMax({ records }: FeatureContext["view"], template: string): number {
   return records.autoscaler.get(template)?.value.policy?.max ?? 0;
 }
 
-async function openScaling(context: FeatureContext): Promise<Feature> {
+async function openScaling(
+  context: FeatureContext,
+  _needs: unknown,
+  contributed: Contributed,
+): Promise<Feature> {
   const { store, keys, view, models, peers, machineId } = context;
   const policies = new Policies(view, models);
   return {
@@ -52,7 +61,8 @@ async function openScaling(context: FeatureContext): Promise<Feature> {
         log: context.log.child({ part: "autoscale" }),
         now: () => performance.now(),
       });
-      scaleRoutes(router, { view, policies, scaler });
+      const [deployChange] = contributed.to(PROJECT_SCALING);
+      scaleRoutes(router, { view, policies, scaler }, deployChange);
       autoscalerRoutes(router, {
         view,
         peers,

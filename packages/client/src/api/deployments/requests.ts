@@ -90,6 +90,11 @@ export interface UpRequest {
    * service. A plan does not.
    */
   readonly lookUpTags?: boolean;
+  /**
+   * Gives each service the image that the service of its name has in this project's deployed revision,
+   * which must be known to work. The digests become the project's own. A limited caller needs a grant.
+   */
+  readonly imagesFrom?: string;
   /** Services in these pods that are neither started again nor waited for. */
   readonly inactive?: readonly string[];
   /**
@@ -158,6 +163,18 @@ export interface UpdateRequest {
   readonly leaveOut?: readonly string[];
 }
 
+/**
+ * Deploys the deployed revision with other numbers of replicas, and needs no Compose file. It is recorded
+ * as an `up`.
+ */
+export interface ScaleRequest {
+  readonly action: "scale";
+  /** By service. */
+  readonly replicas: Readonly<Record<string, number>>;
+  /** Whether to start the stopped services that these depend on. Default: true. */
+  readonly dependencies?: boolean;
+}
+
 /** An `up` of an earlier revision. It cancels a running `up` or `rollback` instead of waiting. */
 export interface RollbackRequest {
   readonly action: "rollback";
@@ -211,6 +228,11 @@ export interface LifecycleRequest extends ServiceSelection {
    */
   readonly units?: readonly string[];
   /**
+   * For `start`: a one-off container needs the named services, so no completed job runs again. The
+   * deployment ends once the `awaited` ones are healthy or have completed.
+   */
+  readonly asDependencies?: { readonly awaited: readonly string[] };
+  /**
    * For `start`: the containers have run under another engine. As after a reboot, they wait for their
    * dependencies, unless those are stopped. The `completed` units are recorded as such, and do not run.
    */
@@ -256,4 +278,10 @@ export interface RemoveRequest extends ServiceSelection {
 
 /** A change of a project. */
 export type DeploymentRequest =
-  UpRequest | UpdateRequest | RollbackRequest | LifecycleRequest | DownRequest | RemoveRequest;
+  | UpRequest
+  | UpdateRequest
+  | ScaleRequest
+  | RollbackRequest
+  | LifecycleRequest
+  | DownRequest
+  | RemoveRequest;

@@ -3,6 +3,7 @@
 import type { Acceptance } from "../consequences.js";
 import type { CopyRequest } from "../copies.js";
 import type { ImageCheck, PostImageCheck } from "./images.js";
+import type { OneOffUnit, PostOneOff } from "./one-off.js";
 import type { DeploymentPlan } from "./plan.js";
 import type { DeploymentInfo, DeploymentLine } from "./progress.js";
 import type { DeploymentRequest, ServiceSelection, WantedService } from "./requests.js";
@@ -134,6 +135,12 @@ export interface DeploymentRoutes {
     role: "deploy";
     takes: PostAllowedMachines;
     gives: Record<string, string[]>;
+  };
+  /** Derives a one-off container from a deployed service. It changes nothing. */
+  "POST /flotilla/v1/deployments/:name/one-off": {
+    role: "deploy";
+    takes: PostOneOff;
+    gives: OneOffUnit;
   };
   /** Records the machine of a sticky service, unless it has one, without deploying it. */
   "POST /flotilla/v1/deployments/:name/pin": {

@@ -11,8 +11,9 @@ import type { TagDigests } from "../../images/index.js";
 import { waitUntil } from "../../volumes/index.js";
 import { planCopy, saveCopy } from "../copies/plan-copy.js";
 import { reserveAsCopy } from "../copies/reserve-name.js";
+import { scaleAsUp } from "../derived/scale.js";
 import type { Program } from "../plan/program.js";
-import type { Submission } from "../plan/request.js";
+import type { Request, Submission } from "../plan/request.js";
 import type { Planned } from "../protection/candidate.js";
 import { reviewData } from "../protection/review-data.js";
 import { acceptLaunches } from "../protection/review-reopenings.js";
@@ -173,9 +174,11 @@ export class Deployer {
       }
     }
 
-    // A refused `down` leaves no failed deployment behind.
+    // A refused `down`, `scale` or command for single units leaves no failed deployment behind.
     const isIdle = !deployments.list(project).some(({ record }) => isActiveDeployment(record));
-    if (request.action === "down" && isIdle) await planAsExpected();
+    const isCheckedFirst =
+      request.action === "up" ? request.isDerived : isOneOf(request.action, ["down", "scale"]);
+    if (isCheckedFirst && isIdle) await planAsExpected();
 
     // A download can outlast a reservation, so it comes first. A refused update downloads nothing.
     if (request.action === "update") {
@@ -186,7 +189,8 @@ export class Deployer {
     if (request.action === "up" && isOfFolder(request) && caller.project === undefined) {
       await this.#createFolder(project);
     }
-    const recorded = request.action === "update" ? { ...request, action: "up" as const } : request;
+    const isDerived = request.action === "update" || request.action === "scale";
+    const recorded = isDerived ? { ...request, action: "up" as const } : request;
     const stored = await this.#reserve(project, id, recorded, caller, { after, cancels });
     if (stored.record.tasks !== undefined) return this.#submitted(stored);
     refuseEnded(stored);
@@ -322,15 +326,19 @@ export class Deployer {
   ): Promise<Planned> {
     await this.#parts.view.refresh();
     refuseComposeCommand(project, request, this.#parts);
-    const given =
-      request.action === "update"
-        ? updateAsUp(project, request, caller, this.#parts)
-        : withDefaultSelection(project, request, this.#parts);
+    const given = this.#expand(project, request, caller);
     const planned = await handlerOf(given).plan({ project, given, caller, staged }, this.#parts);
     refuseSecondContainers(planned.program, this.#parts);
     requireExternalNetworks(planned, this.#parts);
     const namesLosses = given.action === "rollback" && given.revertProtection === true;
     return reviewData(reviewReplicas(planned, this.#parts.view), this.#parts, { namesLosses });
+  }
+
+  /** Completes a request from what the project has deployed. */
+  #expand(project: string, request: Submission["request"], caller: Caller): Request {
+    if (request.action === "update") return updateAsUp(project, request, caller, this.#parts);
+    if (request.action === "scale") return scaleAsUp(project, request, this.#parts);
+    return withDefaultSelection(project, request, this.#parts);
   }
 
   /** Returns the result of a submission whose client has lost its connection, and has repeated it. */

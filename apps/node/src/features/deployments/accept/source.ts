@@ -39,8 +39,8 @@ export async function planSource(
   const changesUnits = plan.services.some(changesDefinition);
 
   if (submitted === undefined) {
-    // An update changes only digests. Other clients have deployed from unknown files.
-    const isOutdated = present !== undefined && changesUnits && !request.update;
+    // A derived `up` keeps the source. Other clients have deployed from unknown files.
+    const isOutdated = present !== undefined && changesUnits && !request.isDerived;
     return isOutdated ? { source: null, editedFiles: [] } : { editedFiles: [] };
   }
 

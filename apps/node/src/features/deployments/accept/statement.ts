@@ -22,8 +22,8 @@ export function statementOfUp(
   declaration: Declaration,
   source: Source,
 ): Statement {
-  // An update overrides some settings, for itself only.
-  if (request.update) return nothingStated(declaration);
+  // A derived `up` overrides some settings, for itself only.
+  if (request.isDerived) return { ...nothingStated(declaration), leaving: request.remove ?? [] };
   const { services, declared = [], remove = [], retire = [], checkpointPolicy } = request;
   const files = services.map(({ unit: name, content }) => ({ name, content }));
   const settings = services.map((service) => {

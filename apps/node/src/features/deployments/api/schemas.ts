@@ -4,6 +4,7 @@ import type {
   PostAllowedMachines,
   PostHomes,
   PostImageCheck,
+  PostOneOff,
   PostPin,
   PostPreparation,
   PostProjectRollback,
@@ -11,12 +12,12 @@ import type {
   PutTurn,
 } from "@flotilla/client";
 import { PROJECT_RESOURCE_KINDS } from "@flotilla/client/internal";
-import { SERVICES_MAX } from "@flotilla/internal";
+import { INSTANCES_MAX, SERVICES_MAX } from "@flotilla/internal";
 import { isValidUnitName, parseCalendar, parseSignal } from "@flotilla/units";
 import * as v from "valibot";
 import { AcceptSchema } from "../../../api/acceptance.js";
 import { IMAGE_BODIES, isDigest } from "../../images/index.js";
-import { PathMountSchema, ProjectSourceSchema } from "../../projects/index.js";
+import { isProjectName, PathMountSchema, ProjectSourceSchema } from "../../projects/index.js";
 
 const NAMES_MAX = 5_000;
 const MOUNTS_MAX = 200;
@@ -135,6 +136,7 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     remove: optional(names),
     retire: optional(names),
     lookUpTags: flag,
+    imagesFrom: optional(v.pipe(v.string(), v.check(isProjectName, "must be a project's name"))),
     inactive: optional(names),
     partial: flag,
     declared: optional(
@@ -186,6 +188,15 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     leaveOut,
   }),
   v.strictObject({
+    action: v.literal("scale"),
+    replicas: v.pipe(
+      v.record(name, v.pipe(count(0), v.maxValue(INSTANCES_MAX))),
+      v.minEntries(1, "must name at least one service"),
+      v.maxEntries(SERVICES_MAX),
+    ),
+    dependencies: flag,
+  }),
+  v.strictObject({
     action: v.literal("rollback"),
     revision: optional(count(1)),
     data: flag,
@@ -197,6 +208,7 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     action: v.picklist(["start", "stop", "restart"]),
     ...selection,
     units: optional(names),
+    asDependencies: optional(v.strictObject({ awaited: names })),
     resume: optional(v.strictObject({ completed: names, at: v.pipe(v.number(), v.safeInteger()) })),
     stopTimeoutMs,
   }),
@@ -239,6 +251,34 @@ export const AllowedMachinesSchema: v.GenericSchema<unknown, PostAllowedMachines
 
 /** The body that asks for the machine of a sticky service. */
 export const PinSchema: v.GenericSchema<unknown, PostPin> = v.pick(Service, ["unit", "content"]);
+
+const line = v.pipe(
+  v.string(),
+  v.regex(/^[^\p{Cc}]*[^\p{Cc}\\]$/u, "must be one line"),
+  v.maxLength(4_096),
+);
+const lines = optional(v.pipe(v.array(line), v.maxLength(MOUNTS_MAX)));
+const words = optional(v.array(v.pipe(v.string(), v.regex(/^[^\0]*$/))));
+
+/** The body that asks for a one-off container. */
+export const OneOffSchema: v.GenericSchema<unknown, PostOneOff> = v.strictObject({
+  service: name,
+  command: words,
+  entrypoint: words,
+  variables: optional(line),
+  user: optional(line),
+  workingDirectory: optional(line),
+  labels: optional(v.record(line, v.string())),
+  capAdd: lines,
+  capDrop: lines,
+  publish: lines,
+  servicePorts: flag,
+  useAliases: flag,
+  volumes: lines,
+  unmounted: lines,
+  machine: optional(line),
+  hasCopies: flag,
+});
 
 /** The body that sends a signal. */
 export const KillSchema: v.GenericSchema<unknown, KillRequest> = v.strictObject({

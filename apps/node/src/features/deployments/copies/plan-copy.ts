@@ -131,8 +131,8 @@ export async function saveCopy(
 }
 
 /**
- * Revokes the grants to copy a project when it is removed. They would cover the next project of
- * that name.
+ * Revokes the grants of a project's data and images when it is removed. They would cover the next
+ * project of that name.
  */
 export function copyGrants({
   view,
@@ -141,8 +141,10 @@ export function copyGrants({
   return {
     async remove(project) {
       for (const [other, { value }] of [...view.records.project]) {
-        if (other === project || !value.grants.copies?.includes(project)) continue;
-        await writer.changeGrants(other, { revoke: { copies: [project] } });
+        for (const kind of ["copies", "imagesFrom"] as const) {
+          if (other === project || !value.grants[kind]?.includes(project)) continue;
+          await writer.changeGrants(other, { revoke: { [kind]: [project] } });
+        }
       }
     },
   };

@@ -18,6 +18,8 @@ export interface Service {
   readonly timer: ProjectUnit | undefined;
   /** The request names it, or some of its containers. */
   readonly isNamed: boolean;
+  /** Its start lasts until it is healthy or has completed. */
+  readonly isAwaited: boolean;
   /** The request names containers, as `docker restart` does, which returns once they have started. */
   readonly isBrief: boolean;
   /** The services that it waits for. */
@@ -63,11 +65,13 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
   const services = [...new Set(units.map(({ service }) => service))].map((name): Service => {
     const own = units.filter(({ service }) => service === name);
     const isAlone = request.units !== undefined || isRestartedAlone(own, request, state);
+    const isListed = request.services?.includes(name) === true;
     return {
       name,
       containers: own.filter(({ role }) => role === "container"),
       timer: own.find(({ role }) => role === "timer"),
-      isNamed: request.units !== undefined || request.services?.includes(name) === true,
+      isNamed: request.units !== undefined || (isListed && request.asDependencies === undefined),
+      isAwaited: request.asDependencies?.awaited.includes(name) === true,
       isBrief: request.units !== undefined,
       needs: [],
       skipsWaits: isAlone && !resumes && !awaitsUnfinishedJob(own, state),

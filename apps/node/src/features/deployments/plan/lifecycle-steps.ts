@@ -1,5 +1,6 @@
 import type { LifecycleRequest } from "@flotilla/client";
 import { hasPostStart } from "./hooks.js";
+import { isJob } from "./is-job.js";
 import type { Service } from "./lifecycle-services.js";
 import { namesOf } from "./names.js";
 import type { Step } from "./program.js";
@@ -43,7 +44,17 @@ export function startSteps(builder: ProgramBuilder, service: Service, state: Pro
     isDown(unit) ||
     hasStatus(unit, "stopping", "pending", "unplaced") ||
     (isNamed && isCompleted(unit));
-  return launchSteps(builder, service, containers.filter(isDue), state);
+  const steps = launchSteps(builder, service, containers.filter(isDue), state);
+
+  const isReady = (unit: ProjectUnit): boolean =>
+    isCompleted(unit) || (hasStatus(unit, "healthy", "running") && !isJobUnit(unit));
+  const units = namesOf(service.isAwaited ? containers.filter((unit) => !isReady(unit)) : []);
+  if (units.length === 0) return steps;
+  return [...steps, { type: "await", until: "ready", units, mayVanish: true }];
+}
+
+function isJobUnit({ model }: ProjectUnit): boolean {
+  return model !== undefined && isJob({ model });
 }
 
 /** Returns the steps that record stopped containers as completed at a time, without running them. */

@@ -49,6 +49,9 @@ export interface Target extends Omit<UpRequest, "action"> {
   readonly stopped?: readonly string[];
   /** Present if it stands for an update. */
   readonly update?: UnattendedUp["update"];
+  readonly isDerived?: UnattendedUp["isDerived"];
+  readonly isEdit?: UnattendedUp["isEdit"];
+  readonly awaitsRemovals?: UnattendedUp["awaitsRemovals"];
   /** It is an automatic update, or the rollback of one. */
   readonly isUnattended?: boolean;
   /** The number of the revision that a rollback restores. */
@@ -88,9 +91,9 @@ export function planUp(target: Target, present: ProjectState): Program {
   const unitsOf = (leaving: readonly string[]): ProjectUnit[] =>
     findOrphans(leaving, names, present).filter((unit) => !regrouped.includes(unit));
   const orphans = unitsOf(remove);
-  // An update deploys the stored files, so it enables and disables nothing.
-  const disabled = target.update ? [] : findDisabled(services, order, present);
-  const enabled = target.update ? [] : findEnabled(services, present);
+  // Stored files enable and disable nothing.
+  const disabled = target.isDerived ? [] : findDisabled(services, order, present);
+  const enabled = target.isDerived ? [] : findEnabled(services, present);
   const retired = unitsOf(retire);
   const retirement = new Retirement({ retired, disabled, enabled, regrouped }, present);
 
@@ -101,7 +104,7 @@ export function planUp(target: Target, present: ProjectState): Program {
   const changes = compareServices(services, { ...target, inactive }, state, destroyed);
   const stranded = findStranded(changes, state);
   const strandedUnits = stranded.map(({ unit }) => unit);
-  const stoppedJobs = target.update ? [] : findStoppedJobs(services, state);
+  const stoppedJobs = target.isDerived ? [] : findStoppedJobs(services, state);
 
   // Add the removals first, because all later tasks wait for them.
   const builder = new ProgramBuilder(target);
@@ -142,7 +145,15 @@ export function planUp(target: Target, present: ProjectState): Program {
     ...(undone.length > 0 && { undone }),
   });
   refuseLostPodMembers(program.plan.containers, names, target, state);
-  return program;
+  return target.awaitsRemovals === false ? withoutRemovalWaits(program) : program;
+}
+
+function withoutRemovalWaits(program: Program): Program {
+  const tasks = program.tasks.map((task) => ({
+    ...task,
+    steps: task.steps.filter((step) => step.type !== "await" || step.until !== "gone"),
+  }));
+  return { ...program, tasks };
 }
 
 /** Reads the wanted services, and sorts them so that each comes after those that it waits for. */

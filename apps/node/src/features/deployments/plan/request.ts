@@ -3,6 +3,7 @@ import type {
   ImageUpdate,
   PutDeployment,
   RollbackRequest,
+  ScaleRequest,
   UpdateRequest,
   UpRequest,
   Warning,
@@ -12,16 +13,21 @@ import type { TagDigests } from "../../images/index.js";
 import { isJob } from "./is-job.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { groupWithPod, type ProjectState, withStopped } from "./project-state.js";
+import type { RestoredService } from "./wanted.js";
 
 /** An update, by a client or by the cluster. The API does not accept its additional fields. */
 export interface Update extends UpdateRequest, Pick<UnattendedUp, "isUnattended" | "stopFirst"> {}
 
-/** An `up`, which may stand for an update. The API does not accept its additional fields. */
+/** An `up`, which may stand for another command. The API does not accept its additional fields. */
 export interface UnattendedUp extends UpRequest {
-  /**
-   * Present if it stands for an update. Its services are then the stored ones, so it changes neither
-   * the project's declaration nor its source.
-   */
+  readonly services: readonly RestoredService[];
+  /** Its services are derived from the deployed ones, so it changes neither the project's settings nor its source. */
+  readonly isDerived?: boolean;
+  /** Although it is derived, a user has written one of its files. */
+  readonly isEdit?: boolean;
+  /** Whether it waits until the machines have stopped the units that it destroys. Default: true. */
+  readonly awaitsRemovals?: boolean;
+  /** Present if it stands for an update. */
   readonly update?: {
     readonly images: readonly ImageUpdate[];
     readonly warnings: readonly Warning[];
@@ -53,13 +59,13 @@ export interface UnattendedRollback extends RollbackRequest {
 
 /** A request that a handler plans. */
 export type Request =
-  | Exclude<DeploymentRequest, UpRequest | UpdateRequest | RollbackRequest>
+  | Exclude<DeploymentRequest, UpRequest | UpdateRequest | ScaleRequest | RollbackRequest>
   | UnattendedUp
   | UnattendedRollback;
 
 /** Submits a request of a client or of the cluster. */
 export interface Submission extends PutDeployment {
-  readonly request: Request | Update;
+  readonly request: Request | Update | ScaleRequest;
 }
 
 /** Returns the containers and pods that a request stops before its checkpoint. */

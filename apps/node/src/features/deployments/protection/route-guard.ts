@@ -255,13 +255,13 @@ export class RouteGuard {
 
 /** Tells whether a request only writes stored files again, so that no user has reviewed their routes. */
 function statesNoRoutes(request: PlanRequest): boolean {
-  if (request.action === "up") return request.update !== undefined;
+  if (request.action === "up") return request.isDerived === true && !request.isEdit;
   return request.action === "rollback" && request.isUnattended === true;
 }
 
 /** Returns the names of the routes that a user's `up` states, even if it has no file to write for them. */
 function statedRoutes(request: PlanRequest): string[] {
-  if (request.action !== "up" || request.update) return [];
+  if (request.action !== "up" || statesNoRoutes(request)) return [];
 
   // With `--no-recreate`, a deployed service keeps its file, whatever the request says.
   return request.services
@@ -272,7 +272,7 @@ function statedRoutes(request: PlanRequest): string[] {
 
 /** Tells whether a user has stated all of a project's routes. Such a request replaces all of its holds. */
 function coversProject(request: PlanRequest): boolean {
-  if (request.action === "up") return !request.partial && !request.update;
+  if (request.action === "up") return !request.partial && !request.isDerived;
   if (request.action === "rollback") {
     // The kept protections are in the restored files, so a service that is left alone needs its holds.
     const restoresAll = request.services.length > 0 && !request.unselected?.length;

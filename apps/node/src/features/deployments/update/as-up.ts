@@ -59,6 +59,7 @@ export function updateAsUp(
 
   return {
     action: "up",
+    isDerived: true,
     services: isUnattended ? services.map(withoutRevert) : services,
     inactive: [...inactive, ...idle.map(({ service }) => service)],
     stopped: [...new Set([...stopped, ...idleUnits])],

@@ -11,7 +11,10 @@ export interface UpdateOptions
 }
 
 /** Returns a project's deployed services. Throws NodeError `not-found` if it has none. */
-export function requireDeployed(project: string, options: UpdateOptions): UnitGroup[] {
+export function requireDeployed(
+  project: string,
+  options: Omit<UpdateOptions, "imageTags">,
+): UnitGroup[] {
   const groups = deployedGroups(project, options);
   if (groups.length > 0) return groups;
   throw new NodeError("not-found", `project ${project} has no deployed services`, {

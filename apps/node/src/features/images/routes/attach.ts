@@ -1,5 +1,6 @@
 import { constants } from "node:os";
-import type { RawExecInput, RunResult } from "@flotilla/client";
+import { markPromiseAsHandled } from "node:util";
+import type { RawExecInput, RunProgress, RunResult } from "@flotilla/client";
 import { sleep } from "@flotilla/internal";
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
 import { shellExitCode } from "@flotilla/supervisor/internal";
@@ -9,8 +10,11 @@ import {
   forwardOutput,
   openStreams,
 } from "../../../api/exec/streams.js";
+import { JobError } from "../../../job-error.js";
 import type { Containers } from "../containers.js";
+import type { JobOptions } from "../jobs.js";
 import type { MachineHandlers } from "../machine-jobs.js";
+import { RunOutput } from "./run-output.js";
 
 /** The parts that a one-off container's machine needs. */
 export interface AttachOptions {
@@ -24,12 +28,30 @@ export interface AttachOptions {
 /** Docker's exit code for a container that could not be started. */
 const NOT_STARTED = 125;
 const POLL_MS = 20;
+/** A run whose client has not returned for this long loses its pipes. An ended one is kept as long. */
+const RETURN_MS = 120_000;
+/** The ended runs that are kept, each with its last output. */
+const ENDED_MAX = 8;
+
+/** A run, which outlasts the connection of its client. */
+interface Run {
+  readonly streams: CommandStreams;
+  readonly output: RunOutput;
+  readonly result: Promise<RunResult>;
+  /** Aborts when the container has exited. */
+  readonly ended: AbortSignal;
+  /** Gives the run up. */
+  readonly abandon: AbortController;
+  /** Absent if the run takes no input, or has got all of it. */
+  input?: { bytes: number; isAwaited: boolean } | undefined;
+  clients: number;
+  expiry?: NodeJS.Timeout;
+}
 
 /** Connects callers to the one-off containers of this machine. */
 export class Attachments {
   readonly #options: AttachOptions;
-  /** The interactive runs that have not been given their input yet. */
-  readonly #waiting = new Map<string, { streams: CommandStreams; ended: AbortSignal }>();
+  readonly #runs = new Map<string, Run>();
 
   constructor(options: AttachOptions) {
     this.#options = options;
@@ -39,51 +61,138 @@ export class Attachments {
    * Streams a unit's next run. The output passes through pipes, because the journal keeps only lines
    * of text and drops floods. A slow reader slows the container down.
    */
-  readonly attach: MachineHandlers["attach"] = async (request, { signal, onProgress }) => {
-    const { supervisor, containers, machineId, directory } = this.#options;
+  readonly attach: MachineHandlers["attach"] = async (request, job) => {
+    const { machineId, directory } = this.#options;
     const { unit, interactive = false } = request;
-    using streams = await openStreams(request, interactive, directory, this.#sender(unit));
-    const { stdout = "/dev/null", stderr = "/dev/null", ...input } = streams.given;
-    const sinceMs = Date.now();
-    const forwarded = forwardOutput(streams, ({ stream, data }) =>
-      onProgress?.({ type: "data", stream, data: Buffer.from(data).toString("base64") }),
-    );
-    // A failure is reported once the run has ended.
-    forwarded.catch(() => {});
-    const ended = new AbortController();
-    containers.streams.set(unit, { output: { stdout, stderr }, input });
-    if (interactive) this.#waiting.set(unit, { streams, ended: ended.signal });
-    try {
-      const [status] = await Promise.all([
-        untilEnded(supervisor, unit, signal),
-        onProgress?.({ type: "attached", machine: machineId }),
-      ]);
-      ended.abort();
-      streams.release();
-      // The output of a terminal ends when its last user closes it, and it may never have had one.
-      if (input.terminal) streams.finish();
-      await forwarded;
-      return await resultOf(status, supervisor, sinceMs);
-    } finally {
-      ended.abort();
-      containers.streams.delete(unit);
-      this.#waiting.delete(unit);
+    const streams = await openStreams(request, interactive, directory, this.#sender(unit));
+    const run = this.#begin(unit, streams, interactive);
+    return this.#follow(unit, run, { type: "attached", machine: machineId }, 0, job);
+  };
+
+  /** Continues the stream of a run for a client that has lost its connection. */
+  readonly reattach: MachineHandlers["reattach"] = async ({ unit, received }, job) => {
+    const run = this.#runs.get(unit);
+    if (run === undefined) {
+      throw new JobError("not-found", "its machine no longer has its output and its result");
     }
+    if (run.input) run.input = { bytes: run.input.bytes, isAwaited: true };
+    const inputBytes = run.ended.aborted ? undefined : run.input?.bytes;
+    const event = { type: "reattached", ...(inputBytes !== undefined && { inputBytes }) } as const;
+    return this.#follow(unit, run, event, received, job);
   };
 
   /** Passes input to an interactive run until either ends. Does nothing if the run is over. */
-  async feed(unit: string, input: AsyncIterable<RawExecInput>): Promise<void> {
-    const waiting = this.#waiting.get(unit);
-    if (waiting === undefined) return;
-    this.#waiting.delete(unit);
-    const { streams, ended } = waiting;
+  async feed(unit: string, pieces: AsyncIterable<RawExecInput>): Promise<void> {
+    const run = this.#runs.get(unit);
+    const input = run?.input;
+    if (run === undefined || !input?.isAwaited || run.ended.aborted) return;
+    input.isAwaited = false;
+    const { streams, ended } = run;
+
+    async function* counted(): AsyncGenerator<RawExecInput> {
+      for await (const piece of pieces) {
+        // The client has been told how much has arrived, and sends the rest on its new connection.
+        if (run!.input !== input) break;
+        if (piece.type === "input") input!.bytes += piece.data.length;
+        yield piece;
+      }
+      if (run!.input !== input) throw new JobError("failed", "another client has attached");
+      run!.input = undefined;
+    }
+
     // Signals, and keys that send one, need a process.
     while (!ended.aborted && !this.#options.supervisor.peek?.(unit)?.mainPid) {
       await sleep(POLL_MS, ended);
     }
-    await forwardInput(input, streams, this.#sender(unit)).catch((error: unknown) => {
+    await forwardInput(counted(), streams, this.#sender(unit)).catch((error: unknown) => {
       if (!ended.aborted) throw error;
     });
+  }
+
+  /** Gives the unit's next run these streams, and forwards its output until it has ended. */
+  #begin(unit: string, streams: CommandStreams, interactive: boolean): Run {
+    const { supervisor, containers } = this.#options;
+    const { stdout = "/dev/null", stderr = "/dev/null", ...input } = streams.given;
+    const given = { output: { stdout, stderr }, input };
+    const output = new RunOutput();
+    const ended = new AbortController();
+    const abandon = new AbortController();
+    this.#forget(unit);
+    containers.streams.set(unit, given);
+    ended.signal.addEventListener("abort", () => {
+      if (containers.streams.get(unit) === given) containers.streams.delete(unit);
+    });
+
+    const untilResult = async (): Promise<RunResult> => {
+      using _streams = streams;
+      const sinceMs = Date.now();
+      const forwarded = forwardOutput(streams, ({ stream, data }) =>
+        output.write({ type: "data", stream, data: Buffer.from(data).toString("base64") }),
+      );
+      // A failure is reported once the run has ended.
+      markPromiseAsHandled(forwarded);
+      try {
+        const status = await untilEnded(supervisor, unit, abandon.signal);
+        ended.abort();
+        streams.release();
+        // The output of a terminal ends when its last user closes it, and it may never have had one.
+        if (input.terminal) streams.finish();
+        await forwarded;
+        return await resultOf(status, supervisor, sinceMs);
+      } finally {
+        ended.abort();
+        output.close();
+      }
+    };
+
+    const result = untilResult();
+    markPromiseAsHandled(result);
+    const run: Run = { streams, output, result, ended: ended.signal, abandon, clients: 0 };
+    if (interactive) run.input = { bytes: 0, isAwaited: true };
+    this.#runs.set(unit, run);
+    return run;
+  }
+
+  /** Streams a run to one client, after the event that greets it. */
+  async #follow(
+    unit: string,
+    run: Run,
+    greeting: RunProgress,
+    received: number,
+    { signal, onProgress }: JobOptions,
+  ): Promise<RunResult> {
+    run.clients++;
+    clearTimeout(run.expiry);
+    try {
+      await onProgress?.(greeting);
+      await run.output.read(received, (piece) => onProgress?.(piece), signal);
+      return await run.result;
+    } finally {
+      run.clients--;
+      if (run.clients === 0 && this.#runs.get(unit) === run) this.#awaitReturn(unit, run);
+    }
+  }
+
+  /** Keeps a run for a while. Even one that has ended may be asked for, if its last lines were lost. */
+  #awaitReturn(unit: string, run: Run): void {
+    // If it has not begun, a start by another command must not get its pipes.
+    const { active = "inactive" } = this.#options.supervisor.peek?.(unit) ?? {};
+    if (active === "inactive" && !run.ended.aborted) {
+      this.#forget(unit);
+      return;
+    }
+
+    run.expiry = setTimeout(() => this.#forget(unit), RETURN_MS).unref();
+    const ended = [...this.#runs].filter(([, each]) => each.ended.aborted && each.clients === 0);
+    for (const [name] of ended.slice(0, -ENDED_MAX)) this.#forget(name);
+  }
+
+  #forget(unit: string): void {
+    const run = this.#runs.get(unit);
+    this.#runs.delete(unit);
+    clearTimeout(run?.expiry);
+    run?.abandon.abort(new JobError("failed", "its client has not returned"));
+    run?.output.close();
   }
 
   #sender(unit: string): (signal: string) => void {

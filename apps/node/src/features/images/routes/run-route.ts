@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import type { PostRun, RunResult } from "@flotilla/client";
+import type { PostReattach, PostRun, RunResult } from "@flotilla/client";
 import { formatReference } from "@flotilla/image/reference";
 import { messageOf, sleep } from "@flotilla/internal";
 import { unitPrefix } from "@flotilla/internal/compose";
@@ -57,6 +57,58 @@ export function runRoute(router: Router, options: RunRouteOptions): void {
     const own = options.imagesOf(call.caller);
     await respondWithJob(call, (job) => run(body, { ...job, signal: call.signal, own }, options));
   });
+  router.on("POST /flotilla/v1/units/:name/reattach", async (call) => {
+    const body = checked(BODIES.reattach, await readJson(call.request));
+    const { name } = unitName(call.parameters);
+    await respondWithJob(call, (job) =>
+      reattach(name, body, { ...job, signal: call.signal }, options),
+    );
+  });
+}
+
+/** Takes over a run from a manager that the client can no longer reach. */
+async function reattach(
+  unit: string,
+  { received, remove = false }: PostReattach,
+  { signal, onProgress }: JobOptions & { readonly signal: AbortSignal },
+  options: RunRouteOptions,
+): Promise<RunResult> {
+  const { view, runOn, attached } = options;
+  const machine = view.schedule.get(unit)?.value.machine;
+  if (machine === undefined) {
+    throw new NodeError("failed", view.units.has(unit) ? "its machine is down" : "it was removed");
+  }
+
+  let isTakenOver = false;
+  const resume = (either: AbortSignal): Promise<RunResult> =>
+    runOn(
+      machine,
+      "reattach",
+      { unit, received },
+      {
+        signal: either,
+        onProgress(event) {
+          isTakenOver = true;
+          return onProgress?.(event);
+        },
+      },
+    );
+  try {
+    return await attached.during(unit, () => whileOn(unit, machine, signal, options, resume));
+  } finally {
+    if (isTakenOver) await endOneOff(unit, remove, options);
+  }
+}
+
+/** Stops or destroys a one-off container whose request has ended. */
+async function endOneOff(
+  unit: string,
+  remove: boolean,
+  { view, registry, log }: RunRouteOptions,
+): Promise<void> {
+  await (remove ? registry.destroy(unit) : registry.setDesired(unit, "loaded")).catch((error) => {
+    if (view.units.has(unit)) log.warn({ unit, reason: messageOf(error) }, "cannot end a one-off");
+  });
 }
 
 async function run(
@@ -64,7 +116,7 @@ async function run(
   job: JobOptions & { readonly signal: AbortSignal; readonly own: ProjectImages | undefined },
   options: RunRouteOptions,
 ): Promise<RunResult> {
-  const { view, registry, resolvers, log } = options;
+  const { view, registry, resolvers } = options;
   const project = job.own?.project;
   const given =
     body.name ?? `${project ? unitPrefix(project) : ""}run-${randomBytes(4).toString("hex")}`;
@@ -101,11 +153,7 @@ async function run(
       return await follow(unit, machine, body, job, options);
     });
   } finally {
-    const keeps = hasStarted && !body.remove;
-    await (keeps ? registry.setDesired(unit, "loaded") : registry.destroy(unit)).catch((error) => {
-      if (view.units.has(unit))
-        log.warn({ unit, reason: messageOf(error) }, "cannot end a one-off");
-    });
+    await endOneOff(unit, !hasStarted || body.remove === true, options);
   }
 }
 
@@ -187,13 +235,34 @@ async function untilLoaded(
   throw new NodeError("failed", `no machine has loaded ${unit}`, { hint: "run flotilla doctor" });
 }
 
-/** Launches the unit once its machine is attached. Gives up if the unit leaves that machine. */
-async function follow(
+/** Launches the unit once its machine is attached. */
+function follow(
   unit: string,
   machine: string,
   { interactive, terminal, held }: PostRun,
   { signal, onProgress }: JobOptions & { readonly signal: AbortSignal },
-  { view, registry, catalog, runOn }: RunRouteOptions,
+  options: RunRouteOptions,
+): Promise<RunResult> {
+  const { registry, runOn } = options;
+  const request = { unit, ...(interactive && { interactive }), ...(terminal && { terminal }) };
+  return whileOn(unit, machine, signal, options, (either) =>
+    runOn(machine, "attach", request, {
+      signal: either,
+      async onProgress(event) {
+        if (event.type === "attached" && !held) await registry.setDesired(unit, "launched");
+        await onProgress?.(event);
+      },
+    }),
+  );
+}
+
+/** Runs a job for a unit, and gives it up if the unit leaves that machine. */
+async function whileOn(
+  unit: string,
+  machine: string,
+  signal: AbortSignal,
+  { view, catalog }: RunRouteOptions,
+  job: (signal: AbortSignal) => Promise<RunResult>,
 ): Promise<RunResult> {
   const moved = new AbortController();
   const stopWatching = view.onChange(() => {
@@ -202,19 +271,7 @@ async function follow(
     moved.abort(new NodeError("failed", `${unit} ${reason} before it finished`));
   });
   try {
-    const either = AbortSignal.any([signal, moved.signal]);
-    return await runOn(
-      machine,
-      "attach",
-      { unit, ...(interactive && { interactive }), ...(terminal && { terminal }) },
-      {
-        signal: either,
-        async onProgress(event) {
-          if (event.type === "attached" && !held) await registry.setDesired(unit, "launched");
-          await onProgress?.(event);
-        },
-      },
-    );
+    return await job(AbortSignal.any([signal, moved.signal]));
   } catch (error) {
     throw moved.signal.aborted ? moved.signal.reason : error;
   } finally {

@@ -31,6 +31,10 @@ export const BODIES = {
   tag: v.strictObject({ source: v.string(), target: v.string(), built: v.optional(v.boolean()) }),
   prune: v.strictObject({ all: flag }),
   commit: v.strictObject({ reference: v.string(), message: text, author: text, machine: text }),
+  reattach: v.strictObject({
+    received: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
+    remove: flag,
+  }),
   run: v.strictObject({
     image: v.string(),
     command: v.exactOptional(v.array(v.string())),

@@ -6,6 +6,7 @@ import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { numberOption } from "../../../api/query.js";
 import { type Router, readJson } from "../../../api/router.js";
+import type { DeployChange } from "../../../api/unit-changes.js";
 import { NodeError } from "../../../errors.js";
 import { countOf, numberedInstances, planRange, refuseSharedNames } from "../instances.js";
 import type { ScaleChange } from "../scaler.js";
@@ -21,7 +22,11 @@ const ScaleSchema = v.strictObject({
 });
 
 /** Adds the routes that plan and set the number of instances of a template. */
-export function scaleRoutes(router: Router, context: ScalingContext): void {
+export function scaleRoutes(
+  router: Router,
+  context: ScalingContext,
+  deployChange?: DeployChange,
+): void {
   router
     .on("GET /flotilla/v1/units/:name/scale", (call) => {
       const { count } = checked(ScaleSchema, { count: numberOption(call.query, "count") });
@@ -34,6 +39,14 @@ export function scaleRoutes(router: Router, context: ScalingContext): void {
         ScaleSchema,
         await readJson(call.request),
       );
+
+      const planned = manualChange(template, count, context);
+      refuseUnaccepted(planned.consequences, acceptance);
+      const change = { type: "scale", unit: template, count } as const;
+      if (await deployChange?.(change, { ...call, ...acceptance })) {
+        return sendJson(call.response, 200, planned.plan);
+      }
+
       const attempts = await applyChange(context, () => {
         const { consequences, ...change } = manualChange(template, count, context);
         refuseUnaccepted(consequences, acceptance);

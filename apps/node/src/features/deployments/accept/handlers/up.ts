@@ -13,6 +13,7 @@ import {
 } from "../../../projects/index.js";
 import { withData, withShorterRetention } from "../../checkpoints/plan/index.js";
 import { planCopy, saveCopy, withCopy } from "../../copies/plan-copy.js";
+import { withPromotedImages } from "../../derived/promotion.js";
 import { prepareReverts } from "../../paths/revert.js";
 import { type PlanRequest, planDeployment } from "../../plan/index.js";
 import type { Program } from "../../plan/program.js";
@@ -37,12 +38,14 @@ import {
   storeTags,
   submitNewServices,
 } from "../steps.js";
-import type { Accepted, Admitted, Command, Handler } from "./handler.js";
+import type { Accepted, Admitted, Command, Handler, Reserved } from "./handler.js";
 
 /** `up`, from files or for an update. */
 export const upHandler: Handler<UnattendedUp> = {
-  async plan(command, parts) {
-    const { project, caller } = command;
+  async plan(submitted, parts) {
+    const { project, caller } = submitted;
+    const promoted = await withPromotedImages(project, submitted.given, caller, parts);
+    const command = { ...submitted, given: promoted };
     refuseOtherKind(project, command.given, parts);
     const reading = await loadDeclaration(project, parts);
     const copy = await planCopy(project, command.given, caller, parts);
@@ -97,6 +100,7 @@ export const upHandler: Handler<UnattendedUp> = {
   },
 
   async accept(reserved, parts) {
+    await sharePromotedImages(reserved, parts);
     const checked = await check(reserved, parts);
     const admitted = chooseTags(checked, parts);
     await takeResources(admitted, parts);
@@ -153,6 +157,7 @@ function withClientFacts(
   const closesFinding = unawaitedFailures(parts.deployments.list(project), parts.view).size > 0;
   const mustSubmit =
     isRestated ||
+    given.imagesFrom !== undefined ||
     closesFinding ||
     (isAwaited && releasesVersion(project, program, parts)) ||
     parts.deployments.needsSubmission(project, isAwaited);
@@ -195,6 +200,14 @@ async function describeUpdate(
   return { updates, ...(lastWorked && { lastWorked }) };
 }
 
+/** Lets the project's limited callers see the images that it takes from another. Their check needs that. */
+async function sharePromotedImages({ request, state }: Reserved, parts: Parts): Promise<void> {
+  if (request.action !== "up" || request.imagesFrom === undefined) return;
+  for (const digest of new Set(Object.values(request.images ?? {}))) {
+    await parts.imageTags.share(digest, state.project);
+  }
+}
+
 /** Makes the project the owner of the names that it defines, and of a copy's volumes. */
 async function takeResources(
   { request, state: { project }, caller, copy, program }: Admitted,
@@ -212,8 +225,8 @@ async function recordWritablePaths(
   { request, state: { project }, caller }: Admitted,
   parts: Parts,
 ): Promise<void> {
-  // An update submits files again that a limited caller may have written.
-  if (request.action !== "up" || request.update || caller.project !== undefined) return;
+  // A derived `up` submits files again that a limited caller may have written.
+  if (request.action !== "up" || request.isDerived || caller.project !== undefined) return;
   if (parts.ownership.project(project) === undefined) return;
 
   const files = request.services.map(({ unit, content }) => ({ name: unit, content }));

@@ -1,0 +1,79 @@
+import { setImmediate } from "node:timers/promises";
+import { expect, it } from "vitest";
+import { ADMIN, service, startWorld } from "../../../../test/support/deployment-world.js";
+import { deployUnitChange } from "./unit-commands.js";
+
+const WEB = "shop-web@.service";
+const replica = (number: number) => `shop-web@${number}.service`;
+const STRATEGY = { atOnce: 1, healthyMs: 0, deadlineMs: 60_000, canaries: 0, revert: true };
+
+async function startShop(replicas = 2) {
+  const world = await startWorld();
+  await world.up([service("web", { replicas }), service("db")]);
+
+  /** Runs commands concurrently, while the cluster works. */
+  async function command(...changes) {
+    const call = { caller: ADMIN, signal: new AbortController().signal };
+    const all = Promise.all(changes.map((change) => deployUnitChange(change, call, world)));
+    let isSettled = false;
+    all.finally(() => (isSettled = true)).catch(() => {});
+    while (!isSettled) await world.tick().then(() => setImmediate());
+    await world.finish(world.deployments.list("shop").at(-1).id);
+    return all;
+  }
+  const newest = async () => (await world.revisions.known("shop")).at(-1);
+  const replicasIn = ({ services }) => services.find((each) => each.service === "web")?.replicas;
+  return { world, command, newest, replicas: async () => replicasIn(await newest()) };
+}
+
+it.each([
+  [{ type: "scale", unit: WEB, count: 4 }, 4],
+  [{ type: "put", unit: replica(3), desired: "launched" }, 3],
+  [{ type: "destroy", unit: replica(1) }, 1],
+])("records %j as a revision of its author", async (change, count) => {
+  const { command, newest, replicas } = await startShop();
+  await command(change);
+  expect(await newest()).toMatchObject({ revision: 2, cause: "up", author: "admin" });
+  expect(await replicas()).toBe(count);
+});
+
+it("queues concurrent commands, and removes a service with its last unit", async () => {
+  const { world, command, newest } = await startShop();
+  await command(...[replica(1), replica(2)].map((unit) => ({ type: "destroy", unit })));
+  await command({ type: "destroy", unit: WEB });
+  expect(Object.keys(world.files()).filter((name) => name.includes("web"))).toEqual([]);
+  expect((await newest()).services.map((each) => each.service)).toEqual(["db"]);
+});
+
+it("deploys an edited file, and a rollback restores the earlier one", async () => {
+  const { world, command } = await startShop();
+  const { content } = service("web", { version: 2 });
+  const [result] = await command({ type: "rollout", unit: WEB, content, strategy: STRATEGY });
+  expect(result.hasRollout).toBe(true);
+  expect(world.files()[replica(2)]).toContain("V=2");
+  await world.deploy({ action: "rollback" });
+  expect(world.files()[replica(2)]).toContain("V=1");
+});
+
+it("edits a replica only if it is the service's only one", async () => {
+  const { content } = service("web", { version: 2 });
+  const edit = { type: "put", unit: replica(1), content, desired: "launched" };
+  await expect((await startShop(2)).command(edit)).rejects.toThrow("cannot change shop-web@1");
+
+  const { world, command } = await startShop(1);
+  await command(edit);
+  expect(world.files()[replica(1)]).toContain("V=2");
+});
+
+it("leaves state, and units outside projects, to the route", async () => {
+  const { world, command, newest } = await startShop();
+  const policy = { min: 1, max: 5, cpu: 50, intervalMs: 1, upWindowMs: 0, downWindowMs: 0 };
+  await world.put("autoscaler", WEB, { policy, decisions: [] });
+  const results = await command(
+    { type: "scale", unit: WEB, count: 3 },
+    { type: "put", unit: replica(1), desired: "loaded" },
+    { type: "put", unit: "own.service", content: "[Service]\nExecStart=/bin/true\n" },
+  );
+  expect(results).toEqual([undefined, undefined, undefined]);
+  expect((await newest()).revision).toBe(1);
+});

@@ -1,0 +1,195 @@
+/**
+ * Reads a command for single units as an `up` of the deployed revision. A revision has the services'
+ * definitions and replicas. The rest is state, which needs no deployment: whether a unit runs, the replicas
+ * of an autoscaled service, and the instances that are made from a folder's template.
+ */
+
+import { splitPins } from "@flotilla/client/internal";
+import { isSchedule } from "@flotilla/internal/compose";
+import { parseUnitName } from "@flotilla/units";
+import type { UnitChange } from "../../../api/unit-changes.js";
+import { NodeError } from "../../../errors.js";
+import { isExtraInstance } from "../../../state/rollouts/surge.js";
+import { podOf } from "../../../state/units/pods.js";
+import { groupOf } from "../../../state/units/project-of-file.js";
+import { parseUnit } from "../../../state/units/unit-models.js";
+import { submittedText } from "../plan/changed-keys.js";
+import { templateOf } from "../plan/names.js";
+import { DEFAULT_UPDATE } from "../plan/project-state.js";
+import type { UnattendedUp } from "../plan/request.js";
+import type { RestoredService } from "../plan/wanted.js";
+import { withReplicas } from "./scale.js";
+import {
+  type DerivedOptions,
+  derivedUp,
+  type StoredService,
+  storedServices,
+} from "./stored-services.js";
+
+type Change<Type> = Extract<UnitChange, { readonly type: Type }>;
+
+/** The deployment that a command for single units stands for. */
+export interface ProjectChange {
+  readonly project: string;
+  readonly request: UnattendedUp;
+}
+
+/** Returns the deployment for a change, or undefined if it changes no revision. Throws NodeError to refuse it. */
+export function changeAsUp(change: UnitChange, options: DerivedOptions): ProjectChange | undefined {
+  const { unit } = change;
+  const { view, ownership } = options;
+  const given = "content" in change ? change.content : undefined;
+  const content = storedFile(unit, options) ?? given;
+  if (content === undefined || podOf(content) !== undefined) return undefined;
+
+  // A project begins with its first deployment, which takes over the units that were started singly.
+  const parsed = parseUnit(unit, content);
+  const project = parsed.compose?.project;
+  if (project === undefined || ownership.project(project)?.revision === undefined) return undefined;
+  if (parsed.isScaled || isExtraInstance(unit, view)) return undefined;
+
+  const stored = storedServices(project, options).find(
+    ({ group, unchanged }) =>
+      group.name === groupOf(unit, parsed) || unchanged.timer?.unit === unit,
+  );
+  const request = stored ? changeOfService(change, stored, options) : creation(change, options);
+  return request && { project, request };
+}
+
+/** Returns the file of a unit, or else that of its template or of another instance. */
+function storedFile(unit: string, { view }: DerivedOptions): string | undefined {
+  const template = templateOf(unit);
+  const known = view.units.get(unit) ?? view.units.get(template);
+  if (known !== undefined || !template.includes("@.")) return known?.value.content;
+  return view.units.entries().find(([name]) => templateOf(name) === template)?.[1].value.content;
+}
+
+function changeOfService(
+  change: UnitChange,
+  stored: StoredService,
+  options: DerivedOptions,
+): UnattendedUp | undefined {
+  switch (change.type) {
+    case "put":
+      return put(change, stored, options);
+    case "destroy":
+      return removal(change, stored, options);
+    case "scale":
+      return scaling(change, stored);
+    case "rollout":
+      return rollout(change, stored);
+  }
+}
+
+/** The client waits for the units itself, as it does for any others. */
+function unawaited(service: RestoredService): UnattendedUp {
+  return { ...derivedUp([service]), until: "launched", awaitsRemovals: false };
+}
+
+/** Returns a service whose units keep their desired states. */
+function asItRuns({ group, unchanged }: StoredService): RestoredService {
+  return { ...unchanged, desired: group.units };
+}
+
+function put(
+  { unit, content, desired }: Change<"put">,
+  stored: StoredService,
+  { view }: DerivedOptions,
+): UnattendedUp | undefined {
+  const { group, unchanged } = stored;
+  const isReplica = unit !== group.name && unit !== unchanged.timer?.unit;
+  const isEdit =
+    content !== undefined &&
+    (!isReplica || submittedText(content) !== submittedText(group.content));
+  const addsReplica = isReplica && !view.units.has(unit);
+  if (!isEdit && (!addsReplica || group.isAutoscaled)) return undefined;
+
+  const isTemplate = parseUnitName(unit).isTemplate;
+  const service: RestoredService = {
+    ...unchanged,
+    instances: addsReplica ? [...unchanged.instances, unit] : unchanged.instances,
+    desired: { ...group.units, ...(!isTemplate && { [unit]: desired }) },
+  };
+  if (!isEdit) return unawaited(service);
+
+  // Only `deploy` undoes an edit.
+  const update = { ...(service.update ?? DEFAULT_UPDATE), revert: false };
+  return { ...unawaited(edited({ ...service, update }, unit, content)), isEdit: true };
+}
+
+function rollout(
+  { unit, content, strategy }: Change<"rollout">,
+  stored: StoredService,
+): UnattendedUp {
+  const { canaries, surge = false, ...pace } = strategy;
+  if (canaries > 0) {
+    throw new NodeError("bad-request", `cannot deploy ${unit} with canaries: it is in a project`, {
+      hint: "leave out --canary",
+    });
+  }
+  const service = edited({ ...asItRuns(stored), update: { ...pace, surge } }, unit, content);
+  return { ...derivedUp([service]), isEdit: true };
+}
+
+/** Gives a service or its schedule a new file. A file with pins keeps them. */
+function edited(service: RestoredService, unit: string, content: string): RestoredService {
+  const { recreate: _recreate, ...rest } = service;
+  if (unit === service.timer?.unit) return { ...rest, timer: { unit, content } };
+
+  if (unit !== service.unit && service.instances.some((name) => name !== unit)) {
+    const message = `cannot change ${unit} alone: all replicas of a project's service have one file`;
+    throw new NodeError("project-conflict", message, {
+      hint: `change the Compose file and run up, or give the file to ${service.unit}`,
+    });
+  }
+  return { ...rest, content, isRestored: Object.keys(splitPins(content).pins).length > 0 };
+}
+
+function scaling({ count }: Change<"scale">, stored: StoredService): UnattendedUp | undefined {
+  const { name, content, isAutoscaled } = stored.group;
+  if (isAutoscaled || parseUnit(name, content).folder !== undefined) return undefined;
+  return unawaited(withReplicas(stored, count));
+}
+
+function removal(
+  { unit }: Change<"destroy">,
+  stored: StoredService,
+  { view }: DerivedOptions,
+): UnattendedUp | undefined {
+  const { group, unchanged } = stored;
+  if (!view.units.has(unit)) return undefined;
+  if (unit === unchanged.timer?.unit) {
+    const { timer: _timer, ...job } = asItRuns(stored);
+    return unawaited(job);
+  }
+
+  const others = [group.name, ...unchanged.instances].filter(
+    (name) => name !== unit && view.units.has(name),
+  );
+  if (others.length === 0) {
+    return { ...derivedUp([]), remove: [group.service], awaitsRemovals: false };
+  }
+  // Without its template, a service still has its file in the replicas.
+  if (unit === group.name || group.isAutoscaled) return undefined;
+  const instances = unchanged.instances.filter((name) => name !== unit);
+  return unawaited({ ...asItRuns(stored), instances });
+}
+
+/** Returns the `up` that adds a service, if the change has the file of one. */
+function creation(change: UnitChange, { view }: DerivedOptions): UnattendedUp | undefined {
+  const { unit } = change;
+  if (change.type !== "put" || view.units.has(unit) || change.content === undefined) {
+    return undefined;
+  }
+  const parsed = parseUnit(unit, change.content);
+  if (parsed.isScaled || isSchedule(unit, parsed.compose?.service ?? "")) return undefined;
+
+  const instances = parseUnitName(unit).isTemplate ? [] : [unit];
+  const service = {
+    unit: groupOf(unit, parsed),
+    content: change.content,
+    instances,
+    desired: { [unit]: change.desired },
+  };
+  return { ...unawaited(service), isEdit: true };
+}
