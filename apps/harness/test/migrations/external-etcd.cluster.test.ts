@@ -9,8 +9,9 @@ import { run } from "../run.js";
 import { ETCDCTL, has } from "../support.js";
 
 const DEPLOYMENT_KEY = "/flotilla/deployments/shop/old";
-/** An `up` of an early release, which has no `intent`. */
-const OLD_UP = '{"action":"up","author":"ann","at":1,"phase":"done","warnings":[],"tasks":[]}';
+/** An `up` of 0.7.0, whose `intent` a migration deletes. */
+const OLD_UP =
+  '{"action":"up","author":"ann","at":1,"phase":"done","warnings":[],"tasks":[],"intent":{"change":"none","services":[],"isWholeProject":true,"unawaited":[]}}';
 const PROJECT =
   '{"createdAt":1799500689735,"grants":{"hosts":[],"ports":[],"volumes":[],"secrets":[],"configs":[],"networks":[],"images":[]},"limits":{}}';
 const ACCESS = [
@@ -47,7 +48,7 @@ describe.runIf(has(DEBIAN_ETCD) && has(ETCDCTL))("with the documented user of an
     const flags = ["--name=n1", `--listen-api=127.0.0.1:${port}`, "--network=false"];
     const machine = site.add("n1", { flags: [...flags, `--store=${storeOf(etcd)}`, ...login] });
     await machine.init();
-    const isMigrated = async () => atob((await stored(DEPLOYMENT_KEY)).value).includes("intent");
+    const isMigrated = async () => !atob((await stored(DEPLOYMENT_KEY)).value).includes("intent");
     await waitFor("the migration", isMigrated);
     const directory = join(machine.data, "migration-backups");
     const file = join(directory, readdirSync(directory)[0]);

@@ -7,8 +7,9 @@ import { GLOBAL_UNIT, type Machine, Site } from "../membership/machines.js";
 
 const VERSION_KEY = "/flotilla/data-versions/current";
 const DEPLOYMENT_KEY = "/flotilla/deployments/shop/old";
-/** An `up` of an early release, which has no `intent`. */
-const OLD_UP = '{"action":"up","author":"ann","at":1,"phase":"done","warnings":[],"tasks":[]}';
+/** An `up` of 0.7.0, whose `intent` a migration deletes. */
+const OLD_UP =
+  '{"action":"up","author":"ann","at":1,"phase":"done","warnings":[],"tasks":[],"intent":{"change":"none","services":[],"isWholeProject":true,"unawaited":[]}}';
 
 // The tests share one machine and run in order.
 describe.runIf(hasRelease)("the stored data of 0.7.0", { timeout: 400_000 }, () => {
@@ -55,7 +56,7 @@ describe.runIf(hasRelease)("the stored data of 0.7.0", { timeout: 400_000 }, () 
 
     await switchTo(undefined);
     await untilMigrated();
-    expect([await hasIntent(), await hasCopy()]).toEqual([true, false]);
+    expect([await hasIntent(), await hasCopy()]).toEqual([false, false]);
     expect(readdirSync(backups())).toHaveLength(1);
 
     await switchTo(released);
@@ -63,7 +64,7 @@ describe.runIf(hasRelease)("the stored data of 0.7.0", { timeout: 400_000 }, () 
     await machine.ok("kv", "put", DEPLOYMENT_KEY, OLD_UP);
     await switchTo(undefined);
     await untilMigrated();
-    expect([await hasIntent(), await hasCopy()]).toEqual([true, false]);
+    expect([await hasIntent(), await hasCopy()]).toEqual([false, false]);
     expect(await machine.pidsOf("web.service", 1)).toEqual(pids);
   });
 
@@ -75,7 +76,7 @@ describe.runIf(hasRelease)("the stored data of 0.7.0", { timeout: 400_000 }, () 
     expect(restored, restored.stderr).toMatchObject({ code: 0 });
     machine.start();
     await untilMigrated();
-    expect(await hasIntent()).toBe(true);
+    expect(await hasIntent()).toBe(false);
     pids = await machine.pidsOf("web.service", 1);
   });
 

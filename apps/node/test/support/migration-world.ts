@@ -18,13 +18,14 @@ export const keys = registryKeys("/flotilla/", FEATURE_KINDS);
 const TASK = { service: "web", action: "update", deadlineMs: 1, step: 0 };
 const TASKS = [TASK, { ...TASK, unit: "shop-web-pod@.service" }];
 
-/** An `up` without claims and intent. */
+/** An `up` without claims, and with an intent. */
 export const oldDeployment = (phase: string) => ({
   action: "up",
   author: "ann",
   at: 1,
   phase,
   warnings: [],
+  intent: { change: "versions", services: ["web"], isWholeProject: true, unawaited: [] },
   tasks: TASKS.map((task) => ({ ...task, state: phase === "done" ? "done" : "waiting" })),
 });
 

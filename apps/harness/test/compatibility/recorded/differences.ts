@@ -36,7 +36,10 @@ const VOLATILE: RegExp[] = [
 ];
 
 /** The paths of values that a migration changes or deletes. */
-const MIGRATED: RegExp[] = [/flotilla-ingress-guard\.service/];
+const MIGRATED: RegExp[] = [
+  /flotilla-ingress-guard\.service/,
+  /^store \/flotilla\/deployments\/\S+ (intent|failuresBefore|prepares)\b/,
+];
 
 /** The paths of values that are not stored, and that this release derives in another way. */
 const DERIVED: RegExp[] = [

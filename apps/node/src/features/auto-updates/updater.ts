@@ -8,9 +8,9 @@ import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
 import { parseUnit } from "../../state/units/unit-models.js";
 import { deleteOp, putOp } from "../../state/writes/registry.js";
+import { checkpointsOf } from "../data/index.js";
 import {
   type Deployer,
-  historyOf,
   lastWorkedOf,
   type ProjectData,
   planIfAccepted,
@@ -129,14 +129,19 @@ export class Updater {
 
   async #check(due: readonly Watch[], record: AutoUpdateRecord): Promise<TagCheck[]> {
     const project = this.#project;
-    const history = await historyOf(project, this.#options);
+    const revisions = await this.#options.revisions.known(project);
+    const deployed = deployedGroups(project, this.#options);
     // Each further update would put another revision and checkpoint between a failure and its undoing.
-    const lastWorked = lastWorkedOf(history);
+    const lastWorked = lastWorkedOf(
+      revisions,
+      deployed,
+      checkpointsOf(this.#options.view, project),
+    );
     const context = {
       ...this.#options,
       project,
       applied: declarationOf(project, this.#options).applied,
-      revisions: history.revisions,
+      revisions,
       pause: lastWorked && (await this.#pauseReason(lastWorked)),
     };
 

@@ -159,20 +159,6 @@ it("updates the instances of a template in turn, and stops at the first that fai
   expect(world.view.units.get("web@2.service").modRevision).toBe(before);
 });
 
-it("forgets the failure of a unit that a later deployment no longer has", async () => {
-  const world = await startWorld();
-  const files = (app) => [app, { ...container("job@"), instances: [] }];
-  const declared = ["app", "job@"].map((name) => ({ service: name, profiles: [] }));
-  const deploy = (units) => world.up(units, { retire: [], declared });
-  await deploy(files(container("app")));
-  await deploy([...files(container("app")), failing(container("edge"))]);
-  expect([...world.deployments.openFailures("shop").keys()]).toEqual(["edge"]);
-
-  declared.push({ service: "without-a-task", profiles: [] });
-  await deploy(files(container("app", "Environment=NEW=1")));
-  expect(world.deployments.openFailures("shop").size).toBe(0);
-});
-
 describe("the name of a folder", () => {
   it("is closed to a Compose file, also of a limited caller, until it is destroyed", async () => {
     const world = await startWorld();

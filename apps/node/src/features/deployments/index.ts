@@ -57,8 +57,7 @@ export { isJob } from "./plan/is-job.js";
 export type { ProjectUnit } from "./plan/project-reader.js";
 export { groupWithPod } from "./plan/project-state.js";
 export { updateStopOf } from "./plan/update-stop.js";
-export { isChange, servicesOfTasks } from "./queue/open-failures.js";
-export { historyOf, lastWorkedOf } from "./rollback/failed-images.js";
+export { lastWorkedOf } from "./rollback/way-back.js";
 export { groupsOf, isOfFolder, type Member, membersOf } from "./update/members.js";
 export { servicesToUpdate } from "./update/services.js";
 export { type TagUsers, tagUsersOf } from "./update/tag-users.js";
@@ -206,7 +205,17 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     });
     engine.addController("verdicts", verdicts);
     engine.addController("sweep", sweep);
-    const expiry = { store, keys, view, log, revisions, deployments, now: Date.now };
+    const expiry = {
+      store,
+      keys,
+      view,
+      models,
+      log,
+      ownership,
+      revisions,
+      deployments,
+      now: Date.now,
+    };
     engine.addController("checkpoint expiry", new ExpiryController(expiry));
   }
 

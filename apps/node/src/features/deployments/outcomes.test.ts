@@ -113,16 +113,18 @@ describe("rollback", () => {
     expect(await target(world)).toBe(1);
   });
 
-  it("keeps it after an up whose build failed, until an up succeeds", async () => {
+  it("keeps it after an up whose build failed, until an up changes something", async () => {
     const world = await startWorld();
     await world.up([web(1)]);
     await world.up([web(2)]);
     await world.deployer.prepare("shop", "building", {}, ADMIN);
     await world.deployer.cancel("shop", "building");
     expect(await target(world)).toBe(2);
-    expect((await world.plan(up(web(2)))).settled).toBe(false);
     await world.up([web(2)]);
-    expect(await target(world)).toBe(1);
+    expect(await target(world)).toBe(2);
+    await world.up([web(3)]);
+    await world.up([web(4)]);
+    expect(await target(world)).toBe(3);
   });
 
   it("keeps it after an up that failed in its client", async () => {

@@ -112,33 +112,6 @@ const ReachedSchema: v.GenericSchema<ReachedContainer> = fields({
   isReported: v.boolean(),
 });
 
-const IntentSchema = fields({
-  /** The greatest change that it asks for. Starting or recreating a container is `none`. */
-  change: v.picklist(["none", "replicas", "versions"]),
-  /** The services that it brings to the version in the user's files. */
-  services: v.array(v.string()),
-  /** These include every service that has no profile. */
-  isWholeProject: v.boolean(),
-  /** The services and pods that get a new version which it does not wait for. */
-  unawaited: v.array(v.string()),
-});
-
-/**
- * Why a service has an open failure:
- * - `failed`: an `up` was cancelled, or could not make the change that it asked for.
- * - `auto-update`: the same, for an automatic update.
- * - `unsubmitted`: an `up` has ended before it could change anything, such as in its build.
- * - `broken`: release 0.7.0 writes this for `failed`, if the `up` asked for no change.
- * - `unawaited`: an `up` did not wait for the new version, which may have failed afterwards.
- */
-const FailureKindSchema = v.picklist([
-  "failed",
-  "auto-update",
-  "unsubmitted",
-  "broken",
-  "unawaited",
-]);
-
 const DeploymentSchema = fields({
   action: v.string() as v.GenericSchema<DeploymentInfo["action"]>,
   author: v.string(),
@@ -152,12 +125,8 @@ const DeploymentSchema = fields({
   lastWorked: v.exactOptional(
     fields({ revision: v.number(), checkpointAt: v.exactOptional(v.number()) }),
   ),
-  /** The request of an `up`. Absent until it is submitted. */
-  intent: v.exactOptional(IntentSchema),
-  /** The services that its client was working on before the submission, if it has named them. */
-  prepares: v.exactOptional(v.array(v.string())),
-  /** The failures that were open when it began, by service. See queue/open-failures.ts. */
-  failuresBefore: v.exactOptional(v.record(v.string(), FailureKindSchema)),
+  /** It is an `up` with `--no-recreate`, whose success says nothing about the versions that it keeps. */
+  keepsVersions: v.exactOptional(v.boolean()),
   /** The progress of each task of its program. Absent until it is submitted. */
   tasks: v.exactOptional(v.array(TaskSchema)),
   failure: v.exactOptional(FailureSchema),
@@ -189,10 +158,6 @@ const DeploymentSchema = fields({
   ),
 });
 
-/** A summary of what an `up` asks for. */
-export type Intent = v.InferOutput<typeof IntentSchema>;
-/** The reason for a service's open failure. */
-export type FailureKind = v.InferOutput<typeof FailureKindSchema>;
 /** The refusals that one replacement of a container has caused. */
 export type OutageRecord = v.InferOutput<typeof OutageSchema>;
 /** The progress of one task. */

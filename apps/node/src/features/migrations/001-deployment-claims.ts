@@ -1,17 +1,18 @@
 /**
- * Early releases submitted deployments without `claims`, and `up`s without `intent`. Both follow from the
- * tasks. Release 0.7.0 derives the same values if they are missing.
+ * Early releases submitted deployments without `claims`, which follow from the tasks. Release 0.7.0
+ * derives the same values if they are missing. It also keeps a tally of failures in `intent`,
+ * `failuresBefore` and `prepares`, and works without them.
  */
 import { resourcesOf } from "../../state/data/claims.js";
 import type { Records } from "../../state/records.js";
-import { isChange, servicesOfTasks } from "../deployments/index.js";
 import type { Migration } from "./migration.js";
 
 type Deployment = Records["deployment"];
+type Tally = Partial<Record<"intent" | "failuresBefore" | "prepares", unknown>>;
 
 export const deploymentClaims: Migration = {
-  task: "add claims and intents to deployments",
-  upgrades: { deployment: (record, name) => withIntent(withClaims(record, name)) },
+  task: "add claims to deployments, and delete their tally of failures",
+  upgrades: { deployment: (record, name) => withoutTally(withClaims(record, name)) },
 };
 
 /** Such a deployment began its tasks at once, so its claims are granted. One that has ended needs none. */
@@ -24,10 +25,7 @@ function withClaims(record: Deployment, name: string): Deployment {
   return { ...record, claims: { operations, needs: [], granted: true } };
 }
 
-function withIntent(record: Deployment): Deployment {
-  const { action, tasks, intent } = record;
-  if (action !== "up" || tasks === undefined || intent !== undefined) return record;
-  const change = tasks.some(isChange) ? "versions" : "none";
-  const services = servicesOfTasks(tasks);
-  return { ...record, intent: { change, services, isWholeProject: false, unawaited: [] } };
+function withoutTally(record: Deployment & Tally): Deployment {
+  const { intent, failuresBefore, prepares, ...rest } = record;
+  return (intent ?? failuresBefore ?? prepares) === undefined ? record : rest;
 }

@@ -131,10 +131,8 @@ describe("the leader", { timeout: 60_000 }, () => {
       return write();
     };
     await (await world.lead({ around })).pass();
-    expect(await world.stored("deployment", "shop/0")).toMatchObject({
-      phase: "failed",
-      intent: {},
-    });
+    const { phase, intent } = await world.stored("deployment", "shop/0");
+    expect([phase, intent]).toEqual(["failed", undefined]);
     expect(world.version()).toEqual(CURRENT);
   });
 

@@ -3,7 +3,6 @@ import { expect, it } from "vitest";
 import { MigrationWorld, oldDeployment } from "../../../test/support/migration-world.js";
 import { RECORD_FORMAT } from "../../state/records.js";
 import { deploymentClaims } from "../deployments/accept/claims.js";
-import { openFailures } from "../deployments/queue/open-failures.js";
 import { newProject } from "../projects/records.js";
 import { MIGRATIONS } from "./list.js";
 
@@ -23,7 +22,7 @@ it("has a numbered file for each migration, and ends in the format that this rel
   expect(Math.max(...MIGRATIONS.map(({ format = 1 }) => format))).toBe(RECORD_FORMAT);
 });
 
-it("gives old deployments their claims and intents, which a view shows beforehand", async () => {
+it("gives old deployments their claims in place of their intents, which a view shows beforehand", async () => {
   const shown = ({ view }) => [...view.records.deployment.values()].map(({ value }) => value);
   let before: unknown;
   const world = await migrated(async (world) => {
@@ -34,15 +33,11 @@ it("gives old deployments their claims and intents, which a view shows beforehan
         resources: ["project:shop", expect.stringMatching(/^unit:shop-web/)],
       },
     ]);
-    const done = world.view.records.deployment.get("shop/1").value;
-    expect(openFailures([{ ...done, failuresBefore: { web: "failed" } }]).size).toBe(0);
   });
   expect(shown(world)).toEqual(before);
   expect(await world.stored("deployment", "shop/0")).toMatchObject({ claims: { granted: true } });
-  expect(await world.stored("deployment", "shop/1")).toEqual({
-    ...oldDeployment("done"),
-    intent: { change: "versions", services: ["web"], isWholeProject: false, unawaited: [] },
-  });
+  const { intent: _, ...migratedRecord } = oldDeployment("done");
+  expect(await world.stored("deployment", "shop/1")).toEqual(migratedRecord);
 });
 
 it("reads more than one page, keeps unknown fields, and leaves unreadable records alone", async () => {
@@ -54,7 +49,9 @@ it("reads more than one page, keeps unknown fields, and leaves unreadable record
     await world.put("deployment", "shop/newer", newer);
   });
   const many = Object.entries(await world.content()).filter(([key]) => key.includes("/many/"));
-  expect(many.filter(([, value]) => /"later".*"intent"/.test(value))).toHaveLength(70);
+  expect(many.filter(([, value]) => /"later"/.test(value) && !/"intent"/.test(value))).toHaveLength(
+    70,
+  );
   expect(await world.stored("deployment", "shop/newer")).toEqual(newer);
 });
 

@@ -28,11 +28,11 @@ export { inNamespace, resourceId, resourcesOf } from "./resources.js";
 export {
   changedServices,
   deployedGroups,
+  describeServices,
   type UnitGroup,
   unchangedGroups,
   versionOf,
 } from "./revisions/deployed-state.js";
-export { type AmendedRevision, isFit, lastGoodState } from "./revisions/last-good.js";
 export type { Revision } from "./revisions/records.js";
 export {
   lastFilesKey,
@@ -40,11 +40,11 @@ export {
   retainedBy,
   type StoredRevision,
 } from "./revisions/revision-log.js";
-export { hasFailed, hasWorked } from "./revisions/worked.js";
 export { nameOf } from "./routes.js";
 export { type SourceRecord, sourceInfoOf } from "./sources/records.js";
 export { ProjectSourceSchema } from "./sources/schema.js";
 export { withSourceScope } from "./sources/scope.js";
+export { hasGoodVersions, lastGoodRelease, releasesOf } from "./verdicts/releases.js";
 export { storedVerdicts } from "./verdicts/store.js";
 export {
   type DeploymentEvidence,

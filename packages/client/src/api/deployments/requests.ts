@@ -179,8 +179,8 @@ export interface ScaleRequest {
 export interface RollbackRequest {
   readonly action: "rollback";
   /**
-   * Default: the newest revision that has worked, and differs from the last one that was asked for. With
-   * `data`, the previous revision.
+   * Default: the release before the last deployment that changed the project or failed, if its versions
+   * are good. With `data`, the previous revision.
    */
   readonly revision?: number;
   /** Also restores the revision's checkpoint. The replaced data becomes a checkpoint too. */

@@ -71,15 +71,12 @@ export interface PostPreparation {
   readonly after?: string;
   /**
    * Reserve nothing, and record an `up` that has failed in the client. A rollback without a revision then
-   * keeps the last one that worked. The project must exist.
+   * keeps the last release. The project must exist.
    */
   readonly failed?: boolean;
   /** Make a new project that of a folder of units. */
   readonly folder?: boolean;
-  /**
-   * The services that count as failed if the `up` is never submitted. A later `up` of them ends that
-   * failure. By default only an `up` of the whole project does.
-   */
+  /** @deprecated It has no effect. */
   readonly services?: readonly string[];
   /**
    * Make a new project a copy at once, so that it stays one if the `up` fails before it is submitted. It has

@@ -103,14 +103,13 @@ export class Deployer {
   async prepare(
     project: string,
     id: string,
-    { failed, folder, copy, services = [], ...reservation }: PostPreparation,
+    { failed, folder, copy, ...reservation }: PostPreparation,
     caller: Caller,
   ): Promise<StoredDeployment> {
     const { deployments, ownership, view } = this.#parts;
     await view.refresh();
-    const prepares = [...services];
     if (failed && copy) await reserveAsCopy(project, copy.from, caller, this.#parts);
-    if (failed) return this.#recordFailure(project, id, prepares, reservation, caller);
+    if (failed) return this.#recordFailure(project, id, reservation, caller);
 
     // Writing the record again renews the reservation.
     if (deployments.find(project, id)) {
@@ -128,13 +127,7 @@ export class Deployer {
     const change =
       isNewCopy &&
       (await planCopy(project, { action: "up", services: [], copy }, caller, this.#parts));
-    const stored = await this.#reserve(
-      project,
-      id,
-      { action: "up", prepares },
-      caller,
-      reservation,
-    );
+    const stored = await this.#reserve(project, id, { action: "up" }, caller, reservation);
     if (change) await saveCopy(project, change, this.#parts);
     return stored;
   }
@@ -262,7 +255,6 @@ export class Deployer {
   async #recordFailure(
     project: string,
     id: string,
-    prepares: string[],
     reservation: Reservation,
     { name: author }: Caller,
   ): Promise<StoredDeployment> {
@@ -275,7 +267,7 @@ export class Deployer {
       code: "not-submitted",
       message: "the up failed in its client, and changed nothing",
     };
-    const record = { author, at: Date.now(), failure, prepares, warnings: [] };
+    const record = { author, at: Date.now(), failure, warnings: [] };
     return deployments.reserve(
       project,
       id,
@@ -296,11 +288,7 @@ export class Deployer {
   async #reserve(
     project: string,
     id: string,
-    {
-      action,
-      isUnattended,
-      prepares,
-    }: Pick<DeploymentRecord, "action" | "isUnattended" | "prepares">,
+    { action, isUnattended }: Pick<DeploymentRecord, "action" | "isUnattended">,
     { name: author }: Caller,
     reservation: Reservation,
   ): Promise<StoredDeployment> {
@@ -313,7 +301,6 @@ export class Deployer {
       phase: "preparing" as const,
       warnings: [],
       ...(isUnattended && { isUnattended }),
-      ...(prepares && { prepares }),
     };
     return deployments.reserve(project, id, record, reservation);
   }

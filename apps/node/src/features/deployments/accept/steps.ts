@@ -10,7 +10,6 @@ import { isThere, unchanged } from "../../../state/writes/registry.js";
 import { setProjectTags, type TagDigests } from "../../images/index.js";
 import {
   type Declaration,
-  declarationOf,
   declarationWrite,
   deployedGroups,
   type Reading,
@@ -26,7 +25,6 @@ import type { DeploymentRecord, TaskRecord } from "../records.js";
 import { admit } from "./admission.js";
 import type { Accepted, Admitted, Reserved } from "./handlers/handler.js";
 import { tagsToSet, withTagsInCommit } from "./image-tags.js";
-import { intentOf } from "./intent.js";
 import type { Parts } from "./parts.js";
 import { claimsOfProgram, existingResources } from "./program-claims.js";
 import { stagedDigests } from "./staged-images.js";
@@ -176,15 +174,11 @@ export async function submitNewServices(
 export function handOver(
   { stored, request, state, program, caller, warnings, existing, revision, update }: Accepted,
   isDeferred: boolean,
-  {
-    deployments,
-    view,
-    models,
-    ownership,
-  }: Pick<Parts, "deployments" | "view" | "models" | "ownership">,
+  { deployments }: Pick<Parts, "deployments">,
 ): Promise<StoredDeployment> {
   const { project, id } = stored;
-  const { applied } = declarationOf(project, { view, models, ownership });
+  const keepsVersions =
+    request.action === "up" && request.services.some(({ recreate }) => recreate === "never");
   const { restores, checkpoint } = program.plan;
   const tasks = program.tasks.map(newTaskRecord);
   const submitted = {
@@ -193,7 +187,7 @@ export function handOver(
     tasks,
     warnings: [...warnings],
     claims: claimsOfProgram(request.action, program, state, existing),
-    ...(request.action === "up" && { intent: intentOf(request, program, state, applied) }),
+    ...(keepsVersions && { keepsVersions }),
     ...(restores && { restores }),
     ...update,
     ...(checkpoint?.revision && { checkpointOf: checkpoint.revision }),

@@ -213,7 +213,7 @@ describe("a rollback with data", () => {
     await world.up(shop(1));
     for (const _ of [1, 2]) await world.up(shop(2, { act: "fail" }), { checkpoint: true });
     expect((await world.plan(ROLLBACK)).warnings).toContainEqual(
-      expect.stringMatching(/revision 2 had failed.*rollback --data 1/),
+      expect.stringMatching(/revision 2 had failed.*that worked is 1$/),
     );
     expect((await world.plan({ ...ROLLBACK, revision: 1 })).warnings).toEqual([]);
   });

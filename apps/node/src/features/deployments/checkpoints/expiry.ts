@@ -5,15 +5,15 @@ import { claimFence, claimsOn } from "../../../state/data/claims.js";
 import { unchanged } from "../../../state/writes/registry.js";
 import { type Checkpoint, checkpointsOf, dropWrites, machinesOf } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
-import type { Projects } from "../../projects/index.js";
+import { deployedGroups, type Projects } from "../../projects/index.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
-import { historyOf, lastWorkedOf } from "../rollback/failed-images.js";
+import { lastWorkedOf } from "../rollback/way-back.js";
 import { DEFAULT_KEPT_MS, expiredCheckpoints, KEPT_BY_DEFAULT } from "./plan/policy.js";
 
 /** The parts of the daemon that {@link ExpiryController} uses. */
 export interface ExpiryOptions
-  extends Pick<FeatureContext, "store" | "keys" | "view" | "log">,
-    Pick<Projects, "revisions"> {
+  extends Pick<FeatureContext, "store" | "keys" | "view" | "models" | "log">,
+    Pick<Projects, "revisions" | "ownership"> {
   readonly deployments: Pick<DeploymentLog, "list">;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
@@ -79,10 +79,11 @@ export class ExpiryController implements Controller {
     });
     if (due.length === 0) return [];
 
-    const history = await historyOf(project, this.#options);
-    const wayBack = lastWorkedOf(history);
+    const revisions = await this.#options.revisions.known(project);
+    const deployed = deployedGroups(project, this.#options);
+    const wayBack = lastWorkedOf(revisions, deployed, checkpointsOf(view, project));
     // Retries of an upgrade must not push out the last good data. The function counts a new checkpoint.
-    const surplus = expiredCheckpoints(all, history.revisions, KEPT_BY_DEFAULT + 1);
+    const surplus = expiredCheckpoints(all, revisions, KEPT_BY_DEFAULT + 1);
     return due
       .filter(({ checkpoint }) => checkpoint.revision !== wayBack?.revision)
       .filter(({ checkpoint, reason }) => reason !== "number" || surplus.includes(checkpoint));

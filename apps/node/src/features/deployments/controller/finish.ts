@@ -5,6 +5,8 @@ import { type DeploymentEvidence, deployedGroups } from "../../projects/index.js
 import { refusalsOf } from "../api/refusals.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectReader } from "../plan/project-reader.js";
+import { deploysNewVersion } from "../plan/service-change.js";
+import { servicesOfTasks } from "../plan/task-services.js";
 import { stableVersions } from "../plan/version-readiness.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
@@ -133,7 +135,7 @@ function withLateFailures(
 
 /** Returns the deployed versions that are stable, and those that a success has asked for. */
 function evidenceOf(
-  { project, record: { action, intent } }: StoredDeployment,
+  { project, record: { action, keepsVersions } }: StoredDeployment,
   program: Program,
   tasks: readonly TaskRecord[],
   options: DeploymentControllerOptions,
@@ -144,8 +146,9 @@ function evidenceOf(
   const stable = stableVersions(groups, units, options.view, awaited);
 
   if (tasks.some(({ failure }) => failure)) return { stable, released: [] };
-  if (action === "rollback") return { stable, released: groups };
-  return { stable, released: groups.filter(({ service }) => intent?.services.includes(service)) };
+  if (action !== "up" && action !== "rollback") return { stable, released: [] };
+  const asked = servicesOfTasks(keepsVersions ? tasks.filter(deploysNewVersion) : tasks);
+  return { stable, released: groups.filter(({ service }) => asked.includes(service)) };
 }
 
 /**

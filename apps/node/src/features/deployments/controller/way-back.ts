@@ -1,6 +1,6 @@
 import type { DeploymentPlan, RollbackRequest } from "@flotilla/client";
 import { planIfAccepted } from "../accept/restorable.js";
-import { isChange } from "../queue/open-failures.js";
+import { isChange } from "../plan/task-services.js";
 import type { TaskRecord } from "../records.js";
 import { reopenHint } from "../reverts/opened-route.js";
 import { wayBackHint } from "../reverts/refuse-revert.js";

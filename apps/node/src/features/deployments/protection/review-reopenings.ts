@@ -37,7 +37,7 @@ export interface PresentAccess {
   readonly claims: readonly Claim[];
   readonly declaration: Declaration;
   readonly revisions: readonly StoredRevision[];
-  /** The state that last worked, if an `up` has failed since. */
+  /** The last release, if a deployment has failed since. */
   readonly beforeFailure: StoredRevision | undefined;
 }
 

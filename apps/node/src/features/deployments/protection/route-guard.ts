@@ -23,7 +23,7 @@ import type { PlanRequest } from "../plan/index.js";
 import type { Target } from "../plan/plan-up.js";
 import { withConsequences } from "../plan/with-consequences.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
-import { stateBeforeFailure } from "../rollback/choose-revision.js";
+import { releaseBeforeFailure } from "../rollback/choose-revision.js";
 import type { Planned } from "./candidate.js";
 import { activeHolds, activeNewRoutes } from "./holds.js";
 import { formerRoutes, keepProtection, keptRoutes, routesIn } from "./keep-protection.js";
@@ -216,13 +216,14 @@ export class RouteGuard {
     if (!isRollback) return own;
 
     const revisions = await this.#options.revisions.known(project);
+    const lastChange = deployments.lastChange(project)?.record;
     const reopened = reviewRollback(files, {
       project,
       view,
       claims: [...claims, ...declared],
       declaration,
       revisions,
-      beforeFailure: stateBeforeFailure(project, revisions, deployments),
+      beforeFailure: releaseBeforeFailure({ revisions, lastChange }),
     });
     // Each port or address is named once, with its most specific cause.
     const bySubject = Map.groupBy([...own, ...reopened], ({ name, code }) =>

@@ -1,7 +1,7 @@
 import { isActiveDeployment } from "@flotilla/client/internal";
 import type { RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
-import { encodeRecord } from "../../../state/records.js";
+import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
 import type { GuardedWrite } from "../../../state/writes/guarded-writes.js";
 import {
   deleteOp,
@@ -14,8 +14,8 @@ import {
 import type { FeatureContext } from "../../feature.js";
 import type { Program } from "../plan/program.js";
 import type { DeploymentRecord } from "../records.js";
-import { type OpenFailures, openFailures } from "./open-failures.js";
 import { DeploymentQueue } from "./queue.js";
+import { isUndoable } from "./undoable.js";
 
 /** A deployment as the view has it. */
 export interface StoredDeployment {
@@ -90,28 +90,36 @@ export class DeploymentLog {
     });
   }
 
-  /** Returns the failures that the user has not dealt with. An active `up` counts as cancelled. */
-  openFailures(project: string): OpenFailures {
-    return openFailures(this.list(project).map(({ record }) => record));
+  /** Returns the deployment that a plain rollback undoes. It is kept, however many others follow. */
+  lastChange(project: string): StoredDeployment | undefined {
+    return this.list(project).findLast(({ record }) => isUndoable(record));
   }
 
-  /** Tells whether a project has neither an active deployment nor an open failure. */
+  /** Tells whether a project has no active deployment, and its last change has not failed. */
   hasSucceeded(project: string): boolean {
     const isActive = this.list(project).some(({ record }) => isActiveDeployment(record));
-    return !isActive && this.openFailures(project).size === 0;
+    const { phase = "done" } = this.lastChange(project)?.record ?? {};
+    return !isActive && phase === "done";
   }
 
-  /**
-   * Tells whether an `up` must be submitted even if it changes nothing: either one that is ahead of it
-   * could still change the project, or its success may close a failure.
-   */
-  needsSubmission(project: string, isAwaited: boolean): boolean {
-    if (this.queue.list(project).length > 0) return true;
-
-    const records = this.list(project).map(({ record }) => record);
-    const ended = records.filter((record) => !isActiveDeployment(record));
-    const kinds = [...openFailures(ended).values()];
-    return isAwaited && kinds.some((kind) => kind !== "unawaited");
+  /** Returns the rollouts that have failed after the last task for their unit was done. */
+  unreportedRollouts(project: string): (RolloutRecord & { readonly service: string })[] {
+    const { rollouts } = this.#options.view;
+    const all = this.list(project);
+    const lastRollback = all.findLastIndex(
+      ({ record }) => record.restores && record.phase === "done",
+    );
+    const tasks = all
+      .slice(lastRollback + 1)
+      .filter(({ record }) => record.action === "up")
+      .flatMap(({ record, createRevision }) =>
+        (record.tasks ?? []).map((task) => [task.unit, { ...task, createRevision }] as const),
+      );
+    return [...new Map(tasks).values()].flatMap(({ unit = "", service, state, createRevision }) => {
+      const rollout = rollouts.get(unit);
+      const isUnreported = state === "done" && rollout && rollout.modRevision > createRevision;
+      return isUnreported && rollout.value.failure ? { ...rollout.value, service } : [];
+    });
   }
 
   /** Throws NodeError if a deployment has ended, so that work for it must change nothing. */
@@ -146,7 +154,8 @@ export class DeploymentLog {
 
       // The write fails if any deployment of the project is newer than the view. Either way, the
       // next attempt sees the result.
-      const failuresBefore = Object.fromEntries(this.openFailures(project));
+      const lastChange = this.lastChange(project);
+      const expired = all.slice(0, 1 - KEPT).filter((old) => old.id !== lastChange?.id);
       const range = noneUnder(keys.of("deployment", `${project}/`));
       const cancellations = isActive
         ? [this.putOp(last.key, { ...last.record, phase: "cancelled", endedAt: Date.now() })]
@@ -154,10 +163,10 @@ export class DeploymentLog {
       const { revision } = await store.txn({
         compare: [{ ...range, target: "mod", result: "less", revision: view.revision + 1 }],
         success: [
-          this.putOp(keys.of("deployment", `${project}/${id}`), { ...record, failuresBefore }),
+          this.putOp(keys.of("deployment", `${project}/${id}`), record),
           ...cancellations,
           ...this.queue.deletions(project, id),
-          ...all.slice(0, 1 - KEPT).flatMap((old) => this.deletions(old)),
+          ...expired.flatMap((old) => this.deletions(old)),
         ],
       });
       await view.reaches(revision);

@@ -101,7 +101,7 @@ it.for(seeds)("leaves each service at its last good version (seed %i)", async (s
   }
 
   for (let round = 0; round < 2; round++) {
-    // One service fails, and the user does anything except repair it.
+    // One service fails, the user does anything except repair it, and the last deployment fails too.
     const failed = pick(NAMES);
     await runAny(failures, failed);
     for (let left = pick([1, 2, 4, 7]); left > 0; left--) {
@@ -109,13 +109,30 @@ it.for(seeds)("leaves each service at its last good version (seed %i)", async (s
       await runAny({ ...failures, ...others, ...(name !== failed && repairs) }, name);
     }
 
+    await runAny({ ...failures, typo: others.typo }, pick(NAMES));
+
+    // Only a release that has inherited a failed version needs more than a plain rollback.
+    const revisions = await world.revisions.known("shop");
+    const release = revisions.findLast(({ cause, outcome }) => cause !== "found" && !outcome);
     history.push("rollback");
-    const { phase } = await world.deploy({ action: "rollback" });
+    await world.deploy({ action: "rollback" }).catch((error) => {
+      expect([error.message, release.bad], history.join(", ")).toEqual([
+        expect.stringContaining("would undo the release"),
+        expect.any(Array),
+      ]);
+    });
+    if (release.bad) {
+      await world.up(
+        NAMES.map((name) => wanted(name, { version: good[name] })),
+        { declared },
+      );
+      continue;
+    }
     const running = NAMES.map((name) => {
       const { content, containers } = world.reader.unit("shop", `shop-${name}@1.service`);
       return `${name} ${/V=(\d+)/.exec(content)[1]} ${containers[0].status}`;
     });
     const expected = NAMES.map((name) => `${name} ${good[name]} healthy`);
-    expect([phase, ...running], history.join(", ")).toEqual(["done", ...expected]);
+    expect(running, history.join(", ")).toEqual(expected);
   }
 });

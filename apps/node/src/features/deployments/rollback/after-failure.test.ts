@@ -3,7 +3,6 @@ import { expect, it } from "vitest";
 import {
   ADMIN,
   AS_AUTO_UPDATE,
-  pod,
   service,
   startWorld,
 } from "../../../../test/support/deployment-world.js";
@@ -37,33 +36,46 @@ it("keeps the working version after an up of another service, but only once", as
   expect(versions(world)).toEqual({ web: 1, worker: 1 });
 });
 
-it("reads the failure from the records of an earlier release", async () => {
+it("remembers a failure, however many other commands follow", async () => {
   const world = await atVersion2();
-  await world.up([web(3, { act: "fail" }), worker(1)]);
-  await world.up([worker(1)]);
-  for (const { id, record } of world.deployments.list("shop")) {
-    const { intent: _intent, failuresBefore: _failures, ...older } = record;
-    await world.put("deployment", `shop/${id}`, older);
-  }
+  await world.deployer.prepare("shop", randomUUID(), { failed: true }, ADMIN);
+  for (let count = 0; count < 6; count++) await world.deploy({ action: "stop" });
+  expect(world.deployments.list("shop")).toHaveLength(6);
   expect((await rollback(world)).restores).toBe(2);
 });
 
-it("keeps a later update and its new dependency, however many failures follow", async () => {
+it("keeps the last release, however many failed revisions follow", async () => {
   const world = await atVersion2();
-  await world.up([badWeb(3), service("db")]);
-  await world.up([worker(2, { needs: { db: "started" } }), service("db")]);
-  for (let version = 4; version < 15; version++) await world.up([badWeb(version)]);
-  const { warnings } = await rollback(world);
-  expect(versions(world)).toEqual({ web: 2, worker: 2, db: 1 });
-  expect(warnings[0]).toContain("worker goes back no further than revision 4");
+  for (let version = 3; version < 14; version++) await world.up([badWeb(version)]);
+  await rollback(world);
+  expect(versions(world)).toEqual({ web: 2, worker: 1 });
 });
 
-it("keeps a pod that was formed after the failure", async () => {
+it("is refused rather than undo a release that has inherited a failed version", async () => {
   const world = await atVersion2();
   await world.up([badWeb(3)]);
-  await world.up([pod({ vpn: {}, worker: { version: 2 } })]);
+  await world.up([worker(2)]);
+  await world.up([badWeb(4)]);
+  await expect(rollback(world)).rejects.toThrow(/revision 4 .* web .* undo the release of worker/);
+  await world.deploy({ action: "rollback", revision: 2 });
+  expect(versions(world)).toEqual({ web: 2, worker: 1 });
+});
+
+it("undoes a release that has followed a failure, and that failure too", async () => {
+  const world = await atVersion2();
+  await world.up([badWeb(3)]);
+  await world.up([worker(2)]);
   await rollback(world);
-  expect(world.events).toEqual(["start web@1 v2", "up web@1 v2"]);
+  expect(versions(world)).toEqual({ web: 2, worker: 1 });
+});
+
+it("returns to the release before a rollback that has failed", async () => {
+  const world = await startWorld();
+  await world.up([badWeb(1)]);
+  for (const version of [2, 3]) await world.up([web(version)]);
+  expect((await world.deploy({ action: "rollback", revision: 1 })).phase).toBe("failed");
+  await rollback(world);
+  expect(versions(world)).toEqual({ web: 3 });
 });
 
 it("keeps the version to which an unawaited update has reverted", async () => {
@@ -92,7 +104,7 @@ it.for([
 
 it("undoes the up that has repaired a failure", async () => {
   const world = await atVersion2();
-  await world.deployer.prepare("shop", randomUUID(), { failed: true, services: ["web"] }, ADMIN);
+  await world.deployer.prepare("shop", randomUUID(), { failed: true }, ADMIN);
   await world.up([web(3, { act: "fail" }), worker(1)]);
   await world.up([web(4)]);
   await rollback(world);
@@ -108,29 +120,10 @@ it("forgets an automatic update that has undone itself", async () => {
   expect(versions(world)).toEqual({ web: 2, worker: 1 });
 });
 
-it("names the failure that leaves a rollback nothing to do, and the way further back", async () => {
+it("says why it has nothing to do", async () => {
   const world = await atVersion2();
   await world.up([web(3, { act: "fail" })]);
   const { warnings } = await rollback(world);
-  expect(warnings).toEqual([
-    expect.stringMatching(/failed up of web.*flotilla compose -p shop rollback 1$/),
-  ]);
+  expect(warnings).toEqual([expect.stringContaining("undoes only the last deployment")]);
   expect((await rollback(world)).warnings).toEqual([]);
 });
-
-it.for([
-  [{ services: ["web"] }, "worker", { web: 2, worker: 3 }],
-  [{ services: ["web"] }, "web", { web: 2, worker: 1 }],
-  [{}, "worker", { web: 2, worker: 3 }],
-])(
-  "after a failed build of %j and an up of %s, rolls back to %j",
-  async ([body, name, expected]) => {
-    const world = await atVersion2();
-    const id = randomUUID();
-    await world.deployer.prepare("shop", id, body, ADMIN);
-    await world.deployer.cancel("shop", id);
-    await world.up([service(name, { version: 3 })]);
-    await rollback(world);
-    expect(versions(world)).toEqual(expected);
-  },
-);

@@ -18,13 +18,9 @@ describe("rollback passes over a version that was never seen to work", () => {
     expect((await world.up([hangs], { until: "started", deadlineMs: 5_000 })).phase).toBe("done");
     await settle(world);
     expect(await unconfirmed(world)).toEqual(["", "db", ""]);
-    // This replaces the record of the rollout that failed.
-    await world.up([db(3, { act: "fail" })]);
-    await world.up([db(1)]);
-    await expect(target(world)).rejects.toMatchObject({
-      message: "project shop has no earlier revision that is known to have worked",
-      hint: expect.stringContaining("rollback REVISION"),
-    });
+    await world.up([db(3)]);
+    await world.deploy({ action: "rollback" });
+    expect(world.events).toContain("up db@1 v1");
   });
 
   it("if it was only created", async () => {
@@ -50,7 +46,7 @@ describe("rollback passes over a version that was never seen to work", () => {
     await world.up([bad], { ...created, remove: ["old"] });
     await world.up([db(3, { act: "fail" })]);
     expect(await unconfirmed(world)).toEqual(["db,old", "db", "db"]);
-    await expect(target(world)).rejects.toThrow("no earlier revision that is known to have worked");
+    await expect(target(world)).rejects.toThrow("a version of db that is not known to work");
   });
 
   it("if it was created, and the up that started it has failed", async () => {

@@ -4,7 +4,6 @@ import { isSchedule } from "@flotilla/internal/compose";
 import type { FeatureContext } from "../../feature.js";
 import type { TagDigests } from "../../images/index.js";
 import {
-  type AmendedRevision,
   changedServices,
   declarationOf,
   deployedGroups,
@@ -78,7 +77,7 @@ export function rollbackTarget(
   const differing = changedServices(deployed, groups);
   const changed = differing.filter((service) => !skipped.includes(service));
   const notRestored = differing.filter((service) => skipped.includes(service));
-  const warnings = scope.isUnattended ? [] : deviationWarnings(revision, notRestored);
+  const warnings = scope.isUnattended ? [] : notRestored.map(inactiveWarning);
   warnings.push(...editedMountWarnings(groups, deployed));
   if (changed.length === 0 && revision.ifUnchanged) warnings.push(revision.ifUnchanged);
 
@@ -135,23 +134,8 @@ function stoppedContainers(units: Project["units"]): string[] {
     .map(({ name }) => name);
 }
 
-/** Warns of each service that will not be as the restored revision has it. */
-function deviationWarnings(
-  { amendments }: AmendedRevision,
-  inactive: readonly string[],
-): Warning[] {
-  const warnings = inactive.map((service) =>
-    harmless(`warning: ${service} is not restored, because its profile is not active`),
-  );
-  for (const [service, revision] of amendments ?? []) {
-    if (inactive.includes(service)) continue;
-    warnings.push(
-      harmless(
-        `warning: ${service} goes back no further than revision ${revision}, in which it worked`,
-      ),
-    );
-  }
-  return warnings;
+function inactiveWarning(service: string): Warning {
+  return harmless(`warning: ${service} is not restored, because its profile is not active`);
 }
 
 /** Returns the services of a revision that its rollback neither changes nor starts. */

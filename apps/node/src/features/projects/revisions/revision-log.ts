@@ -20,6 +20,7 @@ import { resourcesOf } from "../resources.js";
 import { sourcesPrefix } from "../sources/records.js";
 import { withImported } from "../verdicts/import.js";
 import type { Verdicts } from "../verdicts/records.js";
+import { lastGoodRelease, releasesOf } from "../verdicts/releases.js";
 import { storedVerdicts, verdictsWrite } from "../verdicts/store.js";
 import {
   afterDeployment,
@@ -39,7 +40,6 @@ import {
   UnitGroupSchema,
   unchangedGroups,
 } from "./deployed-state.js";
-import { lastGoodState } from "./last-good.js";
 import type { Revision } from "./records.js";
 
 /** A revision with its result. Only {@link RevisionLog.known} gives it the present verdicts. */
@@ -306,15 +306,10 @@ export class RevisionLog {
 
     const first = added.revision - REVISIONS_MAX + 1;
     const checkpoints = this.#checkpointsOf(project);
-    // No number of failed deployments may push out a state that a rollback returns to. It may or
-    // may not have to replace the deployed versions that are not good.
+    // No number of failed deployments may push out a revision that a rollback returns to.
     const judged = [...stored, added].map((revision) => withVerdicts(revision, verdicts));
-    const stillDeployed = ({ groups }: StoredRevision): string[] =>
-      unchangedGroups(groups, added.groups).map(({ service }) => service);
-    const lastGood = lastGoodState(project, judged);
-    const needed = [lastGood, lastGoodState(project, judged, stillDeployed)].flatMap((state) =>
-      state ? [state.revision, ...(state.amendments?.values() ?? [])] : [],
-    );
+    const lastGood = lastGoodRelease(judged);
+    const needed = [lastGood?.revision, releasesOf(judged).at(-1)?.revision];
     const isKept = (revision: number): boolean =>
       revision >= first || checkpoints.has(revision) || needed.includes(revision);
     const kept = [...stored, added].filter(({ revision }) => isKept(revision));

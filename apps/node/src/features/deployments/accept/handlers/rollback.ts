@@ -1,4 +1,9 @@
-import { type Declaration, loadDeclaration, type StoredRevision } from "../../../projects/index.js";
+import {
+  type Declaration,
+  deployedGroups,
+  loadDeclaration,
+  type StoredRevision,
+} from "../../../projects/index.js";
 import { chooseCheckpoint, withData, withShorterRetention } from "../../checkpoints/plan/index.js";
 import { planCopy, saveCopy, withCopy } from "../../copies/plan-copy.js";
 import {
@@ -9,9 +14,9 @@ import {
 import { planDeployment } from "../../plan/index.js";
 import type { Target } from "../../plan/plan-up.js";
 import type { UnattendedRollback } from "../../plan/request.js";
+import { servicesOfTasks } from "../../plan/task-services.js";
 import { keepDataProtection } from "../../protection/keep-data-protection.js";
-import type { DeploymentLog } from "../../queue/deployment-log.js";
-import { servicesOfTasks } from "../../queue/open-failures.js";
+import type { DeploymentRecord } from "../../records.js";
 import { defaultRevision, findRevision } from "../../rollback/choose-revision.js";
 import { leftAlone, rollbackTarget } from "../../rollback/rollback-target.js";
 import type { Parts } from "../parts.js";
@@ -85,7 +90,8 @@ async function readTarget(
 ): Promise<{ readonly revision: AdaptedRevision; readonly target: Target }> {
   const units = parts.reader.units(project, { isLimited: caller.project !== undefined });
   const state = { project, units };
-  const scope = { ...given, attempted: attemptedServices(project, given, parts.deployments) };
+  const lastChange = parts.deployments.lastChange(project)?.record;
+  const scope = { ...given, attempted: attemptedServices(lastChange, given) };
 
   const { revision: number } = given.data
     ? await chooseCheckpoint(project, given.revision, parts)
@@ -94,7 +100,12 @@ async function readTarget(
     leftAlone(state, candidate, scope, parts);
   const stored =
     number === undefined
-      ? await defaultRevision(project, leftAloneBy, parts)
+      ? defaultRevision(project, {
+          revisions: await parts.revisions.known(project),
+          lastChange,
+          deployed: deployedGroups(project, parts),
+          leftAlone: leftAloneBy,
+        })
       : await findRevision(project, number, parts);
 
   // By default, the data and the routes keep their present protection.
@@ -109,22 +120,12 @@ async function readTarget(
   return { revision, target: await parts.guard.keep(project, { ...target, warnings }) };
 }
 
-/** Returns the services of the failed `up`s that a rollback follows. */
+/** Returns the services of the failed deployment that a rollback undoes. */
 function attemptedServices(
-  project: string,
-  { isUnattended, keeps = [] }: UnattendedRollback,
-  deployments: DeploymentLog,
+  lastChange: DeploymentRecord | undefined,
+  { keeps = [] }: UnattendedRollback,
 ): string[] {
-  const failures = [...deployments.openFailures(project)].filter(
-    ([, kind]) => kind !== "unawaited",
-  );
-  if (failures.length === 0) return [];
-  const failed = failures.filter(([, kind]) => kind !== "unsubmitted").map(([service]) => service);
-
-  const lastUp = deployments.list(project).findLast(({ record }) => record.action === "up")?.record;
-  const ofLastUp = lastUp?.phase === "done" ? [] : servicesOfTasks(lastUp?.tasks ?? []);
-  // An automatic update undoes only itself.
-  return isUnattended
-    ? ofLastUp.filter((service) => !keeps.includes(service))
-    : [...ofLastUp, ...failed];
+  const { phase, tasks = [] } = lastChange ?? {};
+  if (phase === "done") return [];
+  return servicesOfTasks(tasks).filter((service) => !keeps.includes(service));
 }

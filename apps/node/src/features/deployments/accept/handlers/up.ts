@@ -2,6 +2,7 @@ import type { Warning } from "@flotilla/client";
 import { requested } from "@flotilla/client/internal";
 import { isFinished, runOf } from "../../../../state/runs/run.js";
 import { desireOp, unchanged } from "../../../../state/writes/registry.js";
+import { checkpointsOf } from "../../../data/index.js";
 import {
   changesDeclaration,
   checkDefinitions,
@@ -18,10 +19,9 @@ import { prepareReverts } from "../../paths/revert.js";
 import { type PlanRequest, planDeployment } from "../../plan/index.js";
 import type { Program } from "../../plan/program.js";
 import { afterStopping, type UnattendedUp, withFinishedStopped } from "../../plan/request.js";
+import { servicesOfTasks } from "../../plan/task-services.js";
 import { newVolumeHomes } from "../../plan/volume-homes.js";
-import { servicesOfTasks } from "../../queue/open-failures.js";
-import { unawaitedFailures } from "../../queue/unawaited-failures.js";
-import { historyOf, lastWorkedOf } from "../../rollback/failed-images.js";
+import { lastWorkedOf } from "../../rollback/way-back.js";
 import { versionsOf } from "../../update/versions.js";
 import type { Parts } from "../parts.js";
 import { recordKind, refuseOtherKind } from "../project-kind.js";
@@ -154,13 +154,14 @@ function withClientFacts(
   parts: Parts,
 ): Program {
   const isAwaited = (given.until ?? "ready") === "ready";
-  const closesFinding = unawaitedFailures(parts.deployments.list(project), parts.view).size > 0;
+  const closesFinding = parts.deployments.unreportedRollouts(project).length > 0;
   const mustSubmit =
     isRestated ||
     given.imagesFrom !== undefined ||
     closesFinding ||
     (isAwaited && releasesVersion(project, program, parts)) ||
-    parts.deployments.needsSubmission(project, isAwaited);
+    // A command that is ahead of it could still change the project.
+    parts.deployments.queue.list(project).length > 0;
   const homes = newVolumeHomes(program, parts);
   const plan = {
     ...program.plan,
@@ -188,7 +189,11 @@ async function describeUpdate(
   parts: Parts,
 ): Promise<Accepted["update"]> {
   if (plan.updates === undefined && !plan.checkpoint?.revision) return undefined;
-  const lastWorked = lastWorkedOf(await historyOf(project, parts));
+  const lastWorked = lastWorkedOf(
+    await parts.revisions.known(project),
+    deployedGroups(project, parts),
+    checkpointsOf(parts.view, project),
+  );
   if (plan.updates === undefined) return lastWorked && { lastWorked };
 
   // The caller has pulled the new images by now. A registry is asked only with the project's access.

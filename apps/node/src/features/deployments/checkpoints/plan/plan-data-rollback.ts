@@ -24,8 +24,8 @@ import {
 } from "../../../data/index.js";
 import {
   declarationOf,
-  hasFailed,
-  hasWorked,
+  hasGoodVersions,
+  releasesOf,
   retainedBy,
   type StoredRevision,
   settingsOf,
@@ -81,7 +81,7 @@ export async function planDataRollback(
   const incoming = readAll(services, state);
   const present = selectData(project, { ...policy, include, leaveOut, incoming, last }, options);
   requireKnown(leaveOut, [...checkpoint.parts, ...present.parts, ...present.omitted], map);
-  requireSome(sources, project, verb, checkpoint.revision);
+  requireSome(sources, verb);
   const chosen = { ...checkpoint, parts: sources };
   const { replaced, restored, targets } = matchParts(chosen, present, verb, options);
   const isRestored = (data: DataRef): boolean =>
@@ -157,15 +157,10 @@ export async function planDataRollback(
 }
 
 /** Throws NodeError if a request has left out all parts of the checkpoint. */
-function requireSome(
-  parts: readonly DataRef[],
-  project: string,
-  verb: string,
-  revision: number,
-): void {
+function requireSome(parts: readonly DataRef[], verb: string): void {
   if (parts.length > 0) return;
   throw new NodeError("bad-request", `cannot ${verb}: all of it is left out`, {
-    hint: `flotilla compose -p ${project} rollback ${revision} restores only the services`,
+    hint: "to restore only the services, omit --data and --leave-out",
   });
 }
 
@@ -226,18 +221,21 @@ function failureWarning(
   history: readonly StoredRevision[],
   { view }: PlanOptions,
 ): Warning[] {
-  if (hasWorked(revision, history)) return [];
-  const problem = hasFailed(revision, history) ? "had failed" : "was never seen to work";
-  const warning = requested(
-    `warning: revision ${revision} ${problem}, so its data may be partly migrated`,
+  const releases = releasesOf(history);
+  const good = releases.filter(hasGoodVersions).map((release) => release.revision);
+  if (good.includes(revision)) return [];
+
+  const hasSucceeded = releases.some((release) => release.revision === revision);
+  const problem = hasSucceeded ? "was never seen to work" : "had failed";
+  const earlier = checkpointsOf(view, project).findLast(
+    (checkpoint) => checkpoint.revision < revision && good.includes(checkpoint.revision),
   );
-  const good = checkpointsOf(view, project).findLast(
-    (earlier) => earlier.revision < revision && hasWorked(earlier.revision, history),
-  );
-  if (good === undefined) return [warning];
+  const other = earlier
+    ? `; the last one with a checkpoint that worked is ${earlier.revision}`
+    : "";
   return [
     requested(
-      `${warning}; flotilla compose -p ${project} rollback --data ${good.revision} restores the last one that worked`,
+      `warning: revision ${revision} ${problem}, so its data may be partly migrated${other}`,
     ),
   ];
 }

@@ -3,11 +3,16 @@ import type { UnitModel } from "@flotilla/units";
 import type { ClusterView } from "../../../../state/view/cluster-view.js";
 import { type Checkpoint, checkpointsOf } from "../../../data/index.js";
 import { mayBeInRegistry } from "../../../images/index.js";
-import { hasFailed, hasWorked, type StoredRevision } from "../../../projects/index.js";
+import {
+  hasGoodVersions,
+  lastGoodRelease,
+  releasesOf,
+  type StoredRevision,
+} from "../../../projects/index.js";
 import { isJob } from "../../plan/is-job.js";
 import type { ProjectState } from "../../plan/project-state.js";
 import type { Wanted } from "../../plan/wanted.js";
-import { lastWorkedOf } from "../../rollback/failed-images.js";
+import { firstCheckpointFrom } from "../../rollback/way-back.js";
 
 /** The number of checkpoints that a project without a policy keeps. */
 export const KEPT_BY_DEFAULT = 3;
@@ -80,13 +85,15 @@ export function expiredCheckpoints(
 ): Checkpoint[] {
   const all = [...existing, ...revisions.slice(-1)];
   const readable = all.filter(({ revision }) => revisions.some((one) => one.revision === revision));
-  const lastGood =
-    readable.findLast(({ revision }) => hasWorked(revision, revisions)) ??
-    readable.findLast(({ revision }) => !hasFailed(revision, revisions));
-  const wayBack = lastWorkedOf({ revisions, checkpoints: existing });
+  const saved = releasesOf(revisions).filter(({ revision }) =>
+    readable.some((one) => one.revision === revision),
+  );
+  const lastGood = saved.findLast(hasGoodVersions) ?? saved.at(-1);
+  const release = lastGoodRelease(revisions);
+  const wayBack = release && firstCheckpointFrom(release, existing);
   const mayBeLastGood = (checkpoint: Checkpoint): boolean =>
-    checkpoint === lastGood ||
-    checkpoint.revision === wayBack?.revision ||
+    checkpoint.revision === lastGood?.revision ||
+    checkpoint === wayBack ||
     (!readable.includes(checkpoint) && checkpoint.revision > (lastGood?.revision ?? 0));
 
   const surplus = Math.max(0, all.length - keep);
