@@ -85,10 +85,7 @@ async function deployedRevision(
   if (revision === undefined) {
     throw refusal(source, "it has never been deployed", "flotilla project ls lists the projects");
   }
-  const isOpen = [...deployments.openFailures(source).values()].some(
-    (kind) => kind !== "unawaited",
-  );
-  if (revision.outcome !== undefined || isOpen) {
+  if (revision.outcome !== undefined || deployments.hasLastUpFailed(source)) {
     throw refusal(source, "its last deployment has not succeeded", `run ${command} up again`);
   }
   return revision;

@@ -102,6 +102,13 @@ export class DeploymentLog {
     return !isActive && phase === "done";
   }
 
+  /** Tells whether the last `up` that has ended did not succeed, whether or not it was to change anything. */
+  hasLastUpFailed(project: string): boolean {
+    const ups = this.list(project).filter(({ record }) => record.action === "up");
+    const last = ups.findLast(({ record }) => !isActiveDeployment(record));
+    return last !== undefined && last.record.phase !== "done";
+  }
+
   /** Returns the rollouts that have failed after the last task for their unit was done. */
   unreportedRollouts(project: string): (RolloutRecord & { readonly service: string })[] {
     const { rollouts } = this.#options.view;

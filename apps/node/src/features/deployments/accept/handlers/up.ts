@@ -160,6 +160,7 @@ function withClientFacts(
     given.imagesFrom !== undefined ||
     closesFinding ||
     (isAwaited && releasesVersion(project, program, parts)) ||
+    (isAwaited && parts.deployments.hasLastUpFailed(project)) ||
     // A command that is ahead of it could still change the project.
     parts.deployments.queue.list(project).length > 0;
   const homes = newVolumeHomes(program, parts);
