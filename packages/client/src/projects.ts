@@ -78,26 +78,10 @@ export class ProjectClient {
     await call(this.connection, "POST /flotilla/v1/projects/:name/resources", input);
   }
 
-  /** Announces a deployment, and creates the project if necessary. */
-  async beginDeployment(
-    name: string,
-    body: PostDeployment = {},
-    options: CallOptions = {},
-  ): Promise<void> {
-    const input = { ...options, parameters: { name }, body };
-    await call(this.connection, "POST /flotilla/v1/projects/:name/deployments", input);
-  }
-
   /** Lists the lines of unit files that the caller may not deploy. It changes nothing. */
   check(name: string, body: PostProjectCheck, options: CallOptions = {}): Promise<ProjectCheck> {
     const input = { ...options, parameters: { name }, body };
     return call(this.connection, "POST /flotilla/v1/projects/:name/check", input);
-  }
-
-  /** Records the deployed state as a revision, unless the newest one has it. */
-  async endDeployment(name: string, options: CallOptions = {}): Promise<void> {
-    const input = { ...options, parameters: { name } };
-    await call(this.connection, "POST /flotilla/v1/projects/:name/revisions", input);
   }
 
   /** Lists the kept revisions, oldest first. */

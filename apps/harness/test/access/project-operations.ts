@@ -249,11 +249,6 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   }),
   "POST /projects/:name/resources/check": project({ body: {} }),
   "POST /projects/:name/resources": project({ body: {} }),
-  "POST /projects/:name/deployments": (p) => ({
-    name: p,
-    body: { defines: { unit: [`${p}-web.service`] } },
-  }),
-  "POST /projects/:name/revisions": project(),
   "GET /projects/:name/revisions": project(),
   "GET /projects/:name/revisions/:revision/files": project({ fails: "not-found" }),
   "GET /projects/:name/paths": project(),

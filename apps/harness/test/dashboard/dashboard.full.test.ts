@@ -244,13 +244,12 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
   it("speaks Compose, and shows a limited user one project without a refused request", async () => {
     const deploy = async (project, services) => {
       const unit = Object.keys(services).map((name) => `${project}-${name}`);
-      await api.projects.beginDeployment(project, { defines: { unit } });
+      await api.projects.addResources(project, { defines: { unit } });
       for (const [name, more] of Object.entries(services)) {
         const content = service(project, name, more);
         await api.put(`${project}-${name}@.service`, { content, desired: "inactive" });
         await api.put(`${project}-${name}@1.service`, { desired: "launched" });
       }
-      await api.projects.endDeployment(project);
     };
     await deploy("blog", { db: "" });
     await deploy("shop", {

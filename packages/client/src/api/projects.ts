@@ -115,14 +115,14 @@ export interface RevisionService {
   readonly replicas?: number;
 }
 
-/** One deployed state of all services of a project. */
+/** All services of a project as an `up` or a rollback has asked for them, and what became of that. */
 export interface ProjectRevision {
   readonly revision: number;
   /** Milliseconds since the epoch. */
   readonly at: number;
-  /** The authenticated caller. Absent if the state was found, and no deployment was announced. */
+  /** The authenticated caller. Absent if the cause is `found`. */
   readonly author?: string;
-  /** `up`, `rollback`, or `found` for a state that no recorded deployment produced. */
+  /** `up`, `rollback`, or `found` for units that were written without a deployment. */
   readonly cause: string;
   /** The revision that a rollback restored. */
   readonly restores?: number;
@@ -131,8 +131,10 @@ export interface ProjectRevision {
   readonly changed: readonly string[];
   /** The rollback also restored the data. */
   readonly withData?: boolean;
-  /** Present if the deployment that left this state did not succeed. */
+  /** Present if its deployment did not succeed. */
   readonly outcome?: "failed" | "cancelled";
+  /** Those of `changed` that were reverted then, or that it did not reach. */
+  readonly reverted?: readonly string[];
   /** The services whose version is not known to work, for example because it was only created. */
   readonly unconfirmed?: readonly string[];
   /**
@@ -280,12 +282,6 @@ export interface ProjectRoutes {
     takes: PostDeployment;
     gives: null;
   };
-  /** Announces a deployment, and creates the project if necessary. */
-  "POST /flotilla/v1/projects/:name/deployments": {
-    role: "deploy";
-    takes: PostDeployment;
-    gives: null;
-  };
   /** Lists the lines of unit files that the caller may not deploy. It changes nothing. */
   "POST /flotilla/v1/projects/:name/check": {
     role: "deploy";
@@ -315,8 +311,6 @@ export interface ProjectRoutes {
     query: ChangesQuery;
     gives: RevisionChanges;
   };
-  /** Ends a deployment: records the deployed state as a revision, unless the newest one has it. */
-  "POST /flotilla/v1/projects/:name/revisions": { role: "deploy"; gives: null };
   /** Restores all services of a revision. Volumes are not changed. */
   "POST /flotilla/v1/projects/:name/rollback": {
     role: "deploy";

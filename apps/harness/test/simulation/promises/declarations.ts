@@ -39,9 +39,12 @@ export function watchDeclarations(world: World): void {
 function differences(view): string[] {
   // `SOURCES` may name a release without declarations.
   if (view.records.declaration === undefined) return [];
-  const pending = [...view.records.declaration].flatMap(([project, { value }]) =>
-    value.pending ? `${project} has a pending deployment` : [],
-  );
+  const pending = [...view.records.declaration].flatMap(([project, { value }]) => {
+    // A leader of 0.7.0 does not record which revisions have ended.
+    const { revision = 0 } = view.records.project.get(project)?.value ?? {};
+    const isOpen = view.records.verdicts !== undefined && value.running?.asOf !== revision;
+    return value.pending || isOpen ? `${project} has a revision without a result` : [];
+  });
   return [
     ...pending,
     ...[...view.units].flatMap(([name, { value }]) => ofUnit(view, name, value.content)),

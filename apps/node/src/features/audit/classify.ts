@@ -56,7 +56,6 @@ const ACTIONS: Readonly<Partial<Record<string, string>>> = {
   "POST /flotilla/v1/units/:name/port": "port-forward",
   "POST /flotilla/v1/images/build": "build",
   "POST /flotilla/v1/deployments/:name/kill": "kill",
-  "POST /flotilla/v1/projects/:name/deployments": "up",
   "POST /flotilla/v1/projects/:name/rollback": "rollback",
   "GET /flotilla/v1/projects/:name/source": "checkout",
   "PUT /flotilla/v1/dashboard": "dashboard expose",

@@ -21,7 +21,6 @@ const INCIDENTAL = `after expected hold held wait follow live lines since rename
 
 /** The routes of each pair do the same. */
 const SAME_ACTION = [
-  ["POST /flotilla/v1/projects/:name/deployments", "PUT /flotilla/v1/deployments/:name/:id"],
   ["POST /flotilla/v1/projects/:name/rollback", "PUT /flotilla/v1/deployments/:name/:id"],
 ];
 

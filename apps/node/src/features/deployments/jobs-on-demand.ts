@@ -16,8 +16,7 @@ export function isJobOnDemand(unit: string, view: ClusterView): boolean {
   if (model === undefined || compose === undefined) return false;
   if (!isJob({ model }) || startsWithPod(model) || model.fleet.machineOf.length === 0) return false;
 
-  const { applied, pending } = view.records.declaration.get(compose.project)?.value ?? {};
-  const stated = pending?.settings[model.container?.pod?.unit ?? unit];
+  const { applied } = view.records.declaration.get(compose.project)?.value ?? {};
   const spec = applied?.services.find((service) => service.unit === unit);
-  return isOnDemand(compose.service, stated ?? spec?.settings);
+  return isOnDemand(compose.service, spec?.settings);
 }

@@ -171,11 +171,11 @@ describe("rollback", () => {
     for (let ticks = 0; ticks < 10; ticks++) await world.tick();
     const outcome = async () => (await world.revisions.list("shop")).at(-1).outcome;
     expect(await outcome()).toBe("cancelled");
-    expect((await world.up([web(2)])).revision).toBeUndefined();
+    expect((await world.up([web(2)])).revision).toBe(3);
     expect(await outcome()).toBeUndefined();
     await world.deploy({ action: "stop" });
     await world.up([web(3)]);
-    expect(await target(world)).toBe(2);
+    expect(await target(world)).toBe(3);
   });
 });
 
@@ -243,7 +243,7 @@ describe("a container that restarts while the deployment waits for another", () 
       const changed = { ...state, restarts, changedAt: Date.now() };
       await world.put("state", "shop-worker@1.service/m1", changed);
     });
-    const [{ unconfirmed }] = await world.revisions.stored("shop");
+    const [{ unconfirmed = [] }] = await world.revisions.list("shop");
     return { phase, warnings, unconfirmed };
   }
 

@@ -142,7 +142,7 @@ const DeploymentSchema = fields({
   /** Milliseconds since the epoch. Absent in the records of earlier releases. */
   endedAt: v.exactOptional(v.number()),
   restores: v.exactOptional(v.number()),
-  /** The revision that it records at its end. */
+  /** The revision that was stored when it was accepted. */
   revision: v.exactOptional(v.number()),
   /** The revision whose checkpoint it takes. */
   checkpointOf: v.exactOptional(v.number()),

@@ -1,17 +1,14 @@
 import type { ProjectResourceKind } from "@flotilla/client";
 import type { Controller } from "../../engine/engine.js";
-import { claimsByName } from "../../state/data/claims.js";
 import type { FeatureContext } from "../feature.js";
 import { type AdoptionSource, planAdoption } from "./adoption.js";
 import { declaredRestrictions } from "./declaration/read.js";
 import { coversHost } from "./grants.js";
 import type { ProjectWriter } from "./project-writer.js";
-import type { RevisionLog } from "./revisions/revision-log.js";
 
 /** The parts of the daemon that {@link ProjectController} uses. */
 export interface ProjectControllerOptions extends AdoptionSource, Pick<FeatureContext, "keys"> {
   readonly writer: ProjectWriter;
-  readonly revisions: RevisionLog;
   /** A monotonic clock in milliseconds. */
   readonly now: () => number;
 }
@@ -19,10 +16,10 @@ export interface ProjectControllerOptions extends AdoptionSource, Pick<FeatureCo
 /** Adoption reads every unit, so it does not follow every change. */
 const ADOPTION_MS = 1_000;
 const SWEEP_MS = 60_000;
-/** How long a name stays reserved without its resource, and a deployment open without its client. */
+/** How long a name stays reserved without its resource. */
 const ABANDONED_MS = 600_000;
 
-/** Adopts Compose projects and folders, frees the names of deleted resources, and ends abandoned deployments. */
+/** Adopts Compose projects and folders, and frees the names of deleted resources. */
 export class ProjectController implements Controller {
   readonly #options: ProjectControllerOptions;
   #adopted = { version: -1, at: -Infinity };
@@ -55,7 +52,7 @@ export class ProjectController implements Controller {
   }
 
   async #sweep(leadership: number): Promise<void> {
-    const { view, writer, revisions, now } = this.#options;
+    const { view, writer, now } = this.#options;
     const time = now();
     const earlier = time - this.#sweptAt > 2 * SWEEP_MS ? new Map<string, number>() : this.#since;
     this.#sweptAt = time;
@@ -68,15 +65,8 @@ export class ProjectController implements Controller {
     const unused = [...view.records.owner].filter(
       ([id, { value, modRevision }]) => this.#isUnused(id, value.project) && isDue(id, modRevision),
     );
-    // A deployment that is still running claims its project, and records its own revision.
-    const claimed = claimsByName(view, "project");
-    const open = [...view.records.project].filter(
-      ([name, { value, modRevision }]) =>
-        value.deployment && !claimed.has(name) && isDue(name, modRevision),
-    );
     const ids = unused.map(([id]) => id);
     await writer.release(ids, leadership);
-    for (const [name] of open) await revisions.catchUp(name);
   }
 
   #isUnused(id: string, project: string): boolean {

@@ -21,6 +21,7 @@ export { withWritablePaths } from "./confinement/linked-paths.js";
 export { checkDefinitions } from "./conflicts.js";
 export * from "./declaration/index.js";
 export { isNetworkGranted, readHost } from "./grants.js";
+export { oldFieldsOf, withoutOldFields } from "./import/old-records.js";
 export { accessOfProjects, type ProjectAccess, withoutRevoked } from "./later-access.js";
 export { type CopyRecord, isProjectName } from "./records.js";
 export { cannotRemove, type ProjectLeftovers, removeProject } from "./removal.js";
@@ -29,17 +30,15 @@ export {
   changedServices,
   deployedGroups,
   describeServices,
+  isAutoscaled,
   type UnitGroup,
   unchangedGroups,
   versionOf,
 } from "./revisions/deployed-state.js";
-export type { Revision } from "./revisions/records.js";
-export {
-  lastFilesKey,
-  type RevisionListing,
-  retainedBy,
-  type StoredRevision,
-} from "./revisions/revision-log.js";
+export type { RevisionRequest } from "./revisions/history.js";
+export type { Origin, RevisionListing, StoredRevision } from "./revisions/records.js";
+export { lastFilesKey, retainedBy } from "./revisions/retention.js";
+export type { Acceptance } from "./revisions/revision-log.js";
 export { nameOf } from "./routes.js";
 export { type SourceRecord, sourceInfoOf } from "./sources/records.js";
 export { ProjectSourceSchema } from "./sources/schema.js";
@@ -142,7 +141,6 @@ async function openProjects(
         view,
         models,
         writer,
-        revisions,
         ownership,
         now: () => performance.now(),
       });

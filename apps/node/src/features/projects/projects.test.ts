@@ -41,9 +41,8 @@ async function setUp() {
     submit,
     async up(lines, replicas = 1) {
       await writer.create(["shop"]);
-      await revisions.begin("shop", "ci");
       await submit("shop", "web", lines, replicas);
-      await revisions.end("shop", "ci");
+      await view.reaches((await store.txn(await revisions.reconciliation("shop"))).revision);
     },
     async minutes(count) {
       for (let minute = 0; minute < count; minute++) {
@@ -213,18 +212,6 @@ it("keeps ten revisions, and none for an unchanged state", async () => {
   const kept = await revisions.stored("shop");
   expect(kept.map(({ revision }) => revision)).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
   expect([...retainedReferences(view)]).toEqual([[`image:${IMAGE}`, "shop"]]);
-});
-
-it("names an author only for the changes of an announced deployment", async () => {
-  const { submit, minutes, revisions } = await setUp();
-  await submit("shop", "web");
-  await minutes(1);
-  await revisions.begin("shop", "interrupted");
-  await submit("shop", "web", "User=2");
-  await minutes(12);
-  await submit("shop", "web", "User=3");
-  const authors = (await revisions.list("shop")).map(({ cause, author }) => author ?? cause);
-  expect(authors).toEqual(["found", "interrupted", "found"]);
 });
 
 it("adopts a service that another project has named for forward-auth", async () => {

@@ -1,6 +1,6 @@
 import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
-import { DeclarationSchema, PolicySchema, ServiceSettingsSchema } from "./declaration/records.js";
+import { DeclarationSchema } from "./declaration/records.js";
 import { VerdictsSchema } from "./verdicts/records.js";
 
 const names = v.array(v.string());
@@ -50,22 +50,8 @@ const project = fields({
   copy: v.exactOptional(copy),
   /** It was created for the folder of its name. No other project gets that folder's units or volumes. */
   isFolder: v.exactOptional(v.boolean()),
-  /** These two stand in for a declaration that cannot be stored. See declaration/record-settings.ts. */
-  checkpointPolicy: v.exactOptional(PolicySchema),
-  services: v.exactOptional(v.record(v.string(), ServiceSettingsSchema)),
   /** The number of the newest revision. */
   revision: v.exactOptional(v.number()),
-  /** A deployment that was announced and has no revision yet. */
-  deployment: v.exactOptional(
-    fields({
-      author: v.string(),
-      at: v.number(),
-      /** The revision that it restores, if it is a rollback. */
-      restores: v.exactOptional(v.number()),
-      /** The project had no units when it began. */
-      isDown: v.exactOptional(v.boolean()),
-    }),
-  ),
 });
 
 const owner = fields({

@@ -79,14 +79,6 @@ export function projectRoutes(router: Router, options: RoutesOptions): void {
       await writer.changeGrants(nameOf(call), change);
       sendJson(call.response, 200, detail(nameOf(call), options, change.revoke?.images));
     })
-    .on("POST /flotilla/v1/projects/:name/deployments", async (call) => {
-      const name = nameOf(call);
-      const body = checked(DeploymentSchema, await readJson(call.request));
-      // A limited caller gets its names one by one, as its units and files are admitted.
-      if (call.caller.project === undefined) await writer.declare(name, body);
-      await revisions.begin(name, call.caller.name);
-      call.response.writeHead(204).end();
-    })
     .on(
       "GET /flotilla/v1/projects/:name/revisions",
       async (call) => {
@@ -117,16 +109,15 @@ export function projectRoutes(router: Router, options: RoutesOptions): void {
       async (call) => {
         const [from, to] = [numberOption(call.query, "from"), numberOption(call.query, "to")];
         const name = nameOf(call);
-        const kept = await revisions.known(name);
+        const known = await revisions.known(name);
+        // Without `from`, the question is what one revision has asked for, even if that was reverted.
+        const asked = from === undefined ? (to ?? known.at(-1)?.revision) : undefined;
+        const kept = known.map((one) => (one.revision === asked ? one.requested : one));
         const options = { from, to, isForReader: isReader(call.caller) };
         sendJson(call.response, 200, compareRevisions(name, kept, options));
       },
       MANAGER,
-    )
-    .on("POST /flotilla/v1/projects/:name/revisions", async (call) => {
-      await revisions.end(nameOf(call), call.caller.name);
-      call.response.writeHead(204).end();
-    });
+    );
 }
 
 /** Returns the project that the path names. */

@@ -12,6 +12,7 @@ import { withInPlaceFiles } from "../plan/in-place.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectState } from "../plan/project-state.js";
 import type { Candidate } from "../protection/candidate.js";
+import { groupsAfter } from "./revision.js";
 import { refuseLargeRevision } from "./revision-size.js";
 
 /** The parts of the daemon that {@link admit} uses. */
@@ -48,7 +49,8 @@ export async function admit(
   const admitted = { ...program, files, runs };
   // A rollback returns to a state that has fitted, and must never be refused for its size.
   if (candidate.request.action === "up") {
-    refuseLargeRevision(project, deployedGroups(project, options), admitted);
+    const deployed = deployedGroups(project, options);
+    refuseLargeRevision(project, deployed, groupsAfter(deployed, admitted, options.view));
   }
   return { program: admitted, warnings };
 }

@@ -23,18 +23,20 @@ import type { Reservation, StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord } from "../records.js";
 import { pullImages, updateAsUp } from "../update/as-up.js";
 import { admit } from "./admission.js";
+import { commitDeployment, refuseEnded } from "./commit.js";
 import { refuseSecondContainers } from "./container-names.js";
 import { withDefaultSelection } from "./default-selection.js";
 import { requireExternalNetworks } from "./external-networks.js";
 import { handlerOf } from "./handlers/index.js";
 import { withTagsLookedUp } from "./look-up-tags.js";
 import type { DeployerOptions, Parts } from "./parts.js";
+import { SubmittedTwice } from "./prepare.js";
 import { isOfFolder, refuseComposeCommand } from "./project-kind.js";
 import { stagedDigests } from "./staged-images.js";
-import { handOver, refuseEnded, SubmittedTwice } from "./steps.js";
 
 /** Longer than the leader needs to end a deployment that nobody submits, in milliseconds. */
 const FIRST_SUBMISSION_MS = 45_000;
+const RECONCILE_ATTEMPTS = 10;
 
 /** A deployment that has its program. */
 export interface Submitted {
@@ -188,12 +190,12 @@ export class Deployer {
     if (stored.record.tasks !== undefined) return this.#submitted(stored);
     refuseEnded(stored);
     try {
-      if (cancels !== undefined) await this.#parts.revisions.catchUp(project);
+      await this.#reconcile(project);
       const planned = await planAsExpected();
       const reserved = { ...planned, id, stored };
-      const accepted = await handlerOf(recorded).accept(reserved, this.#parts);
+      const accepted = await handlerOf(recorded).prepare(reserved, this.#parts);
       await acceptLaunches(accepted, body.accept ?? [], this.#parts);
-      const started = await handOver(accepted, body.hold === true, this.#parts);
+      const started = await commitDeployment(accepted, body.hold === true, this.#parts);
       return { stored: started, program: accepted.program };
     } catch (error) {
       if (error instanceof SubmittedTwice) return this.#awaitFirstSubmission(project, id, error);
@@ -219,7 +221,7 @@ export class Deployer {
     throw new NodeError("project-conflict", `cannot start deployment ${id}: it was not submitted`);
   }
 
-  /** Cancels a deployment, and records the state that it leaves as a revision. */
+  /** Cancels a deployment, and records its revision's result. */
   async cancel(project: string, id: string): Promise<StoredDeployment> {
     const { view, deployments, revisions } = this.#parts;
     await view.refresh();
@@ -230,11 +232,24 @@ export class Deployer {
 
     const cancelled = (known: DeploymentRecord): DeploymentRecord | undefined =>
       isActiveDeployment(known) ? { ...known, phase: "cancelled", endedAt: Date.now() } : undefined;
-    const alongside = (): Promise<GuardedWrite> => {
-      const { record: deployment } = deployments.get(project, id);
-      return revisions.conclusion(project, { deployment, result: { outcome: "cancelled" } });
-    };
+    const alongside = (): Promise<GuardedWrite> =>
+      revisions.conclusion(project, id, { outcome: "cancelled" });
     return deployments.update(project, id, cancelled, { alongside });
+  }
+
+  /** Stores the result of a deployment that a rollback has cancelled, and whatever the leader has yet to. */
+  async #reconcile(project: string): Promise<void> {
+    const { store, view, revisions } = this.#parts;
+    for (let attempt = 0; attempt < RECONCILE_ATTEMPTS; attempt++) {
+      const write = await revisions.reconciliation(project);
+      if (write.success.length === 0) return;
+      const { succeeded, revision } = await store.txn(write);
+      await view.reaches(revision);
+      if (succeeded) return;
+    }
+    throw new NodeError("project-conflict", `project ${project} keeps changing`, {
+      hint: "try again",
+    });
   }
 
   #createFolder(project: string): Promise<void> {

@@ -27,7 +27,7 @@ it("refuses a project whose revision could not be stored, counting the services 
 it("lets a project that is too large already change, but not grow", () => {
   const deployed = [{ name: "web.service", content: text(1100), units: {} }];
   const update = (content: string) => () =>
-    refuseLargeRevision("shop", deployed, { tasks: [], files: { "web.service": content } });
+    refuseLargeRevision("shop", deployed, [{ ...deployed[0], content }]);
   expect(update("y".repeat(1100 * 1024))).not.toThrow();
   expect(update(text(1101))).toThrow("would have 1102 KiB");
 });

@@ -1,7 +1,6 @@
 import { RECORD_BYTES_MAX } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import type { UnitGroup } from "../../projects/index.js";
-import type { Program } from "../plan/program.js";
 
 /** The part of a revision that is left for its units, after its lists of services and its origin. */
 const UNITS_BYTES_MAX = RECORD_BYTES_MAX - 64 * 1024;
@@ -11,44 +10,20 @@ const OVERHEAD_BYTES = { file: 128, unit: 16 };
 type Group = Pick<UnitGroup, "name" | "content" | "units">;
 
 /**
- * Throws NodeError if the revision that a program leads to could not be stored, so that no rollback
+ * Throws NodeError if a revision with the `wanted` groups could not be stored, so that no rollback
  * could return to it. A project that is too large already may change, but not grow.
  */
 export function refuseLargeRevision(
   project: string,
   deployed: readonly Group[],
-  program: Pick<Program, "tasks" | "files">,
+  wanted: readonly Group[],
 ): void {
-  const bytes = sizeOf(groupsAfter(deployed, program));
+  const bytes = sizeOf(wanted);
   if (bytes <= UNITS_BYTES_MAX || bytes <= sizeOf(deployed)) return;
   const sizes = `${Math.ceil(bytes / 1024)} KiB in all, and the limit is ${UNITS_BYTES_MAX / 1024} KiB`;
   throw new NodeError("bad-request", `the units of project ${project} would have ${sizes}`, {
     hint: "move long commands and variables to configs or secrets, or split the project",
   });
-}
-
-function groupsAfter(
-  deployed: readonly Group[],
-  { tasks, files }: Pick<Program, "tasks" | "files">,
-): Group[] {
-  const unitsByGroup = new Map(deployed.map(({ name, units }) => [name, { ...units }]));
-  const steps = tasks.flatMap((task) => task.steps);
-  for (const step of steps) {
-    if (step.type === "put" && step.file !== undefined) {
-      const units = unitsByGroup.getOrInsert(step.file, {});
-      for (const unit of step.units) units[unit] = "launched";
-    } else if (step.type === "destroy") {
-      for (const unit of step.units) unitsByGroup.delete(unit);
-    }
-  }
-
-  const contents = new Map(deployed.map(({ name, content }) => [name, content]));
-  for (const [name, content] of Object.entries(files)) contents.set(name, content);
-  return [...unitsByGroup].map(([name, units]) => ({
-    name,
-    units,
-    content: contents.get(name) ?? "",
-  }));
 }
 
 function sizeOf(groups: readonly Group[]): number {

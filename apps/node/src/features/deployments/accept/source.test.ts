@@ -53,26 +53,26 @@ describe("the source of a project", () => {
     await world.up([web(1)], from("comment"));
     expect([world.events, await history(world), await storedCount(world)]).toEqual([
       [],
-      ["comment"],
-      1,
+      ["first", "comment"],
+      2,
     ]);
 
     await world.up([web(2)], from("second"));
     await world.up([web(3)], AS_AUTO_UPDATE);
-    await world.deploy({ action: "rollback", revision: 1 });
+    await world.deploy({ action: "rollback", revision: 2 });
     await world.deploy({ action: "down" });
-    expect(await history(world)).toEqual(["comment", "second", "second", "comment"]);
-    expect([await textOf(world), await storedCount(world)]).toEqual(["comment", 2]);
+    expect(await history(world)).toEqual(["first", "comment", "second", "second", "comment"]);
+    expect([await textOf(world), await storedCount(world)]).toEqual(["comment", 3]);
   });
 
   it("is that of a failed up only if one of its changes stays", async () => {
     const world = await startWorld();
     await world.up([web(1)], from("good"));
     await world.up([web(2, { act: "fail" })], from("reverted"));
-    expect([await textOf(world), await storedCount(world)]).toEqual(["good", 1]);
+    expect([await textOf(world), await storedCount(world)]).toEqual(["good", 2]);
 
     await world.up([db(1), web(2, { act: "fail" })], from("half"));
-    expect(await history(world)).toEqual(["good", "half"]);
+    expect(await history(world)).toEqual(["good", "good", "half"]);
   });
 
   it("gets no edit from an up that leaves services out and changes none", async () => {
@@ -90,7 +90,7 @@ describe("the source of a project", () => {
     await world.up([web(2)]);
     await world.up([web(3)], from("third"));
     await world.deploy({ action: "rollback" });
-    expect(await history(world)).toEqual(["first", undefined, "third", undefined]);
+    expect(await history(world)).toEqual(["first", "first", undefined, "third", undefined]);
   });
 
   it("is deleted with its last revision, and with the project", async () => {
@@ -126,7 +126,7 @@ describe("the source of a project", () => {
 
     world.sealer.seal = seal;
     await world.up([web(1)], from("first"));
-    expect(await history(world)).toEqual(["first"]);
+    expect(await history(world)).toEqual([undefined, "first"]);
   });
 
   it("is refused if it is too large or malformed, without being quoted", () => {

@@ -1,56 +1,36 @@
 import { isActiveDeployment } from "@flotilla/client/internal";
 import { Attempts } from "../../../engine/attempts.js";
-import { type CommitContext, commit } from "../../../engine/commit.js";
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { deleteOp } from "../../../state/writes/registry.js";
-import type { FeatureContext } from "../../feature.js";
 import {
-  concluded,
-  type Declaration,
+  declarationOf,
   declarationsVersion,
-  declarationWrite,
-  type Reading,
-  type WriteSource,
+  deployedGroups,
+  versionId,
 } from "../../projects/index.js";
-import type { DeploymentLog, StoredDeployment } from "../queue/deployment-log.js";
-import { withoutPending } from "../queue/pending.js";
+import type { DeploymentControllerOptions } from "./options.js";
 
-/** The parts of the daemon that {@link DeclarationController} uses. */
-export interface DeclarationControllerOptions
-  extends WriteSource,
-    Pick<FeatureContext, "store" | "log"> {
-  readonly deployments: DeploymentLog;
-  /** A monotonic clock in milliseconds. */
-  readonly now: () => number;
-}
+type Options = Pick<
+  DeploymentControllerOptions,
+  "store" | "keys" | "view" | "models" | "log" | "ownership" | "revisions" | "deployments" | "now"
+>;
 
-/** The least time between two passes, each of which reads every project. */
+/** The least time between two passes, each of which looks at every project. */
 const PASS_MS = 2_000;
 
-/** Stores the outcome of the deployment that is ending. Resolves to false if that must be repeated. */
-export async function concludeDeclaration(
-  { project, id }: StoredDeployment,
-  hasSucceeded: boolean,
-  leadership: number,
-  options: WriteSource & CommitContext,
-): Promise<boolean> {
-  if (options.view.records.declaration.get(project)?.value.pending?.deployment !== id) return true;
-  const conclude = ({ declaration, deployed }: Reading): Declaration =>
-    concluded(declaration, hasSucceeded, deployed);
-  const write = await declarationWrite(project, conclude, options);
-  return (await commit(options, leadership, write)).succeeded;
-}
-
 /**
- * Stores what has changed without a deployment: it imports units that were written directly and
- * projects that have no declaration, and concludes deployments that were cancelled.
+ * Stores what has happened to idle projects without a deployment: a late revert, a move to another
+ * machine, and whatever the importer finds. It reads a project's revisions only if the project has changed.
  */
 export class DeclarationController implements Controller {
-  readonly #options: DeclarationControllerOptions;
+  readonly #options: Options;
   readonly #attempts: Attempts;
+  /** A summary of each project as it was when it was last found up to date. */
+  readonly #reconciled = new Map<string, string>();
   #last = { version: "", atMs: -Infinity };
 
-  constructor(options: DeclarationControllerOptions) {
+  constructor(options: Options) {
     this.#options = options;
     this.#attempts = new Attempts("update the declaration of", options.log, options.now);
   }
@@ -63,6 +43,9 @@ export class DeclarationController implements Controller {
     if (waitMs > 0) return waitMs;
 
     const projects = new Set([...view.records.project.keys(), ...view.records.declaration.keys()]);
+    for (const name of this.#reconciled.keys()) {
+      if (!projects.has(name)) this.#reconciled.delete(name);
+    }
     const retryMs = await this.#attempts.each([...projects], (name) =>
       this.#store(name, leadership),
     );
@@ -70,24 +53,40 @@ export class DeclarationController implements Controller {
     return retryMs;
   }
 
-  /**
-   * Brings an idle project's stored declaration up to date, or deletes it if the project is gone.
-   * If another write overtakes this one, that change causes another pass.
-   */
-  async #store(project: string, leadership: number): Promise<undefined> {
+  /** Reconciles an idle project, or deletes the declaration of one that is gone. Returns a delay to retry. */
+  async #store(project: string, leadership: number): Promise<number | undefined> {
     const options = this.#options;
-    const { view, keys, deployments } = options;
+    const { view, keys, deployments, revisions } = options;
     if (deployments.list(project).some(({ record }) => isActiveDeployment(record))) return;
 
     const owner = view.lookup("project", project);
-    const stored = view.lookup("declaration", project);
-    const key = keys.of("declaration", project);
-    const conclude = (reading: Reading): Declaration =>
-      withoutPending(project, reading, deployments);
-    const write =
-      owner.type === "absent"
-        ? { compare: [owner.unchanged, stored.unchanged], success: [deleteOp(key)] }
-        : await declarationWrite(project, conclude, options);
-    if (write.success.length > 0) await commit(options, leadership, write);
+    if (owner.type === "unreadable") return;
+    if (owner.type === "absent") {
+      const compare = [owner.unchanged, view.lookup("declaration", project).unchanged];
+      const success = [deleteOp(keys.of("declaration", project))];
+      await commit(options, leadership, { compare, success });
+      return;
+    }
+
+    const summary = this.#summaryOf(project);
+    if (summary === this.#reconciled.get(project)) return;
+    const write = await revisions.reconciliation(project);
+    const isStored =
+      write.success.length === 0 || (await commit(options, leadership, write)).succeeded;
+    if (!isStored) return PASS_MS;
+    this.#reconciled.set(project, summary);
+    return undefined;
+  }
+
+  #summaryOf(project: string): string {
+    const { records } = this.#options.view;
+    const groups = deployedGroups(project, this.#options);
+    const { data } = declarationOf(project, this.#options);
+    return JSON.stringify([
+      records.project.get(project)?.modRevision,
+      records.declaration.get(project)?.modRevision,
+      groups.map((group) => [versionId(group), group.isAutoscaled || Object.keys(group.units)]),
+      data.map(({ source }) => source.type === "path" && source.machines),
+    ]);
   }
 }

@@ -150,8 +150,10 @@ export class DeploymentController implements Controller {
     writer: ProgressWriter,
   ): Promise<number> {
     // Its submission may have created services already.
-    const ending = { deployment: stored.record, result: { outcome: "failed" } } as const;
-    const { compare, success } = await this.#options.revisions.conclusion(stored.project, ending);
+    const { project, id } = stored;
+    const { compare, success } = await this.#options.revisions.conclusion(project, id, {
+      outcome: "failed",
+    });
     await writer.write(stored, { phase: "failed", failure }, { compare, writes: [[...success]] });
     return 0;
   }

@@ -1,9 +1,8 @@
 import type { DeploymentFailure, ProjectRevision } from "@flotilla/client";
-import { harmless } from "@flotilla/client/internal";
 import { keptFileWarnings } from "../../data/index.js";
 import { type DeploymentEvidence, deployedGroups } from "../../projects/index.js";
 import { refusalsOf } from "../api/refusals.js";
-import type { Program } from "../plan/program.js";
+import { changesProject, type Program } from "../plan/program.js";
 import type { ProjectReader } from "../plan/project-reader.js";
 import { deploysNewVersion } from "../plan/service-change.js";
 import { servicesOfTasks } from "../plan/task-services.js";
@@ -12,7 +11,6 @@ import type { StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
 import { publishTags } from "../update/publish-tags.js";
 import { failureSince } from "./await-containers.js";
-import { concludeDeclaration } from "./declarations.js";
 import { findFailedStarts, withdrawOp, withPortHints } from "./failed-starts.js";
 import type { DeploymentControllerOptions } from "./options.js";
 import { ProgressWriter } from "./progress-writer.js";
@@ -29,9 +27,8 @@ export interface EndedTasks {
 }
 
 /**
- * Ends a deployment whose tasks have all ended. It stores the project's declaration, and then the
- * outcome, the revision and the verdicts in one fenced transaction. If that is interrupted, the
- * next pass repeats all of it.
+ * Ends a deployment whose tasks have all ended. Its outcome, its revision's result, the declaration
+ * and the verdicts are one fenced transaction. If that is interrupted, the next pass repeats all of it.
  */
 export async function finishDeployment(
   stored: StoredDeployment,
@@ -55,9 +52,6 @@ export async function finishDeployment(
     failure && (failure.code === "cancelled" ? "cancelled" : "failed");
   const phase = outcome ?? "done";
 
-  // The revision keeps the declaration, so that comes first.
-  const isConcluded = await concludeDeclaration(stored, phase === "done", leadership, options);
-  if (!isConcluded) return;
   const endedAt = Date.now();
   const refusals = refusalsOf({ ...record, tasks, endedAt }, endedAt);
   const warnings = [...keptFileWarnings(options.view, `${project}/${id}`)];
@@ -77,15 +71,8 @@ export async function finishDeployment(
     ...(refusals.length > 0 && { refusals }),
     ...(withData && { withData }),
   };
-  const history = await revisions.conclusion(project, {
-    deployment: record,
-    result,
-    deploysFiles,
-    evidence: evidenceOf(stored, program, tasks, options),
-  });
-  if (history.problem !== undefined) {
-    warnings.push(harmless(`warning: cannot record the revision: ${history.problem}`));
-  }
+  const evidence = evidenceOf(stored, program, tasks, options);
+  const history = await revisions.conclusion(project, id, result, evidence);
 
   const change: Partial<DeploymentRecord> = {
     tasks,
@@ -96,7 +83,7 @@ export async function finishDeployment(
   };
   if (failure !== undefined && phase === "failed") {
     change.failure = failure;
-    if (record.revision !== undefined) {
+    if (deploysFiles && changesProject(program)) {
       change.versions = versionsAfter(program, reader.units(project));
     }
   }

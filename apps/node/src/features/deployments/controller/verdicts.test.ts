@@ -132,7 +132,7 @@ describe("a version that only a failed deployment has brought", () => {
   });
 });
 
-it("stores neither a revision nor a verdict without the deployment's outcome", async () => {
+it("stores neither a result nor a verdict without the deployment's outcome", async () => {
   const world = await startWorld();
   await world.up([web(1)]);
   const before = world.view.records.verdicts.get("shop").value;
@@ -141,7 +141,7 @@ it("stores neither a revision nor a verdict without the deployment's outcome", a
   const sweep = vi.spyOn(world.sweep, "afterSuccess").mockImplementationOnce(world.changeLeader);
   const { id } = await world.submit({ action: "up", services: [web(2)] });
   for (let ticks = 0; sweep.mock.calls.length === 0 && ticks < 50; ticks++) await world.tick();
-  expect(await world.revisions.stored("shop")).toHaveLength(1);
+  expect((await world.revisions.stored("shop"))[1].result).toBeUndefined();
   expect(world.view.records.verdicts.get("shop").value).toEqual(before);
 
   const { value } = world.view.states.get("shop-web@1.service").get("m1");
@@ -176,31 +176,4 @@ it("keeps only the verdicts of the kept revisions", async () => {
   const world = await startWorld();
   for (let version = 1; version <= 12; version++) await world.up([web(version)]);
   expect(Object.keys(world.view.records.verdicts.get("shop").value.versions)).toHaveLength(10);
-});
-
-it("imports the marks of revisions that a leader without verdicts has written", async () => {
-  const world = await startWorld();
-  await world.up([web(1)]);
-  const early = world.view.records.verdicts.get("shop").value;
-  await world.up([web(2)]);
-  await world.up([web(3)], { until: "created" });
-  await world.up([
-    web(4, { act: "fail", update: { revert: false, atOnce: 1, deadlineMs: 9_000 } }),
-  ]);
-  await world.up([web(5)]);
-  const before = await world.revisions.list("shop");
-  expect(before.map(({ unconfirmed }) => unconfirmed?.join() ?? "")).toEqual([
-    "",
-    "",
-    "web",
-    "web",
-    "",
-  ]);
-
-  await world.put("verdicts", "shop", early);
-  expect(await world.revisions.list("shop")).toEqual(before);
-  await world.remove("verdicts", "shop");
-  expect(await target(world)).toBe(2);
-  await world.tick();
-  expect(Object.keys(world.view.records.verdicts.get("shop").value.versions)).toHaveLength(5);
 });

@@ -1,3 +1,4 @@
+import { isActiveDeployment } from "@flotilla/client/internal";
 import { Attempts } from "../../../engine/attempts.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
@@ -116,7 +117,7 @@ export class VerdictController implements Controller {
       return known === undefined || withEvidence(known, found) !== known;
     });
     if (isNews) {
-      const write = await revisions.judgement(project, evidence);
+      const write = await revisions.reconciliation(project, evidence);
       if (write.success.length > 0) await commit(this.#options, leadership, write);
     }
 
@@ -147,9 +148,8 @@ export class VerdictController implements Controller {
 
   /** Programs fail while a deployment replaces their database. Its outcome has its own verdicts. */
   #isDeploying(project: string): boolean {
-    const { ownership, deployments } = this.#options;
-    if (ownership.project(project)?.deployment !== undefined) return true;
-    return deployments.list(project).some(({ record }) => record.phase === "running");
+    const { record } = this.#options.deployments.list(project).at(-1) ?? {};
+    return record?.tasks !== undefined && isActiveDeployment(record);
   }
 
   /** Deletes the record of a project that was removed without it. */

@@ -201,3 +201,12 @@ export function destroyedUnits({ tasks }: Pick<Program, "tasks">): string[] {
     .flatMap((step) => (step.type === "data" ? (step.units ?? []) : step))
     .flatMap((step) => (step.type === "destroy" ? step.units : []));
 }
+
+/** Tells whether an `up` or a rollback does more than start containers. */
+export function changesProject({ plan }: Pick<Program, "plan">): boolean {
+  return (
+    !!plan.checkpoint?.revision ||
+    !!plan.restoresData ||
+    plan.services.some(({ action }) => action !== "none" && action !== "start")
+  );
+}

@@ -38,7 +38,10 @@ export interface Reservation {
 /** The parts of a transaction besides a deployment's record. Each attempt asks for them again. */
 interface SameTransaction {
   readonly fencing?: Fencing;
-  readonly alongside?: () => Promise<GuardedWrite>;
+  /** Its `fields` are added to the record. */
+  readonly alongside?: () => Promise<
+    GuardedWrite & { readonly fields?: Partial<DeploymentRecord> }
+  >;
 }
 
 /**
@@ -191,10 +194,11 @@ export class DeploymentLog {
     const { store, view } = this.#options;
     for (let attempt = 0; attempt < (fencing ? FENCED_ATTEMPTS : ATTEMPTS); attempt++) {
       const known = this.get(project, id);
-      const record = change(known.record);
-      if (record === undefined) return known;
+      const changed = change(known.record);
+      if (changed === undefined) return known;
 
-      const { compare = [], success = [] } = (await alongside?.()) ?? {};
+      const { compare = [], success = [], fields } = (await alongside?.()) ?? {};
+      const record = { ...changed, ...fields };
       const fence = fencing?.();
       const { succeeded, revision } = await store.txn({
         compare: [

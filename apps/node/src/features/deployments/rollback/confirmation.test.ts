@@ -66,17 +66,6 @@ describe("rollback passes over a version that was never seen to work", () => {
     expect(await target(world)).toBe(1);
   });
 
-  it("if a client has recorded it without an outcome", async () => {
-    const world = await startWorld();
-    await world.up([service("web")]);
-    await world.submit({ action: "up", services: [bad] });
-    await world.tick();
-    await world.revisions.end("shop", "client");
-    await settle(world);
-    await world.up([db(3)]);
-    expect(await target(world)).toBe(1);
-  });
-
   it("if its deployment was cancelled, and the old containers still ran at the next up", async () => {
     const world = await startWorld();
     await world.up([db(1)]);

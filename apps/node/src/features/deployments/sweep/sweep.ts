@@ -106,9 +106,8 @@ export class Sweep implements Controller {
   #busyProjects(): Set<string> {
     const { view } = this.#options;
     const busy = new Set(claimsByName(view, "project").keys());
-    for (const [project, { value }] of view.records.project) {
-      // A client that writes the units itself announces that in the project's record.
-      if (value.deployment !== undefined || this.#isDeploying(project)) busy.add(project);
+    for (const project of view.records.project.keys()) {
+      if (this.#isDeploying(project)) busy.add(project);
     }
     return busy;
   }

@@ -151,14 +151,13 @@ export function fileInRollout(
   return content === undefined ? undefined : { hash, content };
 }
 
-/** A proxy looks at a new container before its deployment has ended, so the pending request counts. */
 function statedFacts(
   { project, service }: DockerContainer,
   source: EntrySource,
 ): Pick<DockerDetails, "exposed" | "declared"> {
-  const { applied, pending } = (project && storedDeclaration(project, source)) || {};
-  const stated = [...(pending?.profiles ?? []), ...(applied?.services ?? [])];
-  const { exposed, hostConfig = {} } = stated.find((one) => one.service === service) ?? {};
+  const { applied } = (project && storedDeclaration(project, source)) || {};
+  const { exposed, hostConfig = {} } =
+    applied?.services.find((one) => one.service === service) ?? {};
   return { exposed, declared: hostConfig };
 }
 

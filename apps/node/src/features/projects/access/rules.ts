@@ -62,7 +62,6 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "POST /flotilla/v1/projects/:name/check": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/resources/check": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/resources": OWN_PROJECT,
-  "POST /flotilla/v1/projects/:name/deployments": OWN_PROJECT,
   "GET /flotilla/v1/projects/:name/revisions": OWN_PROJECT,
   "GET /flotilla/v1/projects/:name/revisions/:revision/files": OWN_PROJECT,
   // No override applies to a limited caller's units.
@@ -71,7 +70,6 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
     show: (paths) => ({ ...paths, overrides: [] }),
   },
   "GET /flotilla/v1/projects/:name/changes": OWN_PROJECT,
-  "POST /flotilla/v1/projects/:name/revisions": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/rollback": OWN_PROJECT,
   "DELETE /flotilla/v1/projects/:name/checkpoints/:revision": OWN_PROJECT,
   "GET /flotilla/v1/deployments/:name": {

@@ -4,7 +4,6 @@ import { service, startWorld } from "../../../../test/support/deployment-world.j
 import { Registry } from "../../../state/writes/registry.js";
 import { removeProject } from "../removal.js";
 import { declarationOf, listData, loadDeclaration, routesOf, settingsOf } from "./index.js";
-import { withRecordSettings } from "./record-settings.js";
 
 const UPDATE = { atOnce: 3, healthyMs: 0, deadlineMs: 60_000, revert: true, surge: false };
 const GUARDED = "[X-Flotilla]\nIngress=a.test/admin 80 allow=::1";
@@ -28,7 +27,8 @@ async function dropDeclarations(world) {
     const { spec: _, ...revision } = JSON.parse(Buffer.from(value).toString());
     await world.store.put(key, JSON.stringify(revision));
   }
-  const record = withRecordSettings(world.ownership.project("shop"), stored(world));
+  const { services, checkpoints: checkpointPolicy } = settingsOf(stored(world).applied);
+  const record = { ...world.ownership.project("shop"), services, checkpointPolicy };
   await world.put("project", "shop", record);
   await world.remove("declaration", "shop");
 }
@@ -42,7 +42,6 @@ describe("a declaration", () => {
       service("constructor", { lines, needs: { migrate: "completed" }, update: UPDATE }),
     ];
     await world.up(services, { declared: [{ service: "migrate", profiles: ["tools"] }] });
-    expect(stored(world)).not.toHaveProperty("pending");
     expect(stored(world).applied.services).toMatchObject([
       {
         service: "constructor",
@@ -163,7 +162,6 @@ describe("an import", () => {
     await new Registry(world).putUnit(admin.unit, admin.content, "inactive", { replace: true });
     await world.view.refresh();
     const expected = { profiles: ["staff"], settings: { update: UPDATE }, routes: [{ port: 80 }] };
-    expect(servicesOf(world)).toMatchObject([expected]);
     await pass(world);
     expect(stored(world).applied.services).toMatchObject([expected]);
   });
@@ -180,13 +178,14 @@ describe("an import", () => {
     expect(world.ownership.project("shop")).toEqual(record);
   });
 
-  it("finds the settings in the project's record if the declaration cannot be stored", async () => {
+  it("finds the settings in the revisions if the declaration cannot be stored", async () => {
     const world = await startWorld();
     await world.up([admin]);
     const key = world.keys.of("declaration", "shop");
     await world.view.reaches((await world.store.put(key, '{"format":2}')).revision);
     await world.up([service("web", { update: UPDATE })], { checkpointPolicy: { keep: 2 } });
-    expect(settingsOf(declarationOf("shop", world).applied)).toMatchObject({
+    const { declaration } = await loadDeclaration("shop", world);
+    expect(settingsOf(declaration.applied)).toMatchObject({
       services: { "shop-web@.service": { update: UPDATE } },
       checkpoints: { keep: 2 },
     });

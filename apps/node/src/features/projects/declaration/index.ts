@@ -7,7 +7,6 @@ export {
   importVolume,
   isGeneratedFile,
 } from "./from-units.js";
-export { changesDeclaration, declarationAfter, policyAfter, type Statement } from "./pending.js";
 export {
   declarationOf,
   declarationsVersion,
@@ -18,7 +17,6 @@ export {
   type Reading,
   storedDeclaration,
 } from "./read.js";
-export { withoutRecordSettings } from "./record-settings.js";
 export {
   type DataEntry,
   type Declaration,
@@ -27,11 +25,11 @@ export {
   type ProjectSpec,
   type ServiceSettings,
   type ServiceSpec,
+  type Statement,
   shareName,
 } from "./records.js";
 export { type RouteEntry, routesOf } from "./routes.js";
 export { isOnDemand, isSamePolicy, type ProjectSettings, settingsOf } from "./settings.js";
-export { concluded } from "./transitions.js";
+export { changesDeclaration, declarationAfter, policyAfter } from "./statement.js";
 export { inPlaceByData, treatedMounts } from "./treatments.js";
 export { ownerOfUnit } from "./unit-owner.js";
-export { declarationWrite, type WriteSource } from "./write.js";

@@ -1,23 +1,18 @@
-/**
- * Reads declarations. Units can also change without a deployment, by a unit
- * command. Every reading therefore applies the deployed files to the stored record, which need not exist.
- */
-import { parseUnitName } from "@flotilla/units";
+/** Reads declarations. The record changes together with the revisions, so a reading needs no unit file. */
 import type { JoinedNetwork } from "../../../state/units/unit-networks.js";
 import type { ClusterView } from "../../../state/view/cluster-view.js";
-import { unitHash } from "../../../state/writes/registry.js";
-import { inNamespace } from "../resources.js";
-import { deployedGroups, type StateSource, type UnitGroup } from "../revisions/deployed-state.js";
+import { declarationOfUnits } from "../import/declaration.js";
+import { servicesIn } from "../revisions/content.js";
+import type { StateSource } from "../revisions/deployed-state.js";
 import type { RevisionLog } from "../revisions/revision-log.js";
-import { importServices } from "./from-units.js";
-import { importRecordSettings } from "./record-settings.js";
+import { machinesOf } from "./machines.js";
 import {
   type Declaration,
   type DeclarationRecord,
   deployedUnit,
   type ProjectSpec,
 } from "./records.js";
-import { NOTHING_DECLARED, withDeployed, withMachines, withRevision } from "./transitions.js";
+import { NOTHING_DECLARED, withMachines } from "./transitions.js";
 
 /** A declaration, and the names of its services that have units. */
 export interface Reading {
@@ -25,20 +20,33 @@ export interface Reading {
   readonly deployed: ReadonlySet<string>;
 }
 
-/** The cluster's state, and the revisions from which a declaration may have to be imported. */
-export interface ImportSource extends StateSource {
-  readonly revisions: Pick<RevisionLog, "stored">;
-}
-
-/** The readings of each view since its last change that concerns them. */
-const recent = new WeakMap<ClusterView, { version: number; readings: Map<string, Reading> }>();
+/** The declarations of each view since its last change that concerns them. */
+const recent = new WeakMap<ClusterView, { version: number; known: Map<string, Declaration> }>();
 
 /**
- * Returns what a project declares now. Until the leader has imported a project without a record,
- * which takes a few seconds, this has only the services with units.
+ * Returns what a project declares, with the machines on which its services run now. An active
+ * deployment has added its new services, and changes the others when it ends.
  */
 export function declarationOf(project: string, source: StateSource): Declaration {
-  return readNow(project, source).declaration;
+  const { view } = source;
+  const version = declarationsVersion(view);
+  const last = recent.get(view);
+  const known = last?.version === version ? last.known : new Map<string, Declaration>();
+  recent.set(view, { version, known });
+  return known.getOrInsertComputed(project, () => {
+    const stored = storedDeclaration(project, source);
+    const declaration = stored ? declarationIn(stored) : declarationOfUnits(project, source);
+    return withMachines(declaration, machinesOf(project, view));
+  });
+}
+
+/** Reads the declaration that a plan starts from: that of the project if its active deployment ended now. */
+export async function loadDeclaration(
+  project: string,
+  { revisions }: { readonly revisions: Pick<RevisionLog, "history"> },
+): Promise<Reading> {
+  const { declaration, deployed } = await revisions.history(project);
+  return { declaration, deployed: servicesIn(project, deployed) };
 }
 
 /** Tells whether a project was deployed from a folder of units. It stays one while it is down. */
@@ -49,29 +57,11 @@ export function isFolderProject(
   return ownership.project(project)?.isFolder === true;
 }
 
-/** Returns the part of a declaration that a revision keeps: the services that have units. */
+/** Returns a project's settings, and those of its declared services that have units. */
 export function deployedSpec(project: string, source: StateSource): ProjectSpec {
-  const { declaration, deployed } = readNow(project, source);
-  const services = declaration.applied.services.filter(({ service }) => deployed.has(service));
-  return { ...declaration.applied, services };
-}
-
-/** Reads a declaration, after importing the revisions that its record lacks. */
-export async function loadDeclaration(project: string, source: ImportSource): Promise<Reading> {
-  const { revision: known = 0 } = storedDeclaration(project, source) ?? {};
-  const { revision: newest = 0 } = source.ownership.project(project) ?? {};
-  const added = newest > known ? await source.revisions.stored(project, known + 1) : [];
-  const stored = storedDeclaration(project, source);
-  // The record has everything that a revision with a declaration has.
-  const missed = added.filter(
-    ({ revision, spec }) => !stored || (!spec && revision > stored.revision),
-  );
-  if (missed.length === 0) return readNow(project, source);
-  let declaration = declarationIn(stored);
-  for (const { groups } of missed) {
-    declaration = withRevision(declaration, importServices(project, groups));
-  }
-  return withUnits(project, declaration, source);
+  const { applied } = declarationOf(project, source);
+  const services = applied.services.filter((one) => source.view.units.has(deployedUnit(one)));
+  return { ...applied, services };
 }
 
 /** Returns a project's stored record, unless it is unreadable or that of an earlier project of its name. */
@@ -96,62 +86,9 @@ export function declarationsVersion(view: ClusterView): number {
   return view.versionOf("declaration", "project", "owner", "unit", "rollout", "schedule", "sticky");
 }
 
-function readNow(project: string, source: StateSource): Reading {
-  const { view } = source;
-  const version = declarationsVersion(view);
-  const last = recent.get(view);
-  const readings = last?.version === version ? last.readings : new Map<string, Reading>();
-  recent.set(view, { version, readings });
-  return readings.getOrInsertComputed(project, () =>
-    withUnits(project, declarationIn(storedDeclaration(project, source)), source),
-  );
-}
-
-/** Drops the fields that only say which project and revision a record is for. */
-function declarationIn(record: DeclarationRecord | undefined): Declaration {
+/** Drops the fields that say which project and revisions a record is for. */
+export function declarationIn(record: DeclarationRecord | undefined): Declaration {
   if (record === undefined) return NOTHING_DECLARED;
-  const { createdAt: _createdAt, revision: _revision, ...declaration } = record;
+  const { createdAt: _createdAt, revision: _revision, running: _running, ...declaration } = record;
   return declaration;
-}
-
-function withUnits(project: string, known: Declaration, source: StateSource): Reading {
-  const { view, models, ownership } = source;
-  const groups = deployedGroups(project, source);
-  const files = importServices(project, groups, ({ name, content }) =>
-    models.get(name, { content, hash: unitHash(content) }),
-  );
-  const current = withDeployed(known, files);
-  const declaredUnits = new Set(current.applied.services.map(deployedUnit));
-  const machines = machinesByUnit(project, groups, declaredUnits, view);
-  const placed = withMachines(current, (service) => machines.get(deployedUnit(service)) ?? []);
-  const record = ownership.project(project);
-  const stored = storedDeclaration(project, source) ?? NOTHING_DECLARED;
-  return {
-    declaration: record ? importRecordSettings(placed, record, stored) : placed,
-    deployed: new Set([...groups, ...files.map(({ spec }) => spec)].map(({ service }) => service)),
-  };
-}
-
-/** Returns the machines of each template and global unit. A unit's tie to its data outlasts `down`. */
-function machinesByUnit(
-  project: string,
-  groups: readonly UnitGroup[],
-  declaredUnits: ReadonlySet<string>,
-  view: ClusterView,
-): Map<string, string[]> {
-  const { sticky } = view.records;
-  const machines = new Map<string, string[]>();
-  for (const [unit, { value }] of sticky) {
-    const isDeclared = declaredUnits.has(unit);
-    if (!isDeclared && !inNamespace(project, "unit", unit)) continue;
-    const name = isDeclared ? unit : (parseUnitName(unit).template ?? unit);
-    machines.getOrInsert(name, []).push(value.machine);
-  }
-  for (const { name, units } of groups) {
-    const placed = Object.keys(units).flatMap(
-      (unit) => (sticky.get(unit) ?? view.schedule.get(unit))?.value.machine ?? [],
-    );
-    if (placed.length > 0) machines.set(name, placed);
-  }
-  return machines;
 }

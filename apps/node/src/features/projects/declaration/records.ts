@@ -20,8 +20,6 @@ import { type SourceRecord, SourceRecordSchema } from "../sources/records.js";
 /** Everything that a project has declared. */
 export interface Declaration {
   readonly applied: ProjectSpec;
-  /** The request of a deployment that has not been concluded yet. */
-  readonly pending?: Pending;
   /** The data that services mount, and the lasting data that they have mounted before. */
   readonly data: readonly DataEntry[];
   /** The routes that no service declares any more, and that no declared one has replaced. */
@@ -146,10 +144,8 @@ export interface FormerRoute {
   readonly rule: IngressRule;
 }
 
-/** The facts of a request that its unit files do not have. The files themselves are in its program. */
-export interface Pending {
-  /** The ID of the deployment. */
-  readonly deployment: string;
+/** The facts of a request that its unit files do not have. */
+export interface Statement {
   /** By the template or global unit that is deployed. */
   readonly settings: Readonly<Record<string, ServiceSettings>>;
   readonly profiles: readonly (Pick<ServiceSpec, "service" | "exposed" | "hostConfig"> & {
@@ -165,12 +161,22 @@ export interface Pending {
   readonly source?: SourceRecord | null;
 }
 
+/** The revisions that a project's services run. */
+export interface Running {
+  /** The newest revision whose deployment has ended. */
+  readonly asOf: number;
+  /** The number of a revision, by the name of each template, global unit, timer or folder's unit. */
+  readonly groups: Readonly<Record<string, number>>;
+}
+
 /** A declaration as it is stored. */
 export interface DeclarationRecord extends Declaration {
   /** That of the project's record. It differs if the project was removed and created again. */
   readonly createdAt: number;
   /** The newest revision that it takes into account. */
   readonly revision: number;
+  /** Absent until the project is imported. */
+  readonly running?: Running;
 }
 
 const optional = v.exactOptional;
@@ -300,30 +306,30 @@ const entry = fields({
   pause: v.picklist(["stop", "freeze"]),
 });
 
+/** The stored form of a {@link Statement}. */
+export const StatementSchema: v.GenericSchema<Statement> = fields({
+  settings: v.record(v.string(), ServiceSettingsSchema),
+  profiles: v.array(
+    fields({
+      service: v.string(),
+      profiles: names,
+      exposed: optional(names),
+      hostConfig: optional(hostConfig),
+    }),
+  ),
+  checkpoints: PolicySchema,
+  paths: optional(v.array(PathMountSchema)),
+  inPlace: optional(v.record(v.string(), fields(treatedPath))),
+  leaving: names,
+  source: optional(v.nullable(SourceRecordSchema)),
+});
+
 /** The stored form of a {@link Declaration}. */
 export const DeclarationSchema: v.GenericSchema<DeclarationRecord> = fields({
   createdAt: v.number(),
   revision: v.number(),
   applied: ProjectSpecSchema,
-  pending: optional(
-    fields({
-      deployment: v.string(),
-      settings: v.record(v.string(), ServiceSettingsSchema),
-      profiles: v.array(
-        fields({
-          service: v.string(),
-          profiles: names,
-          exposed: optional(names),
-          hostConfig: optional(hostConfig),
-        }),
-      ),
-      checkpoints: PolicySchema,
-      paths: optional(v.array(PathMountSchema)),
-      inPlace: optional(v.record(v.string(), fields(treatedPath))),
-      leaving: names,
-      source: optional(v.nullable(SourceRecordSchema)),
-    }),
-  ),
+  running: optional(fields({ asOf: v.number(), groups: v.record(v.string(), v.number()) })),
   data: v.array(entry),
   formerRoutes: v.array(fields({ service: v.string(), rule })),
 });

@@ -11,9 +11,9 @@ import {
   dataName,
   deployedUnit,
   type FormerRoute,
-  type Pending,
   type ProjectSpec,
   type ServiceSpec,
+  type Statement,
 } from "./records.js";
 import { withoutUploadTreatments, withPathsOfFailed, withTreatments } from "./treatments.js";
 
@@ -30,18 +30,22 @@ const RETIRED_CHECKOUT_LINKS_MAX = 100;
 const FORMER_MAX = 500;
 
 /**
- * Applies the files that are deployed. A service with a new file gets the facts that the pending
- * deployment has stated for it, and otherwise keeps its own. A service without a file stays as it is.
- * The pending source applies once any service has a new file, even if the deployment fails later.
+ * Declares services. One with a new definition gets the facts that `statement` has for it, and otherwise
+ * keeps its own. The other services stay as they are. The statement's source applies once any service
+ * has a new definition, even if the deployment fails later.
  */
-export function withDeployed(known: Declaration, files: readonly ImportedService[]): Declaration {
-  const { applied, pending } = known;
+export function withDeployed(
+  known: Declaration,
+  files: readonly ImportedService[],
+  statement?: Statement,
+): Declaration {
+  const { applied } = known;
   const services = new Map(applied.services.map((one) => [one.service, one]));
   const changed = new Set<string>();
   for (const { spec } of files) {
     const before = services.get(spec.service);
     const { profiles, exposed, hostConfig, settings } = before ?? {};
-    const freezes = spec.isOfFolder || (before ? before.pause : pending) !== undefined;
+    const freezes = spec.isOfFolder || (before ? before.pause : statement) !== undefined;
     const kept = {
       ...spec,
       ...(profiles && { profiles }),
@@ -52,15 +56,15 @@ export function withDeployed(known: Declaration, files: readonly ImportedService
     };
     const isNew = before?.sourceHash !== spec.sourceHash;
     if (isNew) changed.add(spec.service);
-    services.set(spec.service, pending && isNew ? withStated(kept, pending) : kept);
+    services.set(spec.service, statement && isNew ? withStated(kept, statement) : kept);
   }
-  const spec = pending && changed.size > 0 ? withSource(applied, pending) : applied;
+  const spec = statement && changed.size > 0 ? withSource(applied, statement) : applied;
   const current = withoutUploadTreatments({ ...known, applied: spec }, changed);
-  return withServices(withData(current, files), [...services.values()]);
+  return withServices(withData(current, files, statement), [...services.values()]);
 }
 
-/** Applies a revision that was stored without a declaration. The project had no other services then. */
-export function withRevision(known: Declaration, files: readonly ImportedService[]): Declaration {
+/** Declares services, and removes all others. */
+export function withOnly(known: Declaration, files: readonly ImportedService[]): Declaration {
   const next = withDeployed(known, files);
   const names = new Set(files.map(({ spec }) => spec.service));
   return withServices(
@@ -90,35 +94,65 @@ export function withMachines(
 }
 
 /**
- * Ends the pending deployment. Only its success changes the project's settings, those of services that
+ * Ends the deployment of a statement. Only its success changes the project's settings, those of services that
  * have kept their files, and removes services. `deployed` are the services that have units.
  */
 export function concluded(
-  { pending, ...known }: Declaration,
+  known: Declaration,
+  statement: Statement,
   hasSucceeded: boolean,
   deployed: ReadonlySet<string>,
 ): Declaration {
-  if (pending === undefined) return known;
-  if (!hasSucceeded) return withPathsOfFailed(known, pending);
+  if (!hasSucceeded) return withPathsOfFailed(known, statement);
 
-  const leaving = new Set(pending.leaving);
+  const leaving = new Set(statement.leaving);
   const services = known.applied.services
     .filter(({ service }) => deployed.has(service) || !leaving.has(service))
-    .map((one) => withStated(one, pending));
-  const applied = { ...withSource(known.applied, pending), checkpoints: pending.checkpoints };
+    .map((one) => withStated(one, statement));
+  const applied = { ...withSource(known.applied, statement), checkpoints: statement.checkpoints };
   const declaration = withServices({ ...known, applied }, services);
-  return withTreatments(declaration, pending.paths ?? []);
+  return withTreatments(declaration, statement.paths ?? []);
 }
 
-function withSource(applied: ProjectSpec, { source }: Pending): ProjectSpec {
+/**
+ * Gives services the facts of a statement before they have their new definitions, because a proxy or a
+ * timer acts on a new container at once. Only those change that {@link withUnstated} can restore.
+ */
+export function withAnticipated(
+  known: Declaration,
+  statement: Statement,
+  earlier: ProjectSpec | undefined,
+): Declaration {
+  return mapRestorable(known, earlier, (service) => withStated(service, statement));
+}
+
+/** Gives the services that still have their `earlier` definitions their earlier facts too. */
+export function withUnstated(known: Declaration, earlier: ProjectSpec | undefined): Declaration {
+  return mapRestorable(known, earlier, (_service, before) => before);
+}
+
+function mapRestorable(
+  known: Declaration,
+  earlier: ProjectSpec | undefined,
+  change: (service: ServiceSpec, before: ServiceSpec) => ServiceSpec,
+): Declaration {
+  const byName = new Map(earlier?.services.map((one) => [one.service, one]));
+  const services = known.applied.services.map((service) => {
+    const before = byName.get(service.service);
+    return before?.sourceHash === service.sourceHash ? change(service, before) : service;
+  });
+  return { ...known, applied: { ...known.applied, services } };
+}
+
+function withSource(applied: ProjectSpec, { source }: Statement): ProjectSpec {
   if (source === undefined) return applied;
   const { source: _replaced, ...spec } = applied;
   return source === null ? spec : { ...spec, source };
 }
 
-function withStated(service: ServiceSpec, pending: Pending): ServiceSpec {
-  const settings = pending.settings[deployedUnit(service)];
-  const stated = pending.profiles.find((one) => one.service === service.service);
+function withStated(service: ServiceSpec, statement: Statement): ServiceSpec {
+  const settings = statement.settings[deployedUnit(service)];
+  const stated = statement.profiles.find((one) => one.service === service.service);
   const { exposed: _exposed, hostConfig: _hostConfig, ...unstated } = service;
   return { ...(stated ? { ...unstated, ...stated } : service), ...(settings && { settings }) };
 }
@@ -127,8 +161,12 @@ function withStated(service: ServiceSpec, pending: Pending): ServiceSpec {
  * Adds and updates data. Data that a deployment introduces has its settings even if that one fails.
  * Imported data has its writers stopped, except a folder's: no unit can ask for a freeze.
  */
-function withData(known: Declaration, files: readonly ImportedService[]): Declaration {
-  const { applied, pending } = known;
+function withData(
+  known: Declaration,
+  files: readonly ImportedService[],
+  statement: Statement | undefined,
+): Declaration {
+  const { applied } = known;
   const entries = new Map(known.data.map((entry) => [entry.id, entry]));
   const seen = new Set<DataId>();
   const exclude = new Set(applied.checkpoints.exclude);
@@ -136,14 +174,14 @@ function withData(known: Declaration, files: readonly ImportedService[]): Declar
   for (const one of files.flatMap(({ data }) => data)) {
     const before = entries.get(one.id);
     const name = dataName(one.source);
-    if (before === undefined && pending?.checkpoints.exclude?.includes(name)) exclude.add(name);
+    if (before === undefined && statement?.checkpoints.exclude?.includes(name)) exclude.add(name);
     entries.set(one.id, {
       ...one,
       source: before?.source.type === "path" ? before.source : one.source,
       ...(before?.local && { local: before.local }),
       state: "declared",
       backup: before && seen.has(one.id) ? joinedBackup(before.backup, one.backup) : one.backup,
-      pause: ofFolder.has(one) ? "freeze" : (before?.pause ?? (pending ? "freeze" : "stop")),
+      pause: ofFolder.has(one) ? "freeze" : (before?.pause ?? (statement ? "freeze" : "stop")),
     });
     seen.add(one.id);
   }

@@ -1,7 +1,7 @@
 /** Keeps the treatments of local paths on a declaration's data. The functions are pure. */
 import type { PathMount, TreatedPath } from "@flotilla/client";
 import { containerData, type ImportedService } from "./from-units.js";
-import type { DataEntry, DataId, Declaration, Pending } from "./records.js";
+import type { DataEntry, DataId, Declaration, Statement } from "./records.js";
 
 /** Stores the treatments that a successful deployment has submitted. */
 export function withTreatments(known: Declaration, submitted: readonly PathMount[]): Declaration {
@@ -32,7 +32,7 @@ export function inPlaceByData(
 }
 
 /** Stores the treatments of the new paths that a deployment has put in place before it failed. */
-export function withPathsOfFailed(known: Declaration, { inPlace = {} }: Pending): Declaration {
+export function withPathsOfFailed(known: Declaration, { inPlace = {} }: Statement): Declaration {
   const data = known.data.map((entry) => {
     const local = entry.local ?? inPlace[entry.id];
     return local && entry.source.type === "local" ? { ...entry, local } : entry;

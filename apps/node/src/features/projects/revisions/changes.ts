@@ -6,7 +6,7 @@ import { shownLines } from "../../../api/auth/readers/index.js";
 import { NodeError } from "../../../errors.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import type { UnitGroup } from "./deployed-state.js";
-import type { StoredRevision } from "./revision-log.js";
+import type { StoredRevision } from "./records.js";
 
 /** One value of a setting, and the text that the caller gets for it. */
 interface Value {

@@ -69,13 +69,14 @@ export function deployedGroups(project: string, source: StateSource): UnitGroup[
         unit,
         view.desired.get(unit)?.value.state ?? "inactive",
       ]);
-      const isAutoscaled = autoscaleMax(view, name) > 0 || hasPolicy(name, content);
-      return { name, service, content, units: Object.fromEntries(units), isAutoscaled };
+      const scales = isAutoscaled(name, content, view);
+      return { name, service, content, units: Object.fromEntries(units), isAutoscaled: scales };
     });
 }
 
-/** Tells whether a unit file has an autoscaling policy. */
-function hasPolicy(name: string, content: string): boolean {
+/** Tells whether an autoscaler decides over the instances of a template with this file. */
+export function isAutoscaled(name: string, content: string, view: ClusterView): boolean {
+  if (autoscaleMax(view, name) > 0) return true;
   return content.includes("Autoscale") && !!parseUnit(name, content).model?.flotilla.autoscale;
 }
 

@@ -65,17 +65,16 @@ export class SourceStore {
     }
   }
 
-  /**
-   * Returns the IDs of the sources in use, or undefined if a revision is unreadable. A source passes
-   * from the declaration to a revision, so they are read in that order.
-   */
+  /** Returns the IDs of the sources in use, or undefined if a revision is unreadable. */
   async #usedIds(project: string): Promise<Set<string> | undefined> {
-    const declaration = this.#cluster.view.records.declaration.get(project)?.value;
-    const { readable, unreadable } = await this.#revisions.read(project);
+    const { declaration, revisions, unreadable } = await this.#revisions.history(project);
     if (unreadable.length > 0) return undefined;
 
-    const specs = readable.map((revision) => revision.spec);
-    const holders = [declaration?.pending, declaration?.applied, ...specs];
-    return new Set(holders.flatMap((holder) => holder?.source?.id ?? []));
+    const specs = revisions.flatMap(({ spec, requested }) => [
+      spec,
+      requested.spec,
+      requested.statement,
+    ]);
+    return new Set([declaration.applied, ...specs].flatMap((holder) => holder?.source?.id ?? []));
   }
 }

@@ -1,4 +1,4 @@
-import type { StoredRevision } from "../revisions/revision-log.js";
+import type { StoredRevision } from "../revisions/records.js";
 
 /** Returns the revisions whose deployment has succeeded, in the same order. */
 export function releasesOf(known: readonly StoredRevision[]): StoredRevision[] {

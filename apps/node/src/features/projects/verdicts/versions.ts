@@ -2,6 +2,7 @@ import { hash } from "node:crypto";
 import { isOneOf } from "@flotilla/internal";
 import { serviceOfFolderUnit } from "@flotilla/internal/compose";
 import { type UnitGroup, versionOf } from "../revisions/deployed-state.js";
+import type { StoredRevision } from "../revisions/records.js";
 import type { Verdicts } from "./records.js";
 
 /** 72 bits, which is ample for the versions of one project. */
@@ -31,15 +32,26 @@ export function runnableGroups(groups: readonly UnitGroup[]): UnitGroup[] {
     .filter((group) => !isIdleUnit(group));
 }
 
+/** Gives a revision the present verdicts on its services. */
+export function withVerdicts(revision: StoredRevision, verdicts: Verdicts): StoredRevision {
+  const unconfirmed = unconfirmedServices(revision.groups, verdicts);
+  const bad = badServices(revision.groups, verdicts);
+  return {
+    ...revision,
+    ...(unconfirmed.length > 0 && { unconfirmed }),
+    ...(bad.length > 0 && { bad }),
+  };
+}
+
 /** Returns the services that are meant to run, and whose version is not good. */
-export function unconfirmedServices(groups: readonly UnitGroup[], verdicts: Verdicts): string[] {
+function unconfirmedServices(groups: readonly UnitGroup[], verdicts: Verdicts): string[] {
   return runnableGroups(groups)
     .filter((group) => verdicts.get(versionId(group))?.verdict !== "good")
     .map(({ service }) => service);
 }
 
 /** Returns the services whose version has failed early, or comes only from a failed deployment. */
-export function badServices(groups: readonly UnitGroup[], verdicts: Verdicts): string[] {
+function badServices(groups: readonly UnitGroup[], verdicts: Verdicts): string[] {
   const bad = groups.filter((group) => {
     const judgement = verdicts.get(versionId(group));
     return isOneOf(judgement?.verdict, ["suspect", "bad"]) || judgement?.isFromFailure === true;

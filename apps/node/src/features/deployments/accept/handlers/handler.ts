@@ -1,5 +1,6 @@
 import type { Warning } from "@flotilla/client";
 import type { Caller } from "../../../../api/auth/caller.js";
+import type { GuardedWrite } from "../../../../state/writes/guarded-writes.js";
 import type { TagDigests } from "../../../images/index.js";
 import type { Program } from "../../plan/program.js";
 import type { Request } from "../../plan/request.js";
@@ -31,10 +32,12 @@ export interface Admitted extends Reserved {
   readonly existing: ReadonlySet<string>;
 }
 
-/** A deployment whose preparations are stored. It only has to be started. */
+/** A deployment whose preparations are stored. One transaction accepts it. */
 export interface Accepted extends Admitted {
-  /** The revision that it records at its end. */
-  readonly revision?: number | undefined;
+  /** The digests that become the project's own in that transaction. */
+  readonly tags?: TagDigests;
+  /** Its other writes. Each is skipped if its conditions fail. */
+  readonly writes?: readonly GuardedWrite[];
   /** The images of an update, and the way back from a failed version. */
   readonly update?: Pick<DeploymentRecord, "updates" | "lastWorked">;
 }
@@ -43,6 +46,6 @@ export interface Accepted extends Admitted {
 export interface Handler<Given extends Request> {
   /** Changes nothing. Throws NodeError to refuse the request. */
   plan(command: Command<Given>, parts: Parts): Promise<Planned>;
-  /** Checks a plan, and stores everything that must precede its first task. */
-  accept(reserved: Reserved, parts: Parts): Promise<Accepted>;
+  /** Checks a plan, and stores what must exist before the deployment is accepted. */
+  prepare(reserved: Reserved, parts: Parts): Promise<Accepted>;
 }

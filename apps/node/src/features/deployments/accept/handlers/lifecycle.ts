@@ -2,8 +2,8 @@ import type { LifecycleRequest } from "@flotilla/client";
 import { planDeployment } from "../../plan/index.js";
 import { withConsequences } from "../../plan/with-consequences.js";
 import { reviewLaunches } from "../../protection/review-reopenings.js";
+import { check, storeProgram, withPlanWarnings } from "../prepare.js";
 import { readState } from "../read-state.js";
-import { check, storeProgram, withPlanWarnings } from "../steps.js";
 import type { Handler } from "./handler.js";
 
 /** `start`, `stop` and `restart`. They change no file, so they have no routes, tags or revision. */
@@ -16,7 +16,7 @@ export const lifecycleHandler: Handler<LifecycleRequest> = {
     return { request, state, caller, program };
   },
 
-  async accept(reserved, parts) {
+  async prepare(reserved, parts) {
     const admitted = withPlanWarnings(await check(reserved, parts));
     await storeProgram(admitted, parts);
     return admitted;

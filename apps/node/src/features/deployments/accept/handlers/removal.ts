@@ -1,6 +1,7 @@
 import type { DeploymentPlan, DownRequest, RemoveRequest } from "@flotilla/client";
 import type { Caller } from "../../../../api/auth/caller.js";
 import { encodeRecord } from "../../../../state/records.js";
+import type { GuardedWrite } from "../../../../state/writes/guarded-writes.js";
 import { deleteOp, putOp } from "../../../../state/writes/registry.js";
 import { lastFilesKey, listData, loadDeclaration, ownedVolumes } from "../../../projects/index.js";
 import { withData } from "../../checkpoints/plan/index.js";
@@ -10,8 +11,8 @@ import { planDeployment } from "../../plan/index.js";
 import type { Program } from "../../plan/program.js";
 import type { ProjectState } from "../../plan/project-state.js";
 import type { Parts } from "../parts.js";
+import { check, storeProgram, withPlanWarnings } from "../prepare.js";
 import { readState } from "../read-state.js";
-import { check, declare, storeProgram, withPlanWarnings } from "../steps.js";
 import type { Admitted, Handler } from "./handler.js";
 
 /** `down` and `rm`. */
@@ -30,16 +31,14 @@ export const removalHandler: Handler<DownRequest | RemoveRequest> = {
     return parts.guard.review({ request, state, caller, copy, program });
   },
 
-  async accept(reserved, parts) {
+  async prepare(reserved, parts) {
     const { state, copy } = reserved;
     const { project } = state;
     const admitted = withPlanWarnings(await check(reserved, parts));
 
-    await keepStoredFiles(admitted, parts);
     if (copy) await saveCopy(project, copy, parts);
     await storeProgram(admitted, parts);
-    await declare(admitted, parts);
-    return admitted;
+    return { ...admitted, writes: [await keepStoredFiles(admitted, parts)] };
   },
 };
 
@@ -49,8 +48,8 @@ export const removalHandler: Handler<DownRequest | RemoveRequest> = {
  */
 async function keepStoredFiles(
   { request, state: { project } }: Admitted,
-  parts: Pick<Parts, "keys" | "writer" | "view" | "models" | "ownership" | "revisions">,
-): Promise<void> {
+  parts: Pick<Parts, "keys" | "view" | "models" | "ownership" | "revisions">,
+): Promise<GuardedWrite> {
   const { declaration } = await loadDeclaration(project, parts);
   const references = [
     ...new Set(declaration.applied.services.flatMap((service) => service.storedFiles)),
@@ -65,7 +64,7 @@ async function keepStoredFiles(
     references.length > 0 && hasData && !deletesData
       ? putOp(key, encodeRecord("retained", { units: [], always: true, references }))
       : deleteOp(key);
-  await parts.writer.commit([{ compare: [], success: [write] }]);
+  return { compare: [], success: [write] };
 }
 
 type Notes = Partial<Pick<DeploymentPlan, "keptVolumes" | "images" | "warnings" | "undone">>;

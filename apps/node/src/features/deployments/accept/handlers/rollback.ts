@@ -20,19 +20,10 @@ import type { DeploymentRecord } from "../../records.js";
 import { defaultRevision, findRevision } from "../../rollback/choose-revision.js";
 import { leftAlone, rollbackTarget } from "../../rollback/rollback-target.js";
 import type { Parts } from "../parts.js";
+import { check, chooseTags, storeProgram, withPlanWarnings } from "../prepare.js";
 import { refuseOtherKind } from "../project-kind.js";
 import { readState } from "../read-state.js";
 import { statementOfRevision } from "../statement.js";
-import {
-  beginRevision,
-  check,
-  chooseTags,
-  declare,
-  storeProgram,
-  storeTags,
-  submitNewServices,
-  withPlanWarnings,
-} from "../steps.js";
 import type { Command, Handler } from "./handler.js";
 
 /** `rollback`, with or without data. */
@@ -68,17 +59,13 @@ export const rollbackHandler: Handler<UnattendedRollback> = {
     return parts.guard.review({ request, state, caller, copy, program, statement });
   },
 
-  async accept(reserved, parts) {
+  async prepare(reserved, parts) {
     const { state, copy } = reserved;
     const checked = await check(reserved, parts);
     const admitted = chooseTags(withPlanWarnings(checked), parts);
     if (copy) await saveCopy(state.project, copy, parts);
     await storeProgram(admitted, parts);
-    const revision = await beginRevision(admitted, parts);
-    await declare(admitted, parts);
-    await storeTags(admitted, parts);
-    await submitNewServices(admitted, parts);
-    return { ...admitted, revision };
+    return admitted;
   },
 };
 

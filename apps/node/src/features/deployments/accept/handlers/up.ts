@@ -1,6 +1,7 @@
 import type { Warning } from "@flotilla/client";
 import { requested } from "@flotilla/client/internal";
 import { isFinished, runOf } from "../../../../state/runs/run.js";
+import type { GuardedWrite } from "../../../../state/writes/guarded-writes.js";
 import { desireOp, unchanged } from "../../../../state/writes/registry.js";
 import { checkpointsOf } from "../../../data/index.js";
 import {
@@ -17,27 +18,18 @@ import { planCopy, saveCopy, withCopy } from "../../copies/plan-copy.js";
 import { withPromotedImages } from "../../derived/promotion.js";
 import { prepareReverts } from "../../paths/revert.js";
 import { type PlanRequest, planDeployment } from "../../plan/index.js";
-import type { Program } from "../../plan/program.js";
+import { changesProject, type Program } from "../../plan/program.js";
 import { afterStopping, type UnattendedUp, withFinishedStopped } from "../../plan/request.js";
 import { servicesOfTasks } from "../../plan/task-services.js";
 import { newVolumeHomes } from "../../plan/volume-homes.js";
 import { lastWorkedOf } from "../../rollback/way-back.js";
 import { versionsOf } from "../../update/versions.js";
 import type { Parts } from "../parts.js";
+import { check, chooseTags, storeProgram } from "../prepare.js";
 import { recordKind, refuseOtherKind } from "../project-kind.js";
 import { readState } from "../read-state.js";
 import { planSource, storeSource } from "../source.js";
 import { statementOfUp } from "../statement.js";
-import {
-  beginRevision,
-  check,
-  chooseTags,
-  declare,
-  makesRevision,
-  storeProgram,
-  storeTags,
-  submitNewServices,
-} from "../steps.js";
 import type { Accepted, Admitted, Command, Handler, Reserved } from "./handler.js";
 
 /** `up`, from files or for an update. */
@@ -99,26 +91,18 @@ export const upHandler: Handler<UnattendedUp> = {
     });
   },
 
-  async accept(reserved, parts) {
+  async prepare(reserved, parts) {
     await sharePromotedImages(reserved, parts);
     const checked = await check(reserved, parts);
     const admitted = chooseTags(checked, parts);
     await takeResources(admitted, parts);
     await recordWritablePaths(admitted, parts);
     await storeProgram(admitted, parts);
-    await stopFinished(admitted, parts);
     const sourceWarnings = await storeSource(admitted, parts.sources);
-
-    // Close the present revision before anything changes.
     const update = await describeUpdate(admitted, parts);
-    const revision = await beginRevision(admitted, parts);
-
-    await declare(admitted, parts);
-    await storeTags(admitted, parts);
-    await submitNewServices(admitted, parts);
     return {
       ...admitted,
-      revision,
+      writes: stopFinished(admitted, parts),
       ...(update && { update }),
       warnings: [...admitted.warnings, ...sourceWarnings],
     };
@@ -221,7 +205,7 @@ async function takeResources(
 ): Promise<void> {
   if (copy) await saveCopy(project, copy, parts);
   if (request.action === "up") await recordKind(project, request, parts);
-  if (request.action === "up" && caller.project === undefined && makesRevision(program)) {
+  if (request.action === "up" && caller.project === undefined && changesProject(program)) {
     await parts.writer.declare(project, request);
   }
 }
@@ -242,13 +226,12 @@ async function recordWritablePaths(
 }
 
 /** Marks the finished replicas of an update as stopped, as its plan has assumed. */
-async function stopFinished({ request }: Admitted, parts: Parts): Promise<void> {
-  const { view, keys, writer } = parts;
+function stopFinished({ request }: Admitted, parts: Parts): GuardedWrite[] {
+  const { view, keys } = parts;
   const { stopped = [] } = request.action === "up" ? request : {};
   const finished = stopped.filter((unit) => isFinished(runOf(view, unit)));
-  const writes = finished.map((unit) => ({
+  return finished.map((unit) => ({
     compare: [unchanged(keys.desired(unit), view.desired.get(unit)?.modRevision ?? 0)],
     success: [desireOp(parts, unit, "loaded")],
   }));
-  await writer.commit(writes);
 }

@@ -1,16 +1,13 @@
-/** Turns the facts that a request states into the pending part of a declaration. */
+/** Works out the effects of the facts that a request states. */
 import { isDeepStrictEqual } from "node:util";
 import type { CheckpointPolicy } from "@flotilla/client";
 import type { StateSource } from "../revisions/deployed-state.js";
 import { listData } from "./data.js";
 import { type ImportedService, importServices, type NamedFile } from "./from-units.js";
 import type { Reading } from "./read.js";
-import type { Declaration, Pending } from "./records.js";
+import type { Declaration, Statement } from "./records.js";
 import { isSamePolicy } from "./settings.js";
 import { concluded, withDeployed } from "./transitions.js";
-
-/** The facts that a request states. It belongs to no deployment yet. */
-export type Statement = Omit<Pending, "deployment">;
 
 /**
  * Returns the policy that follows a request with these files. A request decides only about the data that
@@ -47,11 +44,10 @@ export function policyAfter(
 export function declarationAfter(
   statement: Statement,
   services: readonly ImportedService[],
-  { declaration }: Reading,
+  { declaration }: Pick<Reading, "declaration">,
 ): Declaration {
-  const pending = { ...statement, deployment: "" };
   const deployed = new Set(services.map(({ spec }) => spec.service));
-  return concluded(withDeployed({ ...declaration, pending }, services), true, deployed);
+  return concluded(withDeployed(declaration, services, statement), statement, true, deployed);
 }
 
 /** Tells whether a request that changes no unit would still change the declaration. */
@@ -60,8 +56,7 @@ export function changesDeclaration(
   { declaration, deployed }: Reading,
 ): boolean {
   const before = declaration.applied;
-  const pending = { ...statement, deployment: "" };
-  const after = concluded({ ...declaration, pending }, true, deployed).applied;
+  const after = concluded(declaration, statement, true, deployed).applied;
   return (
     !isSamePolicy(before.checkpoints, after.checkpoints) ||
     !isDeepStrictEqual(before.source, after.source) ||

@@ -1,22 +1,15 @@
-/**
- * Releases up to 0.7.0 store no verdicts, but mark each revision with `outcome` and `unconfirmed`.
- * A leader of such a release adds revisions during an update, and after the update's rollback. So
- * every reading imports the versions that the record lacks, and the next write stores them.
- */
+/** Releases up to 0.7.0 store no verdicts, but mark each revision with `outcome` and `unconfirmed`. */
 import type { UnitGroup } from "../revisions/deployed-state.js";
-import type { Judgement, Verdicts } from "./records.js";
-import { runnableGroups, versionId } from "./versions.js";
+import type { StoredRevision } from "../revisions/records.js";
+import type { Judgement, Verdicts } from "../verdicts/records.js";
+import { runnableGroups, versionId } from "../verdicts/versions.js";
+import { unconfirmedOf } from "./old-records.js";
 
-interface MarkedRevision {
-  readonly cause: string;
-  readonly groups: readonly UnitGroup[];
-  readonly outcome?: string;
-  /** Absent in the revisions of early releases, where only the outcome tells. */
-  readonly unconfirmed?: readonly string[];
-}
-
-/** Adds the versions of these revisions, oldest first, that have no stored judgement. */
-export function withImported(stored: Verdicts, revisions: readonly MarkedRevision[]): Verdicts {
+/** Adds the versions of these old revisions, oldest first, that have no stored judgement. */
+export function withMarkedVerdicts(
+  stored: Verdicts,
+  revisions: readonly StoredRevision[],
+): Verdicts {
   const imported = new Map<string, Judgement>();
   for (const revision of revisions) {
     const confirmed = confirmedGroups(revision);
@@ -31,7 +24,8 @@ export function withImported(stored: Verdicts, revisions: readonly MarkedRevisio
 
       // It is not known which services a later deployment has asked for, so any that works counts.
       const wasFromFailure = earlier ? earlier.isFromFailure : revision.outcome !== undefined;
-      const isReleased = hasSucceeded && !revision.unconfirmed?.includes(group.service);
+      const isReleased =
+        hasSucceeded && !unconfirmedOf(revision.requested)?.includes(group.service);
       const isFromFailure = wasFromFailure && !isReleased;
       imported.set(id, isFromFailure ? { verdict, isFromFailure } : { verdict });
     }
@@ -39,7 +33,8 @@ export function withImported(stored: Verdicts, revisions: readonly MarkedRevisio
   return new Map([...stored, ...imported]);
 }
 
-function confirmedGroups({ groups, outcome, unconfirmed }: MarkedRevision): Set<UnitGroup> {
+function confirmedGroups({ groups, outcome, requested }: StoredRevision): Set<UnitGroup> {
+  const unconfirmed = unconfirmedOf(requested);
   if (unconfirmed === undefined && outcome !== undefined) return new Set();
   return new Set(runnableGroups(groups).filter(({ service }) => !unconfirmed?.includes(service)));
 }
