@@ -87,8 +87,7 @@ async function restartOne(
   const { api, outcomes } = context;
   const known = await api.unit(name);
   const desired = isStartedByOther(known) ? "launched" : known.desired;
-  // A job that has completed has no machine that could restart it.
-  const again = known.run?.type === "succeeded" && known.run.as === "job";
+  const again = isEndedJob(known);
   const isStart = desired !== "launched" || again;
   if (isStart) await api.put(name, { desired: "launched", ...(again && { again }) });
   else if (!block) await api.restart(name, { wait: false });
@@ -116,6 +115,12 @@ async function restartOne(
 function isStartedByOther({ desired, current, states }: UnitDetail): boolean {
   const isLoaded = desired === "loaded" && current === "loaded";
   return isLoaded && states.some(({ active }) => active === "active");
+}
+
+/** Tells whether a job's run is over, so that a restart is another run. It may have no machine any more. */
+function isEndedJob({ job, run }: UnitInfo): boolean {
+  if (run?.type === "succeeded") return run.as === "job" || (job === true && run.as !== "local");
+  return job === true && run?.type === "failed" && run.repeats === "never";
 }
 
 /** The longest delay that a Node timer supports: about 24 days. */

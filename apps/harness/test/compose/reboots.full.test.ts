@@ -111,7 +111,7 @@ describe.runIf(canRunNetworkCluster)("a machine", { timeout: 600_000 }, () => {
   it("starts what ran before, although its dependencies are stopped or wait for it", async () => {
     const first = `rm -f /ready; [ ! -e /data/joined ] || until nc -w1 second 80 </dev/null; do sleep 1; done
       touch /ready /data/joined; exec sleep 1000`;
-    // They have the same image and a restart policy, so `second` does not wait for this check.
+    // `second` has a restart policy, so it does not wait for this check.
     const healthcheck = { test: "test -e /ready", interval: "2s", start_period: "1h" };
     const app = shellProject(cluster, "order", {
       services: {

@@ -93,7 +93,6 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
 
   // These are alone, or only the scenario's own objects depend on them.
   failure: { name: "yearly.service" },
-  completedJobs: { name: "sticky.service" },
   departure: { name: "sticky.service" },
   replacement: { name: `worker@1.service/${MACHINE}` },
   successor: { name: `worker@1.service/${MACHINE}` },

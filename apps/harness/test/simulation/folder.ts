@@ -6,7 +6,7 @@ export interface FolderUnit {
   readonly rank: number;
   readonly version: number;
   readonly isEnabled: boolean;
-  /** A server exits a second after each start. */
+  /** It fails a second after each start. */
   readonly crashes?: boolean;
   readonly requires: readonly string[];
   readonly wants: readonly string[];

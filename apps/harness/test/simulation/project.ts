@@ -144,6 +144,7 @@ function definitionOf(project: string, name: string, services: Record<string, Se
       FAULT: service.fault,
       USES: services[uses] && uses,
       REJOINS: service.rejoins,
+      RESTART: service.restart === "no" ? "no" : undefined,
       DATA: owners.map((owner) => `/data/${owner}`).join(" ") || undefined,
       BY_HOST: service.byHost && !canShare ? 1 : undefined,
       LARGE: service.isLarge ? 1 : undefined,

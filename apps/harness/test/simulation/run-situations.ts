@@ -79,6 +79,10 @@ export const RUN_SITUATIONS: Record<string, Scenario> = {
     ],
     { machines: 3 },
   ),
+  "a service with restart: no is rebooted": situation(services, [
+    { type: "reboot", machine: "all", seconds: 2 },
+    fail("compose exec tool true"),
+  ]),
   "a job loses power": situation(
     { migrate: job(), web },
     interruptJob([{ type: "reboot", machine: "all", seconds: 2 }, wait(20)]),

@@ -13,7 +13,8 @@ import type { UnitFences } from "./host/unit-host.js";
 import { staysDown, unitStatus } from "./host/unit-status.js";
 import { HANDOVER_SECONDS } from "./presence/handover.js";
 import { Agent } from "./reconcile/agent.js";
-import { JobCompletions } from "./runs/job-completions.js";
+import { GroupJobs } from "./runs/group-jobs.js";
+import { untilRecorded } from "./runs/recorded-start.js";
 import { RunRecorder } from "./runs/run-recorder.js";
 import { Sidekicks } from "./starts/sidekicks.js";
 import type { Lifetime } from "./status/creation-log.js";
@@ -33,7 +34,7 @@ const AGENT_INTERVAL_MS = 2_000;
 /**
  * Connects the components around this machine's supervisor. Each one uses only those above it:
  *
- * - `runs`, `completions` and `health` observe the units.
+ * - `runs`, `groupJobs` and `health` observe the units.
  * - `traffic` decides which of them get connections.
  * - `stops` prepares every planned stop.
  * - `agent` loads, starts and stops units, as the cluster's records say.
@@ -51,7 +52,7 @@ export class MachineUnits {
   readonly endpoints: MachineEndpoints;
   readonly #context: UnitContext;
   readonly #runs: RunRecorder;
-  readonly #completions: JobCompletions;
+  readonly #groupJobs: GroupJobs;
   readonly #health: UnitHealth;
   readonly #traffic: UnitTraffic;
   readonly #outages: Outages;
@@ -90,7 +91,7 @@ export class MachineUnits {
       launchOf: (name) => context.loadedUnit(name)?.launch,
       parsed: (name) => files.loaded(name),
     });
-    this.#completions = new JobCompletions(context, (name) => this.#states.publisher.changed(name));
+    this.#groupJobs = new GroupJobs(context, (name) => this.#states.publisher.changed(name));
     this.successorPorts = watchSuccessorPorts(context, {
       isHealthy: (name) => this.#health.isHealthy(name),
       onChange: (name) => {
@@ -133,12 +134,11 @@ export class MachineUnits {
     });
     this.#agent = this.#createAgent();
     this.#runs.observeAll();
-    this.#completions.observeAll();
+    this.#groupJobs.observeAll();
 
     // Publish the states.
     this.#states = new UnitStates(context, {
       runs: this.#runs,
-      completions: this.#completions,
       health: this.#health,
       traffic: this.#traffic,
       outages: this.#outages,
@@ -153,6 +153,7 @@ export class MachineUnits {
 
     // Let units start, and register those that are ready in discovery.
     presence.onBeat(() => startGate.lookAgain());
+    view.onChange(() => startGate.lookAgain());
     startGate.decideBy((name) => this.#agent.mayStart(name));
     this.#registrar = this.#traffic.startDiscovery(this.endpoints);
   }
@@ -164,7 +165,12 @@ export class MachineUnits {
 
   /** Records that a unit is about to start. The start must wait for the result, if there is one. */
   recordStart(name: string): Promise<void> | undefined {
-    return this.#runs.beforeStart(name);
+    const own = this.#runs.beforeStart(name) ? [name] : [];
+    const changed = [...own, ...this.#groupJobs.beforeStart(name)];
+    if (changed.length === 0) return undefined;
+
+    for (const unit of changed) this.#states.publisher.changed(unit);
+    return untilRecorded(changed, this.#context);
   }
 
   /** Restarts those of the named units that should be running but have exited. */
@@ -311,7 +317,7 @@ export class MachineUnits {
       planner,
       hostUnits,
       runs: this.#runs,
-      completions: this.#completions,
+      groupJobs: this.#groupJobs,
       machineId,
       onLoaded: (name) => this.#afterLoadOrUnload(name),
       onLoadFailure: (name) => this.#states.publisher.changed(name),
@@ -347,7 +353,7 @@ export class MachineUnits {
     this.#updateSurvivor(name, loaded?.hash);
     this.#sidekicks.refresh(name);
     this.#runs.loaded(name, loaded?.hash);
-    if (loaded === undefined) this.#completions.unloaded(name);
+    this.#groupJobs.loaded(name);
 
     if (loaded === undefined) this.#health.checks.forget(name);
     else if (loaded.launch === undefined) this.#health.checks.resetRestarts(name);
@@ -379,9 +385,9 @@ export class MachineUnits {
 
   async #closeRuns(): Promise<void> {
     this.#runs[Symbol.dispose]();
-    this.#completions[Symbol.dispose]();
-    const { runLog, completionLog, creations } = this.#context;
-    await Promise.all([runLog.synced(), completionLog.synced(), creations.synced()]);
+    this.#groupJobs[Symbol.dispose]();
+    const { runLog, creations } = this.#context;
+    await Promise.all([runLog.synced(), creations.synced()]);
   }
 
   /** Moves the machine's records to a long lease. Returns the milliseconds that they remain valid. */

@@ -7,7 +7,7 @@ import { startUnitHost } from "./host/unit-host.js";
 import { MachineUnits } from "./machine-units.js";
 import { readLastState } from "./offline/last-state.js";
 import { recoverEarlierRuns } from "./runs/earlier-runs.js";
-import { CompletionLog, RunLog } from "./runs/run-log.js";
+import { RunLog } from "./runs/run-log.js";
 import { HostUnits } from "./starts/host-units.js";
 import { PreparationFailures } from "./starts/preparation-failures.js";
 import { StartGate } from "./starts/start-gate.js";
@@ -33,7 +33,6 @@ export async function startMachineUnits(options: StartMachineUnitsOptions): Prom
   let units: MachineUnits | undefined;
 
   const creations = await CreationLog.open(directory.path, log);
-  const completionLog = await CompletionLog.open(directory.path, log);
 
   // A new run log is filled from the saved view. Read that now, because the daemon soon replaces it.
   const runLog = await RunLog.open(directory.path, log);
@@ -84,7 +83,6 @@ export async function startMachineUnits(options: StartMachineUnitsOptions): Prom
   units = new MachineUnits(options, {
     host,
     runLog,
-    completionLog,
     creations,
     startGate,
     failures,

@@ -13,7 +13,7 @@ import type { UnitFiles } from "./host/unit-files.js";
 import type { UnitHost } from "./host/unit-host.js";
 import type { MachinePresence } from "./presence/machine-presence.js";
 import type { LoadedUnit } from "./reconcile/unit-worker.js";
-import type { CompletionLog, RunLog } from "./runs/run-log.js";
+import type { RunLog } from "./runs/run-log.js";
 import type { HostUnits } from "./starts/host-units.js";
 import type { PreparationFailures } from "./starts/preparation-failures.js";
 import type { StartGate } from "./starts/start-gate.js";
@@ -47,7 +47,6 @@ export interface MachineUnitsOptions {
 export interface Supervision {
   readonly host: UnitHost;
   readonly runLog: RunLog;
-  readonly completionLog: CompletionLog;
   readonly creations: CreationLog;
   readonly startGate: StartGate;
   readonly failures: PreparationFailures;

@@ -164,7 +164,7 @@ export class NodeRoutes {
       sendJson(response, 200, await doctor.run(signal));
     });
     downMachineRoutes(router, { store, keys, view });
-    runRoutes(router, { view, models });
+    runRoutes(router, { view, models, unplacedReason: (unit) => reader.info(unit)?.unplaced });
     rebalanceRoute(router, { store, keys, view, models, planner });
     eventRoutes(router, { store, keys, view, events, times: this.#options.eventTimes });
     machineRoutes(router, {

@@ -33,11 +33,11 @@ function list(query: object, more: Record<string, object> = {}) {
   view.showSaved(
     records.map(([key, value]) => ({ key, value, createRevision: 1, modRevision: 1 })),
   );
-  return listJobs(query, NOW, { view, models: new UnitModels() });
+  return listJobs(query, NOW, { view, models: new UnitModels(), unplacedReason: () => "no room" });
 }
 
 it.for([
-  [{}, ["blog-seed@1.service", "report.service", "shop-seed@1.service"]],
+  [{}, ["blog-seed@1.service", "everywhere.service", "report.service", "shop-seed@1.service"]],
   [{ project: "shop" }, ["shop-seed@1.service"]],
   [{ unit: "shop-seed@.service" }, ["shop-seed@1.service"]],
   [{ unit: "late.timer" }, ["report.service"]],
@@ -79,5 +79,45 @@ it("lists the current run before the earlier ones", () => {
   expect(job.runs).toEqual([
     { cause: "rollback", status: "waiting", requestedAt: 40 },
     { cause: "deploy", status: "failed", machine: "m", startedAt: 20, endedAt: 30, exitCode: 3 },
+  ]);
+});
+
+const LAUNCHED = { state: "launched", run: "r" };
+const stateOf = (fields: object) => {
+  const common = { hash: "h", launched: true, load: "loaded", sub: "dead", mainPid: 0 };
+  return { ...common, restarts: 0, changedAt: 9, active: "inactive", ...fields };
+};
+
+it("says why a job cannot start", () => {
+  const unit = "shop-seed@1.service";
+  const launched = { [keys.desired(unit)]: LAUNCHED };
+  expect(list({ unit }, launched)[0].runs).toMatchObject([
+    { status: "waiting", reason: "no room" },
+  ]);
+
+  const problem = { cause: "unprepared", reason: "no such image" };
+  const placed = {
+    ...launched,
+    [keys.schedule(unit)]: { machine: "m1", reason: "" },
+    [keys.state(unit, "m1")]: stateOf({ active: "failed", ended: "h/r", problem }),
+  };
+  expect(list({ unit }, placed)[0].runs).toMatchObject([
+    { status: "failed", reason: "no such image" },
+  ]);
+});
+
+it("gives a global job's run on each machine", () => {
+  const unit = "everywhere.service";
+  const [{ runs }] = list(
+    { unit },
+    {
+      [keys.desired(unit)]: LAUNCHED,
+      [keys.state(unit, "m1")]: stateOf({ ended: "h/r", done: true, startedAt: 4 }),
+      [keys.state(unit, "m2")]: stateOf({ active: "activating", startedAt: 5 }),
+    },
+  );
+  expect(runs).toEqual([
+    { cause: "unknown", status: "succeeded", machine: "m1", startedAt: 4, endedAt: 9 },
+    { cause: "unknown", status: "running", machine: "m2", startedAt: 5 },
   ]);
 });

@@ -1,6 +1,5 @@
 import { expect, it } from "vitest";
 import { startImageState } from "../../test/support/image-state.js";
-import { launchOf } from "../state/runs/launch.js";
 import { UnitReader } from "./unit-info.js";
 
 const UNIT = "migrate.service";
@@ -10,7 +9,7 @@ async function setUp() {
   await put("unit", UNIT, { content: "[Service]\nType=oneshot\nExecStart=/migrate\n", hash: "h" });
   await put("desired", UNIT, { state: "launched", run: "1" });
   const reader = new UnitReader(view, models, { reason: () => undefined });
-  return { put, reader, launch: launchOf(view, UNIT) };
+  return { put, reader };
 }
 
 it.each([
@@ -24,10 +23,4 @@ it.each([
 
   const [shown] = reader.states(UNIT);
   expect([shown.readiness, shown.problem]).toEqual([readiness, problem]);
-});
-
-it("tells when a completed job ran, so that up can find the changes that it has missed", async () => {
-  const { put, reader, launch } = await setUp();
-  await put("finished", UNIT, { launch, machine: "m1", startedAt: 1_000, at: 3_000 });
-  expect(reader.info(UNIT)).toMatchObject({ startedAt: 1_000, finishedAt: 3_000 });
 });

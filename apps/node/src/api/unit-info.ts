@@ -7,7 +7,6 @@ import { isBeingReplaced } from "../state/rollouts/replacements.js";
 import { hashOfLaunch, launchOf, timedRunOf } from "../state/runs/launch.js";
 import { recentCrashesOf } from "../state/runs/recent-crashes.js";
 import { holdsNothing, isCompletedJob, runOf, type UnitRun } from "../state/runs/run.js";
-import { currentRunOf } from "../state/runs/run-record.js";
 import { delaysDrain } from "../state/runs/running-jobs.js";
 import { podmanName } from "../state/units/podman-name.js";
 import type { ParsedUnit, UnitModels } from "../state/units/unit-models.js";
@@ -47,7 +46,6 @@ export class UnitReader {
     const arrival = arrivalOf(name, this.#view, this.#models);
     const isOneShot = model?.service?.type === "oneshot" && !model.service.remainAfterExit;
     const isJob = isOneShot || timedRunOf(this.#view, name) !== undefined;
-    const startedAt = isCompletedJob(run) ? currentRunOf(this.#view, name)?.startedAt : undefined;
     const blockedBy = run.type === "waiting" && blockerOf(name, this.#view, this.#models);
     return {
       name,
@@ -68,7 +66,6 @@ export class UnitReader {
       ...(blockedBy && { blockedBy }),
       ...(delaysDrain(name, this.#view, this.#models) && { delaysDrain: true }),
       run,
-      ...(startedAt !== undefined && { startedAt }),
       ...(isCompletedJob(run) && { finished: true, finishedAt: run.at }),
       ...(run.type === "succeeded" && run.as === "container" && { exited: true }),
       ...(compose && { compose }),

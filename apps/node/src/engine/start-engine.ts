@@ -1,7 +1,6 @@
 import type { UnitModels } from "../state/units/unit-models.js";
 import { DrainController } from "./drains/drain-controller.js";
 import { Engine, type EngineOptions } from "./engine.js";
-import { CompletedJobsController } from "./exits/completed-jobs.js";
 import { ExitController } from "./exits/exit-controller.js";
 import { RunHistory } from "./exits/run-history.js";
 import type { FailoverBrake } from "./failover/failover-brake.js";
@@ -65,8 +64,6 @@ export function startEngine(options: StartEngineOptions): Engine {
   // First, so that a drain never moves a run that has just ended.
   const exits = new ExitController({ store, keys, view, models, log: logOf("exits") });
   engine.addController("exits", exits);
-  const jobs = new CompletedJobsController({ store, keys, view, log: logOf("exits") });
-  engine.addController("completed jobs", jobs);
   const history = new RunHistory({ store, keys, view, models, log: logOf("exits") });
   engine.addController("run history", history);
   const drains = new DrainController({ view, planner, models, successors, carryOut });

@@ -14,7 +14,6 @@ import { BASE_KINDS, type KindTable, type Records } from "./records.js";
  * | `overrides/ID` | settings that override the machine's own record | API |
  * | `rollouts/NAME` | the newest rolling update of a template or unit | API, engine |
  * | `finished/NAME` | the launch of a batch unit that completed | agent |
- * | `completed-jobs/NAME` | the jobs that have completed for a unit's launch | engine |
  * | `past-runs/NAME` | a job's latest runs that have ended | engine |
  * | `failures/NAME` | where a unit failed, and when it is tried again | engine |
  * | `timers/NAME` | when a timer of the cluster elapsed last | engine |

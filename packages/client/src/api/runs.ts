@@ -71,12 +71,23 @@ export interface FailedRun {
 /** One run of a job. Times are milliseconds since the epoch. */
 export interface JobRun {
   /**
-   * What has started it. `command` is a request such as `start` or `restart`, and `cluster` is a
-   * controller. Releases up to 0.7.0 recorded no cause.
+   * What has started it. `command` is a request such as `start` or `restart`, and `direct` one that leaves
+   * its dependencies out. `resume` brings back a run that was in progress, and `cluster` is a controller.
+   * Releases up to 0.7.0 recorded no cause.
    */
-  readonly cause: "command" | "deploy" | "rollback" | "timer" | "cluster" | "unknown";
+  readonly cause:
+    | "command"
+    | "deploy"
+    | "rollback"
+    | "resume"
+    | "direct"
+    | "timer"
+    | "cluster"
+    | "unknown";
   /** `stopped` is by request, and `interrupted` by the loss of its machine. */
   readonly status: "waiting" | "running" | "succeeded" | "failed" | "interrupted" | "stopped";
+  /** Why the latest run is waiting, or could not start. */
+  readonly reason?: string;
   readonly requestedAt?: number;
   /** The ID of its machine. `startedAt` and `endedAt` are by that machine's clock. */
   readonly machine?: string;

@@ -53,8 +53,6 @@ export interface UnitInfo {
   readonly run?: UnitRun;
   /** Present if a batch unit has completed and will not run again. */
   readonly finished?: boolean;
-  /** When the run that has completed began, if that is known. It has the clock of `finishedAt`. */
-  readonly startedAt?: number;
   /** When it completed, in milliseconds since the epoch by the clock of its machine. */
   readonly finishedAt?: number;
   /** A Compose container that is no job has exited successfully, and does not fail over. */

@@ -38,10 +38,12 @@ function reportedStatus(unit: UnitInfo, state: UnitStateInfo | undefined): Conta
   // The state may still be that of an earlier file or run.
   const isCurrent = state?.launched && (unit.global || unit.current === "launched");
   if (!isCurrent) return waitingStatus(unit, state);
-  if (unit.oneOff === undefined) return runStatus(state);
+  // The start of a oneshot service lasts until its program has ended.
+  const isExecuting = state.sub === "start" && state.mainPid > 0;
+  if (unit.oneOff === undefined) return unit.job && isExecuting ? "running" : runStatus(state);
   // An attached one-off is a oneshot service that remains active, and so keeps its files.
   if (state.sub === "exited") return "exited";
-  return state.sub === "start" && state.mainPid > 0 ? "running" : runStatus(state);
+  return isExecuting ? "running" : runStatus(state);
 }
 
 /** For a global unit that no machine reports, or a unit whose records the node cannot read. */

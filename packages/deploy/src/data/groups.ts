@@ -99,7 +99,8 @@ export function machinesOf(
   const own = units.filter(
     ({ compose }) => compose?.project === project && compose.service === service,
   );
-  const names = new Set(own.map(({ name }) => name));
+  // A schedule's timer has no container. Its state names the leader.
+  const names = new Set(own.map(({ name }) => name).filter((name) => !name.endsWith(".timer")));
   return [...new Set(states.filter(({ name }) => names.has(name)).map(({ machine }) => machine))];
 }
 

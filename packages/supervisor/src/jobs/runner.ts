@@ -54,7 +54,7 @@ export class JobRunner {
     const isNew = unit.active !== "activating";
     if (isNew && job.permission === "asked") return;
     if (isNew && job.isSkipped) {
-      this.#options.log(job.unit, "Start skipped: it has completed before.");
+      this.#options.log(job.unit, "Start skipped: its earlier result stands.");
       this.#queue.finish(job, "done", true);
       return;
     }

@@ -75,12 +75,17 @@ function rowsOf({ nextAt, runs }: JobRuns, job: string, nameOf: MachineNamer): R
     time: timeText(run.startedAt ?? run.requestedAt ?? run.endedAt),
     duration: durationText(run),
     machine: run.machine === undefined ? "" : nameOf(run.machine),
-    result: run.status === "failed" && run.exitCode ? `failed (${run.exitCode})` : run.status,
+    result: resultText(run),
   }));
   if (nextAt !== undefined) {
     rows.unshift({ ...blank, cause: "timer", time: timeText(nextAt), result: "scheduled" });
   }
   return rows.length > 0 ? rows : [{ ...blank, result: "never run" }];
+}
+
+function resultText({ status, exitCode, reason }: JobRun): string {
+  if (reason !== undefined) return `${status}: ${printable(reason)}`;
+  return status === "failed" && exitCode ? `failed (${exitCode})` : status;
 }
 
 function timeText(ms: number | undefined): string {

@@ -22,6 +22,12 @@ function hasServer(folder: Folder, server: string): boolean {
   );
 }
 
+/** Returns the time of a timer's latest elapse that any daemon has seen. */
+function lastElapseOf({ cluster }: World, timer: string): number {
+  const times = cluster.machines.map(({ node }) => node?.view.timers.get(timer)?.value.elapsedAt);
+  return Math.max(...times.map((time) => time ?? 0));
+}
+
 export function watchFolders(world: World): void {
   const { clock } = world;
   const programs = new Set<Task>();
@@ -113,18 +119,27 @@ export function watchFolders(world: World): void {
 
   // A boot repeats no job. Only a timer may run one without a command.
   let rebooted: Folder | undefined;
+  /** The last elapse of each timer that has had its run since the last command. */
+  const servedElapses = new Map<string, number | undefined>();
   world.rebootChecks.push(async () => {
     rebooted = hasFailed || world.isDeploying ? undefined : lastGood;
     return undefined;
   });
   world.on("begin", () => {
     rebooted = undefined;
+    servedElapses.clear();
   });
   world.on("program", ({ sandbox }: Task) => {
     const hasRun = [...programs].some((one) => one.sandbox.id === sandbox.id);
     const unit = rebooted?.[sandbox.id.replace(/\.service$/, "")];
-    if (hasRun && unit?.kind === "job" && unit.timer !== "enabled")
+    if (unit?.kind !== "job") return;
+
+    // Each elapse is recorded by the leader, and allows one run.
+    const timer = sandbox.id.replace(/service$/, "timer");
+    const elapsedAt = unit.timer === "enabled" ? lastElapseOf(world, timer) : undefined;
+    if (hasRun && elapsedAt === servedElapses.get(timer))
       world.report("3/a job ran again", sandbox.id);
+    servedElapses.set(timer, elapsedAt);
   });
 
   world.on("program", (task: Task) => programs.add(task));

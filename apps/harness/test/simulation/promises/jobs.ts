@@ -1,7 +1,6 @@
 // Promise 3, for jobs and one-off commands: each request runs one at most once. timers.ts has scheduled jobs.
 import type { Container } from "../application.js";
 import type { Command } from "../command.js";
-import type { Task } from "../edges/runtime.js";
 import { servicesOf } from "../project.js";
 import type { World } from "../world.js";
 
@@ -11,7 +10,7 @@ const RUNS_JOBS =
 /** A job that has not started after the cluster has rested for this long was not asked for. */
 const START_MS = 20_000;
 const TERMINATED = 143;
-/** A machine needs a moment to record the start or the end of a run. */
+/** A machine needs a moment to record the end of a run. */
 const RECORDING_MS = 100;
 
 function nameOf({ project, service, role, task, version, setting }: Container): string {
@@ -22,11 +21,6 @@ function asksFor(command: Command, { project, role, task }: Container): boolean 
   if (role === "job") return RUNS_JOBS.test(command.verb) && command.concerns(project);
   const unit = task.sandbox.id.replace(/\.service$/, "");
   return command.has(`TASK=${task.env.TASK}`) || command.argv.some((word) => word.includes(unit));
-}
-
-/** Tells whether a process that has just ended was not cut off in the moment of its start. */
-export function wasRecorded({ host, startedAt }: Task): boolean {
-  return host.isOn || host.kernel.clock.now > startedAt + RECORDING_MS;
 }
 
 /**
@@ -113,7 +107,7 @@ export function watchJobs(world: World): void {
     const name = nameOf(container);
     const wasStopped = task.signal !== undefined || task.exitCode === TERMINATED;
     // A power cut ends a job's run too, because the job may have done its work.
-    const isOver = task.host.isOn || (isDeclaredJob(world, container) && wasRecorded(task));
+    const isOver = task.host.isOn || isDeclaredJob(world, container);
     if (wasStopped || !isOver) return void finished.delete(name);
     finished.set(name, { container, at: clock.wall });
     requests.get(causes.get(container))?.add(name);

@@ -1,13 +1,18 @@
 // Promise 3, for servers.
+import type { Container } from "../application.js";
 import type { World } from "../world.js";
 
 /** The longest time that containers may take to return. */
 const RETURN_MS = 400_000;
 
 /** Counts the containers that serve, by project and service. */
-export function countServing(world: World, project?: string): Map<string, number> {
+export function countServing(
+  world: World,
+  project?: string,
+  containers: readonly Container[] = world.applications.serving(project),
+): Map<string, number> {
   const counts = new Map<string, number>();
-  for (const { project: owner, service } of world.applications.serving(project)) {
+  for (const { project: owner, service } of containers) {
     counts.set(`${owner} ${service}`, (counts.get(`${owner} ${service}`) ?? 0) + 1);
   }
   return counts;
@@ -19,8 +24,11 @@ export function watchReboots(world: World): void {
   world.rebootChecks.push(async () => {
     if (!world.isHealthy || !(await world.comesToRest())) return undefined;
     world.emit("rested");
-    const before = countServing(world);
+    const served = world.applications.serving();
     return async () => {
+      // As under Docker, a container with `restart: "no"` ends with its machine.
+      const returning = served.filter(({ task }) => task.isAlive || task.env.RESTART !== "no");
+      const before = countServing(world, undefined, returning);
       // Copies may expire meanwhile.
       const differences = () => {
         const after = countServing(world);

@@ -4,7 +4,6 @@ import type { Command } from "../command.js";
 import type { Task } from "../edges/runtime.js";
 import type { Scenario } from "../scenario.js";
 import type { World } from "../world.js";
-import { wasRecorded } from "./jobs.js";
 
 export const EVERY_TWO_MINUTES = "*:0/2";
 const PERIODS_MS = { "@hourly": 3_600_000, [EVERY_TWO_MINUTES]: 120_000 };
@@ -74,7 +73,7 @@ export function watchTimers(
     });
     task.once("end", () => {
       if (wasStopped || task.signal !== undefined) return;
-      if (wasRecorded(task)) job.owed(date(), -1);
+      job.owed(date(), -1);
       job.endedAt = clock.wall;
     });
   }

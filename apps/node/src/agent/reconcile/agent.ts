@@ -12,7 +12,7 @@ import { unitHash } from "../../state/writes/registry.js";
 import type { LaunchMemory } from "../host/unit-host.js";
 import { leftOutOffline } from "../offline/offline-plan.js";
 import type { MachinePresence } from "../presence/machine-presence.js";
-import type { JobCompletions } from "../runs/job-completions.js";
+import type { GroupJobs } from "../runs/group-jobs.js";
 import { resetJobLimits } from "../starts/job-limits.js";
 import { StartWaits, type StartWaitsOptions } from "../starts/start-waits.js";
 import { ConnectionTemplates, type NeededTemplate } from "./connection-templates.js";
@@ -26,7 +26,7 @@ export interface AgentOptions extends TargetSources, StartWaitsOptions, UnitRetr
   readonly presence: MachinePresence;
   /** The launch that each unit was started for, including starts by the previous flotillad. */
   readonly launches: LaunchMemory;
-  readonly completions?: Pick<JobCompletions, "completedFor" | "resume">;
+  readonly groupJobs?: Pick<GroupJobs, "resumption" | "resume">;
   /**
    * Whether this machine's claim on the unit is stored, so that no other machine gets the unit. See
    * `StatePublisher`.
@@ -115,7 +115,7 @@ export class Agent implements AsyncDisposable {
   }
 
   #worker(name: string, adopted?: LoadedUnit): UnitWorker {
-    const { supervisor, log, launches, beforeStop, runs, completions } = this.#options;
+    const { supervisor, log, launches, beforeStop, runs, groupJobs } = this.#options;
     return new UnitWorker({
       name,
       supervisor,
@@ -124,7 +124,7 @@ export class Agent implements AsyncDisposable {
       onLoaded: (unit) => this.#onLoaded(unit),
       onLoadFailure: this.#options.onLoadFailure,
       beforeStart: (unit) => resetJobLimits(unit, supervisor, (one) => this.#modelHere(one)),
-      beforeResume: (unit, launch) => completions?.resume(unit, launch) ?? [],
+      beforeResume: (unit, launch) => groupJobs?.resume(unit, launch) ?? { skip: [] },
       beforeStop,
       onLaunched: (unit, launched) => launches.set(unit, launched),
       onRestored: (unit, launch, exit) => runs?.restore(unit, launch, exit),
@@ -167,11 +167,11 @@ export class Agent implements AsyncDisposable {
 
   /** Returns the jobs that a unit's start leaves out. There are none unless it only resumes. */
   skippedWith(name: string): readonly string[] {
-    const { view, completions } = this.#options;
+    const { view, groupJobs } = this.#options;
     const worker = this.#workers.get(name);
     const launch = launchOf(view, name, worker?.loaded?.hash);
     if (launch === undefined || !worker?.mayResume) return [];
-    return completions?.completedFor(name, launch) ?? [];
+    return groupJobs?.resumption(name, launch).skip ?? [];
   }
 
   /** Returns why a unit's file cannot be loaded, if that is so. */
@@ -192,6 +192,7 @@ export class Agent implements AsyncDisposable {
     const isLaunched = this.#workers.get(name)?.loaded?.launch !== undefined;
     const isOffline = view.isSaved && this.#workers.has(name) && !this.#leftOut.has(name);
     if (!isLaunched && !isOffline && !hasClaimed(name)) return false;
+    if (this.#waits.holdsRestart(name)) return false;
     if (this.#leftMs > 0) return true;
     const file = fileOn(view, name, machineId);
     return (file && models.get(name, file).model)?.flotilla.whenCutOff !== "stop";

@@ -22,7 +22,7 @@ export interface TargetSources {
   readonly planner: ClusterPlanner;
   readonly machineId: string;
   /** Knows which launches have run already. */
-  readonly runs?: Pick<RunRecorder, "exitOf" | "hasRun" | "restore">;
+  readonly runs?: Pick<RunRecorder, "exitOf" | "hasStarted" | "restore">;
 }
 
 /** Returns the units that this machine should have. It looks only at its own units and the global ones. */

@@ -33,6 +33,14 @@ export interface LoadedUnit {
 /** What the next flotillad must know about a launched unit. */
 export type Launched = Omit<LoadedUnit, "hash" | "refusal"> & { readonly launch: string };
 
+/** The effect of a launch's earlier jobs on a start that only resumes it. */
+export interface Resumption {
+  /** The units that the start leaves out: the jobs, and the units that require one which has failed. */
+  readonly skip: readonly string[];
+  /** Present if the unit stays down, as it was: the result of its earlier start. */
+  readonly result?: "failed" | "dependency";
+}
+
 export interface UnitWorkerOptions {
   readonly name: string;
   readonly supervisor: Supervisor & Pick<LocalSupervisor, "pendingStart" | "content">;
@@ -45,8 +53,8 @@ export interface UnitWorkerOptions {
   readonly adopted?: LoadedUnit | undefined;
   /** Called before the unit is started for a launch. */
   readonly beforeStart?: (name: string) => void;
-  /** Called before a start that may only resume a launch. Returns the jobs that have completed for it. */
-  readonly beforeResume?: (name: string, launch: string) => readonly string[];
+  /** Called before a start that may only resume a launch. */
+  readonly beforeResume?: (name: string, launch: string) => Resumption;
   /** Called and awaited before the unit is stopped. */
   readonly beforeStop: (name: string) => Promise<void>;
   /** Called when a start begins and when it ends, and with undefined when the unit is stopped. */
@@ -248,16 +256,20 @@ export class UnitWorker {
     const hasEnded = active === "failed" || (active === "inactive" && startedAt !== undefined);
     if (this.#launched !== undefined || hasEnded) this.#supervisor.resetFailed(this.#name);
     this.#beforeStart?.(this.#name);
-    const completed = this.#mayResume ? this.#beforeResume?.(this.#name, launch) : undefined;
+    const resumption = this.#mayResume ? this.#beforeResume?.(this.#name, launch) : undefined;
     this.#refusedAt = undefined;
-    this.#started = undefined;
+    this.#started = resumption?.result;
     this.#refusal = undefined;
     this.#startedAt = Date.now();
     this.#setLaunched(launch);
+    if (resumption?.result !== undefined) {
+      this.#onLoaded(this.#name);
+      return;
+    }
     this.#log.info("starting");
     // Notify now: a unit that is already up, or cannot be started at all, causes no state change.
     this.#onLoaded(this.#name);
-    const job = this.#supervisor.start(this.#name, { skip: completed ?? [] });
+    const job = this.#supervisor.start(this.#name, { skip: resumption?.skip ?? [] });
     this.#followStart(launch, job, loads);
   }
 

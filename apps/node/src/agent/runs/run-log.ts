@@ -1,26 +1,25 @@
 import type { Logger } from "pino";
-import {
-  type CompletedJobs,
-  CompletedJobsSchema,
-  type RunReport,
-  RunReportSchema,
-} from "../../state/kinds/runs.js";
+import { type RunReport, RunReportSchema, type StartedJobs } from "../../state/kinds/runs.js";
 import { readLedger, UnitLedger } from "../host/unit-ledger.js";
 
-/** The latest run of each of this machine's containers. The cluster has its own copy of them. */
+/** This machine's report of each unit's latest run. It covers a power loss before the cluster has the report. */
 export class RunLog extends UnitLedger<RunReport> {
   /** Reads the file of a data directory. */
   static async open(directory: string, log: Logger): Promise<RunLog> {
     const place = { directory, name: "runs", log };
     return new RunLog(place, await readLedger(place, RunReportSchema));
   }
-}
 
-/** The jobs that have completed for each of this machine's units. The cluster has its own copy of them. */
-export class CompletionLog extends UnitLedger<CompletedJobs> {
-  /** Reads the file of a data directory. */
-  static async open(directory: string, log: Logger): Promise<CompletionLog> {
-    const place = { directory, name: "completed-jobs", log };
-    return new CompletionLog(place, await readLedger(place, CompletedJobsSchema));
+  /** Replaces a unit's own progress. The jobs that its launch has started stay. */
+  setProgress(unit: string, report: RunReport): void {
+    const known = this.get(unit);
+    const jobs = known?.launch === report.launch ? known.jobs : undefined;
+    this.set(unit, { ...(jobs && { jobs }), ...report });
+  }
+
+  /** Replaces the jobs that a unit's launch has started. */
+  setJobs(unit: string, launch: string, jobs: StartedJobs): void {
+    const known = this.get(unit);
+    this.set(unit, { ...(known?.launch === launch && known), launch, jobs });
   }
 }

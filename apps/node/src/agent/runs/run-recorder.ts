@@ -1,4 +1,3 @@
-import { constants } from "node:os";
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
 import type { RunReport } from "../../state/kinds/runs.js";
 import { conditionsOf } from "../../state/ordering/start-conditions.js";
@@ -10,11 +9,11 @@ import {
   isSameRun,
   timedRunOf,
 } from "../../state/runs/launch.js";
-import { hasBegun, recordedRunOf } from "../../state/runs/run.js";
-import { startOf } from "../../state/runs/run-record.js";
+import { recordedRunOf } from "../../state/runs/run-record.js";
+import { reportOf, startOf } from "../../state/runs/stored-run.js";
 import type { ParsedUnit } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import { staysDown, unitStatus } from "../host/unit-status.js";
+import { exitCodeOf, staysDown, unitStatus } from "../host/unit-status.js";
 import { gaveUp } from "../status/gave-up.js";
 import { wasInterrupted } from "./interruption.js";
 import type { RunLog } from "./run-log.js";
@@ -36,7 +35,7 @@ export interface RunRecorderOptions {
 
 /**
  * Records how batch jobs, single runs, and the containers of `compose` and `run` start and end, so that no
- * reboot or move repeats one that has finished. `JobCompletions` covers the jobs of a group of units.
+ * reboot or move repeats one that has finished. `GroupJobs` covers the jobs of a group of units.
  */
 export class RunRecorder implements Disposable {
   readonly #options: RunRecorderOptions;
@@ -55,7 +54,7 @@ export class RunRecorder implements Disposable {
     for (const [unit, run] of runs.entries()) {
       const status = run.endsWithMachine ? unitStatus(supervisor, unit) : undefined;
       const isLost = run.endsWithMachine && (status === undefined || staysDown(status));
-      if (isLost) runs.set(unit, asInterrupted(run));
+      if (isLost) runs.setProgress(unit, asInterrupted(run));
     }
   }
 
@@ -76,29 +75,32 @@ export class RunRecorder implements Disposable {
     return exit ?? (runs.length > 0 && startsOnce(parsed) ? INTERRUPTED : undefined);
   }
 
-  /** Tells whether a unit has run, here or on another machine, since it was last asked to start. */
-  hasRun(unit: string, launch: string): boolean {
-    const { runs, view } = this.#options;
-    const own = runs.get(unit);
-    return (own !== undefined && isSameRun(own.launch, launch)) || hasBegun(view, unit, launch);
+  /** Tells whether this machine has started a launch's run. The cluster's record may not have that yet. */
+  hasStarted(unit: string, launch: string): boolean {
+    const own = this.#options.runs.get(unit);
+    return own !== undefined && isSameRun(own.launch, launch);
   }
 
   /** Makes an exit the status of a unit that the agent does not start. */
   restore(unit: string, launch: string, exit: Exit): void {
     const { runs, supervisor } = this.#options;
     const known = this.#known(unit).find((run) => isSameRun(run.launch, launch));
-    runs.set(unit, { ...startOf(known), launch, exit });
+    runs.setProgress(unit, { ...startOf(known), launch, exit });
     supervisor.control?.(unit)?.restoreExit(exit);
   }
 
-  /** Call this before each start. The start must wait for the promise, if there is one. */
-  beforeStart(unit: string): Promise<void> | undefined {
-    const { runs, launchOf, parsed } = this.#options;
+  /** Call this before each start. Returns true if it has recorded the start of a command that runs only once. */
+  beforeStart(unit: string): boolean {
+    const { runs, machineId, launchOf, parsed } = this.#options;
     const launch = launchOf(unit);
     const file = parsed(unit);
-    if (launch === undefined || file === undefined || !startsOnce(file)) return undefined;
-    runs.set(unit, { launch });
-    return runs.synced();
+    if (launch === undefined || file === undefined) return false;
+
+    const isTimed = this.#isTimed(unit, launch);
+    const isJob = isTimed || (hasRecordedRuns(file) && isOneshot(file));
+    if (!(isJob || file.isOneOff) || resumes(file, isJob)) return false;
+    runs.setProgress(unit, { launch, machine: machineId, endsWithMachine: true });
+    return true;
   }
 
   /** Call this with the hash of a unit's file when it is loaded or stopped, and without when it is unloaded. */
@@ -111,14 +113,14 @@ export class RunRecorder implements Disposable {
     if (endsWithMachine && launchOf(unit) === undefined) {
       // A drain or a pause only postpones the run.
       const isShuttingDown = view.machines.get(machineId)?.value.schedulable === false;
-      runs.set(unit, isShuttingDown ? asInterrupted(run) : { ...startOf(run), launch });
+      runs.setProgress(unit, isShuttingDown ? asInterrupted(run) : { ...startOf(run), launch });
     }
     if (hash === undefined) {
       // Each one-off has a new name, so their entries would pile up.
       if (!unit.includes("@") && !view.desired.has(unit)) runs.set(unit, undefined);
     } else if (exit && hashOfLaunch(launch) !== hash && !parsed(unit)?.isOneOff) {
       // A version that was rolled back has the same launch if it is deployed again.
-      runs.set(unit, { launch });
+      runs.setProgress(unit, { launch });
     }
   }
 
@@ -142,16 +144,19 @@ export class RunRecorder implements Disposable {
   }
 
   #known(unit: string): RunReport[] {
-    const { view } = this.#options;
-    return [this.#own(unit), recordedRunOf(view, unit)].flatMap((run) => run ?? []);
+    return [this.#own(unit), this.#recorded(unit)].flatMap((run) => run ?? []);
+  }
+
+  #recorded(unit: string): RunReport | undefined {
+    const run = recordedRunOf(this.#options.view, unit);
+    return run && reportOf(run);
   }
 
   /** Returns this machine's record, unless it is of an interruption that another machine has resumed. */
   #own(unit: string): RunReport | undefined {
-    const { runs, view } = this.#options;
-    const own = runs.get(unit);
-    const recorded = recordedRunOf(view, unit);
-    if (!own?.exit?.interrupted || recorded?.launch !== own.launch) return own;
+    const own = this.#options.runs.get(unit);
+    const recorded = own?.exit?.interrupted ? this.#recorded(unit) : undefined;
+    if (own === undefined || recorded?.launch !== own.launch) return own;
 
     const isElsewhere = recorded.machine !== undefined && recorded.machine !== own.machine;
     return isElsewhere && recorded.exit === undefined ? undefined : own;
@@ -160,6 +165,8 @@ export class RunRecorder implements Disposable {
   #observe(status: UnitStatus): void {
     const { runs, machineId, launchOf, parsed } = this.#options;
     const { name, mainPid, hasFinished, isSettingUp, active, startedAt } = status;
+    if (active === "failed" && !hasFinished) this.#withdrawStart(name);
+
     const isRunning = mainPid > 0 && !isSettingUp && active !== "deactivating";
     const launch = isRunning || hasFinished ? launchOf(name) : undefined;
     const file = launch === undefined ? undefined : parsed(name);
@@ -177,24 +184,30 @@ export class RunRecorder implements Disposable {
     const start = { launch, machine: machineId, ...(startedAt && { startedAt }) };
     // Most starts need no record. One that repeats a launch replaces its exit: `flotilla restart` does.
     const hasWaited = conditionsOf(file.model).length > 0;
-    if (exit !== undefined) runs.set(name, { ...start, exit });
+    if (exit !== undefined) runs.setProgress(name, { ...start, exit });
     else if (!isRunning) return;
-    else if (endsWithMachine) runs.set(name, { ...start, endsWithMachine });
-    else if (isJob) runs.set(name, start);
-    else if (known || file.isOneOff || hasWaited) runs.set(name, { launch });
+    else if (endsWithMachine) runs.setProgress(name, { ...start, endsWithMachine });
+    else if (isJob) runs.setProgress(name, start);
+    else if (known || file.isOneOff || hasWaited) runs.setProgress(name, { launch });
+  }
+
+  /** A command that could not be prepared has not run, and another machine may try it. */
+  #withdrawStart(unit: string): void {
+    const { runs } = this.#options;
+    const run = runs.get(unit);
+    if (run?.endsWithMachine && !run.startedAt) runs.setProgress(unit, { launch: run.launch });
   }
 
   /** Returns how a unit has ended, unless it is going to start again. */
   #exitOf(status: UnitStatus, file: ParsedUnit, isTimed: boolean): Exit | undefined {
     const { view, parsed } = this.#options;
-    const { hasFinished, exitCode, exitSignal, active, stateChangedAt: at } = status;
+    const { hasFinished, active, stateChangedAt: at } = status;
     const { model } = file;
     if (!hasFinished || model === undefined) return undefined;
     // A job whose Restart= asks for another attempt gets it from the cluster.
     if ((isTimed || !followsDocker(file)) && gaveUp(status, model)) return undefined;
 
-    const code = exitCode ?? 128 + (constants.signals[exitSignal as NodeJS.Signals] ?? 0);
-    const exit = { code, failed: active === "failed", at };
+    const exit = { code: exitCodeOf(status), failed: active === "failed", at };
     const pod = model.container?.pod && parsed(model.container.pod.unit)?.model;
     if (!wasInterrupted(status, model, pod, view)) return exit;
     return resumes(file, isTimed || isOneshot(file)) ? undefined : { ...exit, interrupted: true };

@@ -16,6 +16,7 @@ const FILES = {
 /** After a boot, `name` depends on `first`, which is not healthy. Returns whether it waits at a time. */
 function afterBoot({
   hasRun = true,
+  cause = "deploy",
   first = "launched",
   hasQuorum = true,
   name = "second.service",
@@ -28,7 +29,11 @@ function afterBoot({
     { key: keys.unit(name), value: { content, hash: name } },
     {
       key: keys.desired(name),
-      value: { state: name === "first.service" ? first : "launched", run: "run" },
+      value: {
+        state: name === "first.service" ? first : "launched",
+        run: "run",
+        origin: { run: "run", cause },
+      },
     },
     { key: keys.schedule(name), value: { machine: "m", reason: "" } },
   ]);
@@ -50,7 +55,8 @@ function afterBoot({
       machineId: "m",
       ttlSeconds: 3,
       graceSeconds: 120,
-      runs: { hasRun: () => hasRun },
+      runs: { hasStarted: () => hasRun },
+      supervisor: { peek: () => ({ willRestart: true }) },
       log: pino({ level: "silent" }),
     },
     new Map(),
@@ -60,10 +66,15 @@ function afterBoot({
   waits.awaitable = ["first.service"];
   const targets = new Map([[name, { content: files[name], hash: name, launch: "launch" }]]);
   targets.set("first.service", { content: files["first.service"], hash: "first.service" });
-  return (seconds: number): boolean => {
+  const waitsAt = (seconds: number): boolean => {
     now.mockReturnValue(1_000_000 + seconds * 1_000);
     return waits.awaitsOthers(name, { loaded: {} }, targets);
   };
+  const holdsRestartAt = (seconds: number): boolean => {
+    now.mockReturnValue(1_000_000 + seconds * 1_000);
+    return waits.holdsRestart(name);
+  };
+  return Object.assign(waitsAt, { holdsRestartAt });
 }
 
 it.for([true, false])(
@@ -92,10 +103,13 @@ function filesWith(first: string, second: string, condition = "healthy") {
   };
 }
 
-it.for([true, false])("waits for as long as a dependency is starting (quorum: %s)", (hasQuorum) => {
-  const waitsAt = afterBoot({ hasQuorum, moreRecords: [stateOfFirst(STARTING)] });
-  expect([0, 3_600].map(waitsAt)).toEqual([true, true]);
-});
+it.for([true, false])(
+  "waits up to ten minutes for a dependency that is starting (quorum: %s)",
+  (hasQuorum) => {
+    const waitsAt = afterBoot({ hasQuorum, moreRecords: [stateOfFirst(STARTING)] });
+    expect([0, 599, 600].map(waitsAt)).toEqual([true, true, false]);
+  },
+);
 
 it.for([{ readiness: "failed" }, { ...STARTING, restarts: 1 }])(
   "waits for a failing dependency only if it has no restart policy: %j",
@@ -109,15 +123,25 @@ it.for([{ readiness: "failed" }, { ...STARTING, restarts: 1 }])(
 );
 
 it.for([
-  ["Image=db", `Image=db\n${ALWAYS}`, false],
-  ["Image=a\nHealthCmd=synced", `Image=b\nHealthCmd=synced\n${ALWAYS}`, false],
-  ["Image=db\nHealthCmd=synced", `Image=web\nHealthCmd=answers\n${ALWAYS}`, true],
-  ["Image=db", `Image=web\n${ALWAYS}`, true],
-  ["Image=db", "Image=db", true],
-])("after %j has started, %j waits for its health: %s", ([first, second, waits]) => {
-  const boot = { files: filesWith(first, second), moreRecords: [stateOfFirst(STARTING)] };
-  expect(afterBoot(boot)(0)).toBe(waits);
-  expect(afterBoot({ ...boot, hasRun: false })(0)).toBe(true);
+  ["deploy", true, ALWAYS, false],
+  ["deploy", true, "", true],
+  ["deploy", false, ALWAYS, true],
+  ["resume", false, ALWAYS, false],
+  ["direct", false, "", false],
+])("with the cause %s (started before: %s) and %j, waits for health: %s", (row) => {
+  const [cause, hasRun, policy, waits] = row;
+  const files = filesWith("Image=db", `Image=web\n${policy}`);
+  expect(afterBoot({ files, cause, hasRun, moreRecords: [stateOfFirst(STARTING)] })(0)).toBe(waits);
+});
+
+it.for([
+  ["starting", [true, false]],
+  ["failed", [false, false]],
+])("holds the restart after an early start while the dependency is %s: %j", ([readiness, held]) => {
+  const files = filesWith("Image=db", `Image=web\n${ALWAYS}`);
+  const waitsAt = afterBoot({ files, moreRecords: [stateOfFirst({ readiness })] });
+  expect([waitsAt.holdsRestartAt(0), waitsAt(0)]).toEqual([false, false]);
+  expect([119, 120].map(waitsAt.holdsRestartAt)).toEqual(held);
 });
 
 it("starts a member only after its peer has started", () => {

@@ -2,12 +2,16 @@ import { NEEDS, namedBy, type StartCondition, type UnitModel } from "@flotilla/u
 import type { Logger } from "pino";
 import { longestTtlSeconds } from "../../state/membership/cluster-size.js";
 import { awaitedElsewhere, isElsewhere } from "../../state/ordering/dependencies.js";
-import { isPeer, type Prospect, prospectOf } from "../../state/ordering/prospects.js";
-import { completedJobsBefore, unmetConditions } from "../../state/ordering/start-conditions.js";
+import { type Prospect, prospectOf } from "../../state/ordering/prospects.js";
+import {
+  completedJobsBefore,
+  unmetConditions,
+  waitOf,
+} from "../../state/ordering/start-conditions.js";
 import { stoppedDependency } from "../../state/ordering/stopped-dependency.js";
 import { fileOn } from "../../state/rollouts/file-on.js";
 import { replacementsOf } from "../../state/rollouts/replacements.js";
-import { recordedRunOf } from "../../state/runs/run.js";
+import { recordedRunOf } from "../../state/runs/run-record.js";
 import { unitStatus } from "../host/unit-status.js";
 import { awaitedOffline } from "../offline/offline-plan.js";
 import type { ConnectionTemplates } from "../reconcile/connection-templates.js";
@@ -28,6 +32,8 @@ export interface StartWaitsOptions extends Omit<TargetSources, "planner"> {
 
 /** Maximum wait for an ordering-only dependency on another machine, in milliseconds. */
 const EARLIER_MS = 90_000;
+/** Maximum wait for the turn behind a dependency that is starting, in milliseconds. */
+const STARTING_MS = 600_000;
 
 /** Decides whether a loaded unit must wait for other units before it starts. */
 export class StartWaits {
@@ -42,6 +48,8 @@ export class StartWaits {
   readonly #waitingSince = new Map<string, number>();
   /** The time at which each unit began waiting for conditions that only keep the order. */
   readonly #orderedSince = new Map<string, number>();
+  /** The units that have resumed before their dependencies were healthy, with the time of that. */
+  readonly #early = new Map<string, { conditions: readonly StartCondition[]; atMs: number }>();
 
   constructor(
     options: StartWaitsOptions,
@@ -62,7 +70,7 @@ export class StartWaits {
 
   /** Forgets the waits of units that this machine no longer has. */
   keepOnly(targets: ReadonlyMap<string, UnitTarget>): void {
-    for (const since of [this.#waitingSince, this.#orderedSince]) {
+    for (const since of [this.#waitingSince, this.#orderedSince, this.#early]) {
       for (const name of since.keys()) if (!targets.has(name)) since.delete(name);
     }
   }
@@ -119,51 +127,66 @@ export class StartWaits {
   }
 
   /**
-   * A run that a command has caused waits for its conditions without a limit. A run that has started
-   * before only resumes, so it keeps the order of starts, but must return whatever its dependencies do.
-   * Both also wait for the dependencies of their completed jobs, while those are starting.
+   * Tells whether a unit that has resumed early must wait before it restarts. Its exit has shown that it needs
+   * its dependencies, and more attempts would count as a crash loop.
    */
-  #awaitsConditions(model: UnitModel, launch: string): boolean {
-    const { view, models, runs, log } = this.#options;
-    const { name } = model.name;
-    const recorded = recordedRunOf(view, name);
-    if (recorded?.launch === launch && recorded.skipsWaits) return false;
+  holdsRestart(name: string): boolean {
+    const { supervisor, graceSeconds } = this.#options;
+    const early = this.#early.get(name);
+    if (early === undefined || !unitStatus(supervisor, name)?.willRestart) return false;
 
-    const resumes = runs?.hasRun(name, launch) ?? false;
-    const conditionsFor = (waiting: UnitModel): readonly StartCondition[] => {
-      const conditions = waiting.flotilla.waitFor ?? [];
-      return resumes ? conditions.map((one) => this.#onResume(model, one)) : conditions;
-    };
-    const own = this.#unmet(name, conditionsFor(model));
-    if (own.length > 0 && !resumes) return true;
+    const isInGrace = performance.now() - early.atMs < graceSeconds * 1_000;
+    const unmet = isInGrace ? this.#unmet(name, early.conditions) : [];
+    return unmet.some((condition) => this.#prospectOf(condition) === "starting");
+  }
+
+  /** Every start also keeps its turn behind the dependencies of its completed jobs. See {@link waitOf}. */
+  #awaitsConditions(model: UnitModel, launch: string): boolean {
+    const { view, models, runs } = this.#options;
+    const { name } = model.name;
+    const wait = runs?.hasStarted(name, launch) ? "order" : waitOf(recordedRunOf(view, name));
+    if (wait === "nothing") return false;
+
+    const own = model.flotilla.waitFor ?? [];
+    if (wait === "conditions" && this.#unmet(name, own).length > 0) return true;
     const jobs = completedJobsBefore(model, view, models);
-    const ofJobs = this.#unmet(name, jobs.flatMap(conditionsFor));
-    const unmet = [...own, ...ofJobs];
+    const ofJobs = jobs.flatMap(({ flotilla }) => flotilla.waitFor ?? []);
+    if (wait === "conditions" || !restarts(model)) return this.#awaitsTurn(model, own, ofJobs);
+
+    // As in Docker, it waits for no health check, because its dependency may need it to become healthy.
+    if (this.#awaitsTurn(model, own.map(asStarted), ofJobs.map(asStarted))) return true;
+    this.#early.set(name, { conditions: [...own, ...ofJobs], atMs: performance.now() });
+    return false;
+  }
+
+  /** Waits for conditions only as long as they are likely to be met. */
+  #awaitsTurn(
+    model: UnitModel,
+    own: readonly StartCondition[],
+    ofJobs: readonly StartCondition[],
+  ): boolean {
+    const { graceSeconds, log } = this.#options;
+    const { name } = model.name;
+    const unmet = this.#unmet(name, [...own, ...ofJobs]);
     if (unmet.length === 0) return false;
 
     const now = performance.now();
-    const since = this.#orderedSince.get(name) ?? now;
-    this.#orderedSince.set(name, since);
-    const prospect = (condition: StartCondition): Prospect => prospectOf(condition, view, models);
-    if (unmet.map(prospect).includes("starting")) return true;
-
+    const waitedMs = now - this.#orderedSince.getOrInsert(name, now);
     // A container without a restart policy has one attempt, so it gives a dependency time to recover.
-    const awaited: Prospect[] = restarts(model) ? ["unknown"] : ["unknown", "failing"];
-    const isInGrace = now - since < this.#options.graceSeconds * 1_000;
-    if (isInGrace && own.some((condition) => awaited.includes(prospect(condition)))) return true;
+    const mayRecover: Prospect[] = restarts(model) ? ["unknown"] : ["unknown", "failing"];
+    const limitMsOf = (condition: StartCondition): number => {
+      const prospect = this.#prospectOf(condition);
+      if (prospect === "starting") return STARTING_MS;
+      return own.includes(condition) && mayRecover.includes(prospect) ? graceSeconds * 1_000 : 0;
+    };
+    if (unmet.some((condition) => waitedMs < limitMsOf(condition))) return true;
+
     log.warn({ unit: name, unmet }, "starting a unit without its dependencies");
     return false;
   }
 
-  /**
-   * Returns the form that a condition has for a run that resumes. A peer may need the container to become
-   * healthy, so it only has to start. If it did not need it, the early start costs only a restart.
-   */
-  #onResume(model: UnitModel, condition: StartCondition): StartCondition {
-    const { view, models } = this.#options;
-    const mayBeEarly = condition.state === "healthy" && restarts(model);
-    if (!mayBeEarly || !isPeer(model, condition, view, models)) return condition;
-    return { ...condition, state: "started" };
+  #prospectOf(condition: StartCondition): Prospect {
+    return prospectOf(condition, this.#options.view, this.#options.models);
   }
 
   #unmet(unit: string, waitFor: readonly StartCondition[]): readonly StartCondition[] {
@@ -201,6 +224,10 @@ export class StartWaits {
     if (record === undefined) return longestTtlSeconds(view, ttlSeconds);
     return record.ttlSeconds ?? ttlSeconds;
   }
+}
+
+function asStarted(condition: StartCondition): StartCondition {
+  return condition.state === "healthy" ? { ...condition, state: "started" } : condition;
 }
 
 /** Tells whether a unit starts again if it fails. */

@@ -2,12 +2,12 @@ import type { Compare, RequestOp } from "@flotilla/kv";
 import type { JobResult, UnitStatus } from "@flotilla/supervisor";
 import type { UnitModel } from "@flotilla/units";
 import type { RegistryKeys } from "../../state/keys.js";
-import { encodeRecord } from "../../state/records.js";
 import { isBatch, launchOf } from "../../state/runs/launch.js";
-import { isCompletedJob, runOf } from "../../state/runs/run.js";
+import { recordedRunOf, withProgress } from "../../state/runs/run-record.js";
+import { completionOps } from "../../state/runs/write-run.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
-import { putOp, unchanged } from "../../state/writes/registry.js";
+import { unchanged } from "../../state/writes/registry.js";
 import { staysDown } from "../host/unit-status.js";
 import type { LoadedUnit } from "../reconcile/unit-worker.js";
 
@@ -17,7 +17,7 @@ import type { LoadedUnit } from "../reconcile/unit-worker.js";
  */
 export interface Completion {
   readonly compare: readonly Compare[];
-  readonly success: RequestOp;
+  readonly success: readonly RequestOp[];
 }
 
 /**
@@ -89,21 +89,20 @@ export function completionOf(
   const unit = view.units.get(name)?.value;
   const model = succeeded && unit !== undefined ? models.get(name, unit).model : undefined;
   if (model === undefined || !isBatch(model)) return undefined;
-  if (
-    launch === undefined ||
-    launch !== launchOf(view, name) ||
-    isCompletedJob(runOf(view, name))
-  ) {
-    return undefined;
-  }
+  const run = launch && launch === launchOf(view, name) ? recordedRunOf(view, name) : undefined;
+  if (run === undefined || run.outcome?.as === "job") return undefined;
+
+  const completed = withProgress(run, {
+    hash: loaded.hash,
+    machine: machineId,
+    ...(startedAt && { startedAt }),
+    outcome: { result: "succeeded", endedAt: at, as: "job" },
+  });
   return {
     compare: [
       unchanged(keys.unit(name), view.units.get(name)?.modRevision ?? 0),
       unchanged(keys.desired(name), view.desired.get(name)?.modRevision ?? 0),
     ],
-    success: putOp(
-      keys.finished(name),
-      encodeRecord("finished", { launch, machine: machineId, at, ...(startedAt && { startedAt }) }),
-    ),
+    success: completionOps(keys, name, completed),
   };
 }

@@ -62,11 +62,6 @@ export interface StatePublisherOptions {
   readonly isDone: (status: UnitStatus, loaded: LoadedUnit) => boolean;
   /** Returns the machine's durable record of a launch. */
   readonly runOf?: (name: string, launch: string | undefined) => StateRecord["run"];
-  /** Returns the jobs that have completed here for a launch. */
-  readonly completedJobsOf?: (
-    name: string,
-    launch: string | undefined,
-  ) => StateRecord["completedJobs"];
   /** Returns the times and the last exit of a container. */
   readonly containerOf?: (status: UnitStatus) => StateRecord["container"];
   /** Returns the verdict on the unit. */
@@ -292,7 +287,6 @@ export class StatePublisher implements AsyncDisposable {
     }
     const health = healthOf(name);
     const run = this.#options.runOf?.(name, loaded.launch);
-    const completedJobs = this.#options.completedJobsOf?.(name, loaded.launch);
     const container = this.#options.containerOf?.(status);
     const outage = this.#options.outageOf?.(name);
     const failingStreak = container && health && this.#options.failingStreakOf?.(name);
@@ -311,7 +305,6 @@ export class StatePublisher implements AsyncDisposable {
       ...(this.#options.isUnprepared?.(status) ? { unprepared: true } : {}),
       ...(isDone(status, loaded) ? { done: true } : {}),
       ...(run && { run }),
-      ...(completedJobs && { completedJobs }),
       ...(container && { container }),
       ...(outage && { outage }),
       ...(progress && { progress }),
@@ -326,10 +319,7 @@ export class StatePublisher implements AsyncDisposable {
       name,
       record,
       compare: [...(completion?.compare ?? []), ...(isClaim ? [placeOf(name)] : [])],
-      success: [
-        putOp(key, record, lease),
-        ...(completion === undefined ? [] : [completion.success]),
-      ],
+      success: [putOp(key, record, lease), ...(completion?.success ?? [])],
     };
   }
 

@@ -4,7 +4,6 @@ import { unchanged } from "../../state/writes/registry.js";
 import { publishedStreak } from "../health/probe-log.js";
 import type { UnitHealth } from "../health/unit-health.js";
 import type { LoadFailure } from "../reconcile/load-attempts.js";
-import type { JobCompletions } from "../runs/job-completions.js";
 import type { RunRecorder } from "../runs/run-recorder.js";
 import type { Outages } from "../traffic/outages.js";
 import type { UnitTraffic } from "../traffic/unit-traffic.js";
@@ -17,7 +16,6 @@ import { UnitReadiness } from "./unit-readiness.js";
 /** The dependencies of {@link UnitStates}. */
 export interface UnitStatesOptions {
   readonly runs: RunRecorder;
-  readonly completions: JobCompletions;
   readonly health: UnitHealth;
   readonly traffic: UnitTraffic;
   readonly outages: Outages;
@@ -70,7 +68,6 @@ export class UnitStates {
 
   #createPublisher({
     runs,
-    completions,
     health,
     traffic,
     outages,
@@ -101,7 +98,6 @@ export class UnitStates {
       judge: (status, loaded) => this.#readiness.judge(status, loaded),
       isDone: (status, loaded) => isDone(status, loaded, files.wanted(status.name)?.model),
       runOf: (name, launch) => runs.recordOf(name, launch),
-      completedJobsOf: (name, launch) => completions.recordOf(name, launch),
       completionOf: (status, loaded) =>
         completionOf(status, loaded, { view, models, keys, machineId }),
       placeOf: (name) => unchanged(keys.schedule(name), view.schedule.get(name)?.modRevision ?? 0),

@@ -116,3 +116,13 @@ it("records a pod's run so that its containers take it for no request to start",
   await pods.run(leadership);
   expect(view.desired.get(UNIT).value.state).toBe("launched");
 });
+
+it("keeps the jobs that a plain unit has started, also if its next machine reports none", async () => {
+  const { report } = await withContainer("[X-Compose]\nProject=shop\nService=app");
+  const jobs = { "migrate.service": { hash: "hash" } };
+  expect(await report({ active: "active", run: { launch, jobs } })).toEqual({ launch, jobs });
+  expect(await report({ active: "active", run: { launch } })).toEqual({ launch, jobs });
+
+  const plain = await withContainer("");
+  expect(await plain.report({ active: "active", run: { launch, jobs } })).toEqual({ launch, jobs });
+});

@@ -1,5 +1,5 @@
 import { encodeRecord, type Records } from "../../state/records.js";
-import { currentRunOf, isSameAttempt, type Run } from "../../state/runs/run-record.js";
+import { currentRunOf, isSameAttempt, type PastRun } from "../../state/runs/run-record.js";
 import { TrackedNames } from "../../state/view/tracked-names.js";
 import { deleteOp, putOp, unchanged } from "../../state/writes/registry.js";
 import { Attempts } from "../attempts.js";
@@ -52,7 +52,7 @@ export class RunHistory implements Controller {
   }
 
   /** Each one-off has only one run, and only its machines know those of a global unit. */
-  #isJob(name: string, { once }: Run): boolean {
+  #isJob(name: string, { once }: PastRun): boolean {
     const { view, models } = this.#options;
     const file = view.units.get(name)?.value;
     const { model, isOneOff } = file ? models.get(name, file) : {};

@@ -7,7 +7,7 @@ import { givenIn } from "../../state/rollouts/file-on.js";
 import { baseOf } from "../../state/rollouts/rollout-history.js";
 import { replicasOf, surgeObstacle, surgeOf, wouldLackWrites } from "../../state/rollouts/surge.js";
 import { isBatch, timedRunOf } from "../../state/runs/launch.js";
-import { withCause } from "../../state/runs/start-run.js";
+import { repeatRun } from "../../state/runs/write-run.js";
 import { nextFile } from "../../state/units/next-file.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
@@ -254,15 +254,12 @@ export class RolloutController implements Controller {
   /** Records why a job runs again with its next file. */
   #causeWrite(unit: string, file: UnitRecord, record: RolloutRecord): Omit<Write, "step"> {
     const { keys, view, models } = this.#options;
-    const known = view.desired.get(unit);
     const { model } = models.get(unit, file);
     const repeats = model !== undefined && isBatch(model) && timedRunOf(view, unit) === undefined;
-    if (known?.value.state !== "launched" || !repeats) return { compare: [], success: [] };
+    if (!repeats) return { compare: [], success: [] };
 
     const cause = record.phase === "reverting" ? "rollback" : (record.cause ?? "deploy");
-    const desired = encodeRecord("desired", withCause(known.value, cause));
-    const key = keys.desired(unit);
-    return { compare: [unchanged(key, known.modRevision)], success: [putOp(key, desired)] };
+    return repeatRun({ keys, view }, unit, cause);
   }
 
   /**

@@ -6,9 +6,11 @@ import { jobOf } from "../../state/placement/cluster-state.js";
 import { recordDeparture } from "../../state/placement/departures.js";
 import { isOfLastElapse } from "../../state/placement/timer-rules.js";
 import { encodeRecord, type Records, type TimerRecord } from "../../state/records.js";
-import { startsWithPod, timedRunOf } from "../../state/runs/launch.js";
+import { startsWithPod } from "../../state/runs/launch.js";
 import { runOf } from "../../state/runs/run.js";
-import { asSingleRun, withNewRun } from "../../state/runs/start-run.js";
+import { recordedRunOf } from "../../state/runs/run-record.js";
+import { withNewRun } from "../../state/runs/start-run.js";
+import { encodeRun } from "../../state/runs/stored-run.js";
 import type { UnitModels } from "../../state/units/unit-models.js";
 import type { ClusterView } from "../../state/view/cluster-view.js";
 import type { GuardedWrite } from "../../state/writes/guarded-writes.js";
@@ -45,8 +47,8 @@ export function elapse(timer: ActiveTimer, now: number, context: JobContext): Ti
   const isRunning = machine !== undefined && runOf(view, unit, machine).type === "running";
   if (isRunning || !view.units.has(unit)) return { record };
   const run = randomUUID();
-  const launched = withNewRun(view.desired.get(unit)?.value, { id: run, cause: "timer" });
-  const desired = mayBeTimed(unit, context) ? asSingleRun(launched, timer.name) : launched;
+  const single = mayBeTimed(unit, context) ? { once: true, timer: timer.name } : {};
+  const desired = withNewRun(view.desired.get(unit)?.value, { id: run, cause: "timer" }, single);
   const launch = putDesired(unit, desired, context);
   const move = machine === undefined ? undefined : leave(timer, machine, now, context);
   return {
@@ -59,7 +61,7 @@ export function elapse(timer: ActiveTimer, now: number, context: JobContext): Ti
 }
 
 /**
- * Plans the write for a run that a command has launched, or whose record has no `timed`. From then on
+ * Plans the write for a run that a command has launched, or that is not marked as single. From then on
  * it is closed like any other. Returns undefined if the timer knows the current run.
  */
 export function adoptRun(
@@ -69,15 +71,17 @@ export function adoptRun(
 ): TimerWrite | undefined {
   const { view } = context;
   const desired = view.desired.get(unit)?.value;
-  const run = desired?.run ?? "";
-  if (desired?.state !== "launched" || record.job?.run === run || !view.units.has(unit))
-    return undefined;
+  const run = recordedRunOf(view, unit);
+  if (desired?.state !== "launched" || run === undefined) return undefined;
+  if (record.job?.run === run.id || !view.units.has(unit)) return undefined;
   const isElapse = isOfLastElapse(unit, name, view);
   if (isElapse && !view.schedule.has(unit) && !view.states.has(unit)) return undefined;
-  const needsMark = timedRunOf(view, unit) === undefined && mayBeTimed(unit, context);
+  const needsMark = !run.once && mayBeTimed(unit, context);
   return {
-    record: { ...record, job: { run, ...(!isElapse && { startedAt: now }) } },
-    job: needsMark ? putDesired(unit, asSingleRun(desired), context) : undefined,
+    record: { ...record, job: { run: run.id, ...(!isElapse && { startedAt: now }) } },
+    job: needsMark
+      ? putDesired(unit, encodeRun(desired, { ...run, once: true }), context)
+      : undefined,
   };
 }
 

@@ -62,3 +62,9 @@ it("keeps the digest of the files that a job ran on, until it runs again", async
   await world.runs(project("shop_db", { files: "two", rerun: true }));
   expect(recorded()).toBe("two");
 });
+
+it("records no digest for a job that an earlier deployment has started", async () => {
+  const world = await migrated();
+  await world.runs(project("shop_db", { files: "two" }));
+  expect(world.reader.unit("shop", JOB).run.inputs.files).toBeUndefined();
+});

@@ -1,3 +1,4 @@
+import type { JobInputs } from "@flotilla/client";
 import * as v from "valibot";
 import { fields, openCode } from "./kind.js";
 
@@ -10,17 +11,20 @@ export type Desired = v.InferOutput<typeof DesiredSchema>;
  * - `command`: a request for the unit itself, such as `flotilla start` or `compose run`.
  * - `deploy`: a deployment, such as `compose up`, `compose start` or `flotilla deploy`.
  * - `rollback`: a rollback, or a failed deployment that brings earlier units back.
+ * - `resume`: an operation that brings back a container which was running, such as a rollback with data.
+ * - `direct`: a command that starts a container without its dependencies, such as `docker start`.
  * - `timer`: an elapse.
  * - `cluster`: a controller, such as the autoscaler.
  * - `unknown`: a release up to 0.7.0, which recorded no cause.
  */
-export type RunCause = "command" | "deploy" | "rollback" | "timer" | "cluster" | "unknown";
+export type RunCause =
+  "command" | "deploy" | "rollback" | "resume" | "direct" | "timer" | "cluster" | "unknown";
 
 /** How a run has ended. `stopped` is by request, and `interrupted` by the loss of its machine. */
 type RunResult = "succeeded" | "failed" | "interrupted" | "stopped";
 
 /** Times are milliseconds since the epoch. */
-const RunSchema = fields({
+const PastRunSchema = fields({
   id: v.string(),
   cause: openCode<RunCause>(),
   /** No reboot, move or new file repeats it. */
@@ -42,8 +46,47 @@ const RunSchema = fields({
   ),
 });
 
-/** One request to run a unit, with its cause and outcome. Read it through state/runs/run-record.ts. */
-export type Run = v.InferOutput<typeof RunSchema>;
+/** A run as a job's history has it. */
+export type PastRun = v.InferOutput<typeof PastRunSchema>;
+
+/** How a run has ended. */
+export type Outcome = NonNullable<PastRun["outcome"]> & {
+  /** Present if the unit has given up its place: see `holdsNothing`. */
+  readonly as?: "job" | "container";
+};
+
+/** The part of a run that its machine reports. It is empty until the run has started. */
+export interface Progress extends Pick<PastRun, "machine" | "startedAt"> {
+  /** The hash of the file with which it has started. */
+  readonly hash?: string;
+  /** It is in progress, and must not start again if its machine goes down. */
+  readonly endsWithMachine?: boolean;
+  readonly outcome?: Outcome;
+  readonly jobs?: StartedJobs;
+}
+
+/** One request to run a unit, with its cause, start and outcome. Read it through state/runs/run-record.ts. */
+export interface Run extends Omit<PastRun, "outcome">, Progress {
+  /** The files and the data that a job runs on. */
+  readonly inputs?: JobInputs;
+  /** The job has completed with an earlier file. */
+  readonly hasEarlierResult?: boolean;
+}
+
+const StartedJobsSchema = v.record(
+  v.string(),
+  fields({
+    /** The hash of the file with which the job has started. */
+    hash: v.string(),
+    /** It is in progress, and ends as it stands if its machine goes down. */
+    isRunning: v.exactOptional(v.boolean()),
+    /** Present unless the job has succeeded, or the unit has started without that. */
+    exitCode: v.exactOptional(v.number()),
+  }),
+);
+
+/** The jobs that a unit's start has run, by name. They do not run again when it resumes. A job also lists itself. */
+export type StartedJobs = v.InferOutput<typeof StartedJobsSchema>;
 
 /** A machine's report of a launch that has started there. */
 export const RunReportSchema = fields({
@@ -62,43 +105,53 @@ export const RunReportSchema = fields({
       interrupted: v.exactOptional(v.boolean()),
     }),
   ),
-  /** It is about to start without its WaitFor= conditions. The machine's report then replaces this record. */
-  skipsWaits: v.exactOptional(v.boolean()),
+  jobs: v.exactOptional(StartedJobsSchema),
 });
 export type RunReport = v.InferOutput<typeof RunReportSchema>;
 
-/** The jobs that have completed for one launch of a unit. They do not run again when it resumes. */
-export const CompletedJobsSchema = fields({
-  launch: v.string(),
-  /** The hash of the file with which each job has run, by its name. A job also lists itself. */
-  jobs: v.record(v.string(), v.string()),
+const StoredRunSchema = fields({
+  /** Who has started `run`, when, and on which local files. */
+  origin: v.exactOptional(
+    fields({
+      run: v.string(),
+      cause: openCode<RunCause>(),
+      at: v.exactOptional(v.number()),
+      files: v.exactOptional(v.string()),
+    }),
+  ),
+  /** The launch of a Compose container or a timer's job that has exited successfully. */
+  exited: v.exactOptional(v.string()),
+  /** The run's progress. With either flag, the run has not started. */
+  lastRun: v.exactOptional(
+    fields({
+      ...RunReportSchema.entries,
+      isPlaceholder: v.exactOptional(v.boolean()),
+      skipsWaits: v.exactOptional(v.boolean()),
+    }),
+  ),
+  /** This run happens once. `timer` is present if an elapse has launched it. */
+  timed: v.exactOptional(fields({ run: v.string(), timer: v.exactOptional(v.string()) })),
 });
-export type CompletedJobs = v.InferOutput<typeof CompletedJobsSchema>;
+
+/** The fields of a desired record that hold its run. Only state/runs/stored-run.ts sees them. */
+export type StoredRunFields = v.InferOutput<typeof StoredRunSchema>;
 
 const schemas = {
   desired: fields({
     state: DesiredSchema,
     /** Changes each time that the unit is launched: see `launchOf`. */
     run: v.exactOptional(v.string()),
-    /** Who has started `run`, and when. A manager of 0.7.0 leaves that of an earlier run in place. */
-    origin: v.exactOptional(
-      fields({ run: v.string(), cause: openCode<RunCause>(), at: v.number() }),
-    ),
+    ...(StoredRunSchema.entries as Record<never, never>),
     /** A pod's: changes with each request, also one that repeats the last. See `requestOf`. */
     request: v.exactOptional(v.string()),
     /** A pod's container's: the request of the pod that it has followed. See `followsPod`. */
     follows: v.exactOptional(v.string()),
-    /** The launch of a Compose container or a timer's job that has exited successfully: see `runOf`. */
-    exited: v.exactOptional(v.string()),
-    /** The leader's copy of the latest `run` in the unit's state. It outlives the machine. */
-    lastRun: v.exactOptional(RunReportSchema),
-    /** This run happens once. `timer` is present if an elapse has launched it: see `timedRunOf`. */
-    timed: v.exactOptional(fields({ run: v.string(), timer: v.exactOptional(v.string()) })),
     /** An automatic update of this project and revision has stopped this run: see `updateStopOf`. */
     updateStop: v.exactOptional(
       fields({ run: v.string(), project: v.string(), revision: v.number() }),
     ),
   }),
+  /** The outcome of a completed job, which its machine writes: see state/runs/stored-run.ts. */
   finished: fields({
     launch: v.string(),
     machine: v.string(),
@@ -115,7 +168,7 @@ const schemas = {
     ),
   }),
   /** A job's latest runs that have ended, newest first. */
-  pastRuns: fields({ runs: v.array(RunSchema) }),
+  pastRuns: fields({ runs: v.array(PastRunSchema) }),
   failure: fields({
     launch: v.string(),
     /** The number of consecutive times that a machine has given up on the unit. */
@@ -168,12 +221,6 @@ export const RUN_KINDS = {
     schema: schemas.pastRuns,
     writer: "manager",
     followers: "managers",
-  },
-  completedJobs: {
-    folder: "completed-jobs",
-    schema: CompletedJobsSchema,
-    writer: "manager",
-    followers: "unit",
   },
   failure: {
     folder: "failures",

@@ -2,7 +2,7 @@ import type { FailureCause, Readiness, RefusalCause } from "@flotilla/client";
 import * as v from "valibot";
 import { stateFollowers } from "../view/topics.js";
 import { fields, openCode, WarningSchema } from "./kind.js";
-import { CompletedJobsSchema, RunReportSchema } from "./runs.js";
+import { RunReportSchema } from "./runs.js";
 
 export type { FailureCause, Readiness };
 
@@ -68,7 +68,6 @@ const schemas = {
     ended: v.exactOptional(v.string()),
     /** The machine's durable record of this launch, if it keeps one: see `RunLog`. */
     run: v.exactOptional(RunReportSchema),
-    completedJobs: v.exactOptional(CompletedJobsSchema),
     /** What Docker's API shows of a container. Times are milliseconds since the epoch. */
     container: v.exactOptional(
       fields({

@@ -1,15 +1,15 @@
 // Whether waiting for an unmet WaitFor= condition is worth it, going by what the machines report.
 
-import type { StartCondition, UnitModel } from "@flotilla/units";
+import type { StartCondition } from "@flotilla/units";
 import { modelOf } from "../placement/ties.js";
 import { failureCauseOf, isServing, readinessOf } from "../readiness.js";
 import type { StateRecord } from "../records.js";
 import { launchOf } from "../runs/launch.js";
-import { hasBegun } from "../runs/run.js";
+import { recordedRunOf } from "../runs/run-record.js";
 import { isPendingContainer } from "../units/pods.js";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
-import { isHopeless, launchedOf, namesOf, unmetConditions } from "./start-conditions.js";
+import { isHopeless, launchedOf, unmetConditions, waitOf } from "./start-conditions.js";
 
 /**
  * The prospect of an unmet condition.
@@ -46,27 +46,6 @@ export function prospectOf(
   return BEST_FIRST.find((prospect) => prospects.includes(prospect)) ?? "unknown";
 }
 
-/**
- * Tells whether a container and its dependency are members of one cluster, as those of Galera are. They
- * then run the same image or have the same health check, and neither may be healthy without the other.
- */
-export function isPeer(
-  { container }: UnitModel,
-  { unit }: StartCondition,
-  view: ClusterView,
-  models: UnitModels,
-): boolean {
-  if (container === undefined) return false;
-
-  const check = container.health.command?.join("\n");
-  return namesOf(unit, view).some((name) => {
-    const other = modelOf(name, view, models)?.container;
-    if (other === undefined) return false;
-    const hasSameCheck = Boolean(check) && other.health.command?.join("\n") === check;
-    return hasSameCheck || other.image === container.image;
-  });
-}
-
 /** The leader places the containers of a pod a moment after the pod. */
 function hasLiveMachine(name: string, view: ClusterView, models: UnitModels): boolean {
   const pod = modelOf(name, view, models)?.container?.pod?.unit;
@@ -97,7 +76,7 @@ function beforeStart(
   if (cause === "unloadable" || cause === "unprepared") return "failing";
 
   const model = modelOf(name, view, models);
-  if (model === undefined || hasBegun(view, name, launchOf(view, name) ?? "")) return "starting";
+  if (model === undefined || waitOf(recordedRunOf(view, name)) !== "conditions") return "starting";
   const isUnderWay = unmetConditions(model, view, models).every(
     (condition) => prospectOf(condition, view, models, visited) === "starting",
   );

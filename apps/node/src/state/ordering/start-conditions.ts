@@ -4,6 +4,7 @@ import { isServing, readinessOf } from "../readiness.js";
 import type { StateRecord } from "../records.js";
 import { launchOf } from "../runs/launch.js";
 import { hasEarlierResult, isClosed, isCompletedJob, runOf } from "../runs/run.js";
+import type { Run } from "../runs/run-record.js";
 import { isPendingContainer, withContainers } from "../units/pods.js";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
@@ -11,6 +12,22 @@ import type { ClusterView } from "../view/cluster-view.js";
 /** The part of a unit that has its conditions. */
 export interface Waiting {
   readonly flotilla: Pick<UnitModel["flotilla"], "waitFor">;
+}
+
+/**
+ * Returns what the next start of a run waits for.
+ *
+ * - `conditions`: its WaitFor= conditions, without a limit.
+ * - `order`: its turn. The unit was running, so it must return whatever its dependencies do.
+ * - `nothing`: the command has left its dependencies out.
+ */
+export function waitOf(
+  run: Pick<Run, "cause" | "hash"> | undefined,
+): "conditions" | "order" | "nothing" {
+  // A reboot, a failover or a new file resumes a run that has started.
+  const cause = run?.hash === undefined ? run?.cause : "resume";
+  if (cause === "resume") return "order";
+  return cause === "direct" ? "nothing" : "conditions";
 }
 
 /**

@@ -1,12 +1,10 @@
-import type { RegistryKeys } from "../keys.js";
 import type { RunReport } from "../kinds/runs.js";
-import { encodeRecord } from "../records.js";
-import { followsPod, podOf } from "../units/pods.js";
-import type { ClusterView } from "../view/cluster-view.js";
+import { isBehindPod } from "../units/pods.js";
 import type { GuardedWrite } from "../writes/guarded-writes.js";
-import { putOp, unchanged } from "../writes/registry.js";
 import { launchOf } from "./launch.js";
-import { isCompletedJob, runOf } from "./run.js";
+import { recordedRunOf, withProgress } from "./run-record.js";
+import { progressIn, reportOf } from "./stored-run.js";
+import { type RunStore, updateRun } from "./write-run.js";
 
 /** Docker reports this code for a container that was running when its host went down. */
 export const INTERRUPTED: NonNullable<RunReport["exit"]> = {
@@ -15,9 +13,16 @@ export const INTERRUPTED: NonNullable<RunReport["exit"]> = {
   interrupted: true,
 };
 
-/** Returns the report of a run that has ended because its machine went down. */
-export function asInterrupted({ endsWithMachine: _ends, ...report }: RunReport): RunReport {
-  return { ...report, exit: INTERRUPTED };
+/** Returns a report after its machine has gone down. That ends its run, unless it resumes, and its jobs. */
+export function asInterrupted({ endsWithMachine, ...report }: RunReport): RunReport {
+  const jobs = Object.entries(report.jobs ?? {}).map(
+    ([job, { isRunning: _isRunning, ...entry }]) => [job, entry] as const,
+  );
+  return {
+    ...report,
+    ...(endsWithMachine && { exit: INTERRUPTED }),
+    ...(report.jobs && { jobs: Object.fromEntries(jobs) }),
+  };
 }
 
 /**
@@ -26,24 +31,19 @@ export function asInterrupted({ endsWithMachine: _ends, ...report }: RunReport):
  * repeat the run.
  */
 export function interruptRun(
-  { view, keys }: { readonly view: ClusterView; readonly keys: RegistryKeys },
+  store: RunStore,
   unit: string,
   machine: string,
 ): GuardedWrite | undefined {
-  const desired = view.desired.get(unit);
-  if (desired === undefined || view.machines.get(machine)?.value.schedulable) return undefined;
+  const { view } = store;
+  const run = recordedRunOf(view, unit);
+  if (run === undefined || run.outcome?.as === "job") return undefined;
+  if (view.machines.get(machine)?.value.schedulable || isBehindPod(unit, view)) return undefined;
 
-  const report = view.states.get(unit)?.get(machine)?.value.run ?? desired.value.lastRun;
-  if (!report?.endsWithMachine || report.machine !== machine) return undefined;
-  if (report.launch !== launchOf(view, unit) || isCompletedJob(runOf(view, unit))) return undefined;
+  const report = view.states.get(unit)?.get(machine)?.value.run ?? reportOf(run);
+  if (report === undefined || report.launch !== launchOf(view, unit)) return undefined;
 
-  // A container whose record is written counts as having followed its pod's last request.
-  const pod = podOf(view.units.get(unit)?.value.content)?.unit;
-  if (pod !== undefined && !followsPod(unit, pod, view)) return undefined;
-
-  const record = { ...desired.value, lastRun: asInterrupted(report) };
-  return {
-    compare: [unchanged(keys.desired(unit), desired.modRevision)],
-    success: [putOp(keys.desired(unit), encodeRecord("desired", record))],
-  };
+  const hasRunningJob = Object.values(report.jobs ?? {}).some(({ isRunning }) => isRunning);
+  if (!hasRunningJob && !(report.endsWithMachine && report.machine === machine)) return undefined;
+  return updateRun(store, unit, withProgress(run, progressIn(asInterrupted(report))));
 }

@@ -2,15 +2,13 @@
 import type { JobInputs } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import type { UnitModel } from "@flotilla/units";
-import type { RegistryKeys } from "../keys.js";
 import { conditionsOf, namesOf } from "../ordering/start-conditions.js";
 import { modelOf } from "../placement/ties.js";
-import { encodeRecord } from "../records.js";
 import type { UnitModels } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
-import { putOp } from "../writes/registry.js";
-import { timedRunOf } from "./launch.js";
-import { isCompletedJob, runOf } from "./run.js";
+import { launchOf } from "./launch.js";
+import { type Run, recordedRunOf } from "./run-record.js";
+import { completionOps, type RunStore } from "./write-run.js";
 
 /**
  * Returns a job and the containers that it waits for, directly or not. It may change their data over the
@@ -29,15 +27,14 @@ export function reachOf(
 }
 
 /** Returns the write that adds to the inputs of a completed job. */
-export function inputsOps(
-  { view, keys }: { readonly view: ClusterView; readonly keys: RegistryKeys },
-  job: string,
-  added: JobInputs,
-): RequestOp[] {
-  const known = view.finished.get(job)?.value;
-  if (known === undefined) return [];
-  const record = { ...known, inputs: { ...known.inputs, ...added } };
-  return [putOp(keys.finished(job), encodeRecord("finished", record))];
+export function inputsOps({ view, keys }: RunStore, job: string, added: JobInputs): RequestOp[] {
+  const run = recordedRunOf(view, job);
+  return run ? completionOps(keys, job, withInputs(run, added)) : [];
+}
+
+/** Returns a run with more inputs. */
+export function withInputs(run: Run, added: JobInputs): Run {
+  return { ...run, inputs: { ...run.inputs, ...added } };
 }
 
 /** Returns the completed jobs of projects that can have changed the data of these units. Scheduled ones do not count. */
@@ -47,11 +44,11 @@ export function jobsOnDataOf(
 ): { readonly unit: string; readonly project: string; readonly service: string }[] {
   const named = (unit: string): UnitModel[] =>
     namesOf(unit, view).flatMap((name) => modelOf(name, view, models) ?? []);
-  return [...view.finished.keys()].flatMap((unit) => {
-    const file = view.units.get(unit)?.value;
-    const { model, compose } = file ? models.get(unit, file) : {};
-    if (!model || !compose || !isCompletedJob(runOf(view, unit)) || timedRunOf(view, unit))
-      return [];
+  return [...view.units].flatMap(([unit, { value: file }]) => {
+    const run = launchOf(view, unit) ? recordedRunOf(view, unit) : undefined;
+    if (run?.outcome?.as !== "job" || run.once) return [];
+    const { model, compose } = models.get(unit, file);
+    if (!model || !compose) return [];
     const isAffected = reachOf(model, named).some(({ name }) => units.includes(name.name));
     return isAffected ? { unit, project: compose.project, service: compose.service } : [];
   });

@@ -5,7 +5,9 @@ import { parseUnit } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
 import { desireOp, putOp, unchanged, unitHash } from "../writes/registry.js";
 import { launchOf } from "./launch.js";
-import { holdsNothing, isCompletedJob, isFinished, recordedRunOf, runOf } from "./run.js";
+import { isFinished, runOf } from "./run.js";
+import { recordedRunOf } from "./run-record.js";
+import { updateRun } from "./write-run.js";
 
 type Source = { readonly keys: RegistryKeys; readonly view: ClusterView };
 type Write = { readonly compare: Compare[]; readonly success: RequestOp[] };
@@ -52,33 +54,20 @@ function stopFinishedContainers(source: Source, pod: string, content: string): W
  * Returns the write that gives a finished container of `compose` or `run` another file, and keeps its
  * result so that it does not run again. Returns undefined for any other unit.
  */
-function rewriteFinished({ keys, view }: Source, name: string, content: string): Write | undefined {
-  const [unit, desired] = [view.units.get(name), view.desired.get(name)];
-  const run = runOf(view, name);
-  const finished = isCompletedJob(run) ? view.finished.get(name)?.value : undefined;
-  const lastRun = recordedRunOf(view, name);
-  const exit = lastRun?.launch === launchOf(view, name) ? lastRun?.exit : undefined;
-  const hash = unitHash(content);
-  const launch = launchOf(view, name, hash);
-  if (!unit || !desired || !launch || !(holdsNothing(run) || exit)) return undefined;
+function rewriteFinished(source: Source, name: string, content: string): Write | undefined {
+  const { keys, view } = source;
+  const unit = view.units.get(name);
+  const run = launchOf(view, name) ? recordedRunOf(view, name) : undefined;
+  if (unit === undefined || run?.outcome === undefined || run.hash !== unit.value.hash)
+    return undefined;
   const { isComposeService, isOneOff } = parseUnit(name, content);
   if (!isComposeService && !isOneOff) return undefined;
-  const record = {
-    ...desired.value,
-    ...(run.type === "succeeded" && run.as === "container" && { exited: launch }),
-    ...(exit && { lastRun: { launch, exit } }),
-  };
+
+  const hash = unitHash(content);
+  const { compare, success } = updateRun(source, name, { ...run, hash });
+  const file = encodeRecord("unit", { ...unit.value, content, hash });
   return {
-    compare: [
-      unchanged(keys.unit(name), unit.modRevision),
-      unchanged(keys.desired(name), desired.modRevision),
-    ],
-    success: [
-      putOp(keys.unit(name), encodeRecord("unit", { ...unit.value, content, hash })),
-      putOp(keys.desired(name), encodeRecord("desired", record)),
-      ...(finished
-        ? [putOp(keys.finished(name), encodeRecord("finished", { ...finished, launch }))]
-        : []),
-    ],
+    compare: [unchanged(keys.unit(name), unit.modRevision), ...compare],
+    success: [putOp(keys.unit(name), file), ...success],
   };
 }

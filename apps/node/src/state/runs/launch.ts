@@ -1,7 +1,8 @@
 import type { UnitModel } from "@flotilla/units";
-import type { Records } from "../records.js";
+import type { Run } from "../kinds/runs.js";
 import type { ParsedUnit } from "../units/unit-models.js";
 import type { ClusterView } from "../view/cluster-view.js";
+import { decodeOnce } from "./stored-run.js";
 
 export { ONE_OFF_LABEL } from "@flotilla/internal/compose";
 
@@ -23,11 +24,6 @@ export function launchOf(
 /** Returns the hash of a launch's unit file. */
 export function hashOfLaunch(launch: string): string {
   return launch.split("/", 1)[0] ?? "";
-}
-
-/** Returns the ID of a launch's run. Records of the first release name no runs. */
-export function runOfLaunch(launch: string): string | undefined {
-  return launch.slice(hashOfLaunch(launch).length + 1) || undefined;
 }
 
 /** Whether two launches follow from one request to start, even if the unit's file changed since. */
@@ -60,9 +56,8 @@ export function isClusterTimer({ timer, fleet }: UnitModel): boolean {
  * Returns the mark of a unit's current run, if that is one run of a timer's job, or of a folder's job that a
  * command has started. Its end is then recorded, whatever the outcome, and no reboot, move or new file repeats it.
  */
-export function timedRunOf(view: ClusterView, unit: string): Records["desired"]["timed"] {
-  const { state, run = "", timed } = view.desired.get(unit)?.value ?? {};
-  return state === "launched" && timed?.run === run ? timed : undefined;
+export function timedRunOf(view: ClusterView, unit: string): Pick<Run, "timer"> | undefined {
+  return decodeOnce(view.desired.get(unit)?.value);
 }
 
 /** Tells whether a unit is a container that each start of its pod starts, so that no run of it is a single one. */

@@ -1,39 +1,46 @@
-// The reader of runs. A run is stored in the fields that 0.7.0 reads and writes too, so that an update
-// or its rollback repeats no job.
+// Reads the one record of a unit's run.
 
-import type { Run } from "../kinds/runs.js";
-import type { Records } from "../records.js";
+import type { PastRun, Progress, Run } from "../kinds/runs.js";
 import type { ClusterView } from "../view/cluster-view.js";
-import { launchOf, runOfLaunch, timedRunOf } from "./launch.js";
+import { decodeRun, startOf } from "./stored-run.js";
 
-export type { Run, RunCause } from "../kinds/runs.js";
+export type { PastRun, Run, RunCause } from "../kinds/runs.js";
 
 /**
- * Returns a unit's latest run, or undefined if it was never launched. A worker can read those of its
- * own units. A run without an outcome is waiting or in progress.
+ * Returns the record of a unit's latest run, or undefined if it was never launched. Its progress may be
+ * that of an earlier file. A worker can read those of its own units. Pass `hash` if a machine has another file.
  */
-export function currentRunOf(view: ClusterView, unit: string): Run | undefined {
+export function recordedRunOf(
+  view: ClusterView,
+  unit: string,
+  hash: string | undefined = view.units.get(unit)?.value.hash,
+): Run | undefined {
   const desired = view.desired.get(unit)?.value;
-  // Records of the first release name no runs.
-  if (desired === undefined || (desired.run === undefined && desired.state !== "launched")) {
-    return undefined;
-  }
+  return decodeRun({ desired, finished: view.finished.get(unit)?.value, hash });
+}
 
-  const id = desired.run ?? "";
-  const origin = desired.origin?.run === id ? desired.origin : undefined;
-  const timed = desired.timed?.run === id ? desired.timed : undefined;
-  return {
-    id,
-    cause: origin?.cause ?? (timed?.timer === undefined ? "unknown" : "timer"),
-    once: timed !== undefined,
-    ...(origin && { requestedAt: origin.at }),
-    ...(timed?.timer !== undefined && { timer: timed.timer }),
-    ...progressOf(view, unit, desired),
-  };
+/** Returns a unit's latest run, as its history shows it. One without an outcome is waiting or in progress. */
+export function currentRunOf(view: ClusterView, unit: string): PastRun | undefined {
+  const run = recordedRunOf(view, unit);
+  if (run === undefined) return undefined;
+
+  const { id, cause, once, requestedAt, timer } = run;
+  const request = { id, cause, once, ...(requestedAt && { requestedAt }), ...(timer && { timer }) };
+  const isLaunched = view.desired.get(unit)?.value.state === "launched";
+  if (isLaunched && !appliesTo(run, view.units.get(unit)?.value.hash)) return request;
+
+  const stopped = isLaunched ? undefined : ({ result: "stopped" } as const);
+  const outcome = run.outcome ?? stopped;
+  return { ...request, ...startOf(run), ...(outcome && { outcome }) };
+}
+
+/** Tells whether a run's progress counts for a file. A new file starts a unit again, unless it runs once. */
+export function appliesTo(run: Run, hash: string | undefined): boolean {
+  return run.once || run.hash === hash;
 }
 
 /** Returns a unit's latest run, and the earlier ones if it is a job, newest first. Only managers have those. */
-export function runsOf(view: ClusterView, unit: string): readonly Run[] {
+export function runsOf(view: ClusterView, unit: string): readonly PastRun[] {
   const current = currentRunOf(view, unit);
   const past = view.records.pastRuns.get(unit)?.value.runs ?? [];
   if (current === undefined) return past;
@@ -42,43 +49,15 @@ export function runsOf(view: ClusterView, unit: string): readonly Run[] {
 }
 
 /** Tells whether a kept run is the current one. A new file or `flotilla restart` repeats a run under its ID. */
-export function isSameAttempt(kept: Run, current: Run): boolean {
+export function isSameAttempt(kept: PastRun, current: PastRun): boolean {
   if (kept.id !== current.id) return false;
   if (kept.startedAt && current.startedAt) return kept.startedAt === current.startedAt;
   return kept.outcome?.endedAt === current.outcome?.endedAt;
 }
 
-/** Returns the machine and the time of a run's start, as far as a record has them. */
-export function startOf(
-  record: Pick<Run, "machine" | "startedAt"> | undefined,
-): Pick<Run, "machine" | "startedAt"> {
-  const { machine, startedAt } = record ?? {};
-  return { ...(machine && { machine }), ...(startedAt && { startedAt }) };
-}
-
-function progressOf(
-  view: ClusterView,
-  unit: string,
-  { state, run, lastRun, exited }: Records["desired"],
-): Pick<Run, "machine" | "startedAt" | "outcome"> {
-  // A new file starts a launched unit again, so the results of its earlier files no longer count.
-  const started = lastRun && runOfLaunch(lastRun.launch) === run ? lastRun.launch : undefined;
-  const current = timedRunOf(view, unit) ? undefined : (launchOf(view, unit) ?? started);
-  const isOwn = (launch: string | undefined): boolean =>
-    launch !== undefined && runOfLaunch(launch) === run && launch === (current ?? launch);
-  const report = isOwn(lastRun?.launch) ? lastRun : undefined;
-  const finished = view.finished.get(unit)?.value;
-
-  if (finished && isOwn(finished.launch)) {
-    const outcome = { result: "succeeded", exitCode: 0, endedAt: finished.at } as const;
-    return { ...startOf(finished), outcome };
-  }
-  const start = startOf(report);
-  if (report?.exit) {
-    const { code, failed, interrupted, at } = report.exit;
-    const result = interrupted ? "interrupted" : failed ? "failed" : "succeeded";
-    return { ...start, outcome: { result, exitCode: code, ...(at && { endedAt: at }) } };
-  }
-  if (isOwn(exited)) return { ...start, outcome: { result: "succeeded", exitCode: 0 } };
-  return state === "launched" ? start : { ...start, outcome: { result: "stopped" } };
+/** Returns a run whose progress is replaced. */
+export function withProgress(run: Run, progress: Progress): Run {
+  const { id, cause, once, requestedAt, timer, inputs } = run;
+  const optional = { ...(requestedAt && { requestedAt }), ...(timer && { timer }) };
+  return { id, cause, once, ...optional, ...(inputs && { inputs }), ...progress };
 }

@@ -1,11 +1,11 @@
-// The one answer to "does this unit run, and why not?". Only this file knows which record has a result.
+// The one answer to "does this unit run, and why not?".
 
 import type { UnitRun } from "@flotilla/client";
-import type { RunReport } from "../kinds/runs.js";
 import type { Records, StateRecord } from "../records.js";
 import { fileOn } from "../rollouts/file-on.js";
 import type { ClusterView } from "../view/cluster-view.js";
-import { isSameRun, launchOf, runOfLaunch, timedRunOf } from "./launch.js";
+import { launchOf } from "./launch.js";
+import { appliesTo, type Run, recordedRunOf } from "./run-record.js";
 
 export type { UnitRun };
 
@@ -17,35 +17,22 @@ export function runOf(view: ClusterView, unit: string, machine?: string): UnitRu
   const desired = view.desired.get(unit)?.value;
   const hash = view.units.get(unit)?.value.hash;
   if (hash === undefined || view.isUnreadable("desired", unit)) return { type: "unknown" };
-  const launch = launchOf(view, unit, machine ? fileOn(view, unit, machine)?.hash : hash);
+  const file = (machine && fileOn(view, unit, machine)?.hash) || hash;
+  const launch = launchOf(view, unit, file);
   if (desired === undefined) return { type: "created" };
   if (launch === undefined) return notLaunched(desired, statesOf(view, unit, machine));
-  const finished = view.finished.get(unit)?.value;
-  if (finished?.launch === launch) {
-    const { machine, at, inputs } = finished;
-    return { type: "succeeded", launch, as: "job", machine, at, ...(inputs && { inputs }) };
-  }
   if (view.isUnreadable("finished", unit)) return { type: "unknown" };
-  const isTimed = timedRunOf(view, unit) !== undefined;
-  return recordedExit(desired, launch, isTimed) ?? reported(statesOf(view, unit, machine), launch);
+
+  const run = recordedRunOf(view, unit, file);
+  const recorded = run && appliesTo(run, file) ? recordedResult(run, launch) : undefined;
+  return recorded ?? reported(statesOf(view, unit, machine), launch);
 }
 
 /** Tells whether a job had completed before an update gave it the file with which it has failed. */
 export function hasEarlierResult(view: ClusterView, unit: string): boolean {
-  const earlier = view.finished.get(unit)?.value.launch;
-  const run = runOf(view, unit);
-  return earlier !== undefined && run.type === "failed" && isSameRun(earlier, run.launch);
-}
-
-/** Returns the last start or exit that the cluster has recorded for a unit. It may be of an earlier launch. */
-export function recordedRunOf(view: ClusterView, unit: string): RunReport | undefined {
-  return view.desired.get(unit)?.value.lastRun;
-}
-
-/** Tells whether a machine has started a unit since it was last asked to start, with whichever file. */
-export function hasBegun(view: ClusterView, unit: string, launch: string): boolean {
-  const recorded = recordedRunOf(view, unit);
-  return recorded !== undefined && isSameRun(recorded.launch, launch);
+  return (
+    recordedRunOf(view, unit)?.hasEarlierResult === true && runOf(view, unit).type === "failed"
+  );
 }
 
 /** Tells whether a run is that of a batch job that has done its work. Only a request with `again` repeats it. */
@@ -72,11 +59,9 @@ export function staysFinished(run: UnitRun): boolean {
 
 /** Tells whether a unit was asked to stop after its container had exited. */
 export function isStoppedAfterExit(view: ClusterView, unit: string): boolean {
-  const { state, run, exited, lastRun } = view.desired.get(unit)?.value ?? {};
-  if (state !== "loaded") return false;
-
-  const endedLaunches = [exited, lastRun?.exit && lastRun.launch];
-  return endedLaunches.some((launch) => launch !== undefined && runOfLaunch(launch) === run);
+  const isStopped = view.desired.get(unit)?.value.state === "loaded";
+  const outcome = isStopped ? recordedRunOf(view, unit)?.outcome : undefined;
+  return outcome !== undefined && outcome.as !== "job";
 }
 
 /** Tells whether a run is over on every machine that it may move to, and is no completed job. */
@@ -119,16 +104,15 @@ function notLaunched({ run, updateStop }: Records["desired"], states: StateRecor
   return { type: "stopped", by, isConfirmed: !states.some(isUp) };
 }
 
-function recordedExit(
-  { exited, lastRun }: Records["desired"],
+function recordedResult(
+  { outcome, machine = "", inputs }: Run,
   launch: string,
-  isTimed: boolean,
 ): UnitRun | undefined {
-  if (exited === launch) return { type: "succeeded", launch, as: "container" };
-  if (lastRun?.exit === undefined) return undefined;
-  if (isTimed ? !isSameRun(lastRun.launch, launch) : lastRun.launch !== launch) return undefined;
-  if (lastRun.exit.failed) return { type: "failed", launch, repeats: "never" };
-  return { type: "succeeded", launch, as: isTimed ? "container" : "command" };
+  if (outcome === undefined) return undefined;
+  const { result, as = "command", endedAt: at = 0 } = outcome;
+  if (result !== "succeeded") return { type: "failed", launch, repeats: "never" };
+  if (as !== "job") return { type: "succeeded", launch, as };
+  return { type: "succeeded", launch, as, machine, at, ...(inputs && { inputs }) };
 }
 
 function reported(states: StateRecord[], launch: string): UnitRun {

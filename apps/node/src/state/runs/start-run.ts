@@ -1,11 +1,11 @@
-// The writer of runs. Every launch of a unit takes its desired record from here, and so has a cause.
+// Every launch of a unit takes its desired record from here, and so has a cause.
 
 import type { Desired, Records } from "../records.js";
 import { newRequest } from "../units/pods.js";
 import type { ClusterView } from "../view/cluster-view.js";
-import { timedRunOf } from "./launch.js";
 import { runOf, startsAgain } from "./run.js";
-import type { RunCause } from "./run-record.js";
+import { type Run, type RunCause, recordedRunOf } from "./run-record.js";
+import { encodeRun } from "./stored-run.js";
 
 /** A request to start a unit. */
 export interface Start {
@@ -16,25 +16,32 @@ export interface Start {
   readonly again?: boolean;
   /** The same transaction gives the unit another file. */
   readonly hasNewFile?: boolean;
+  /** The hash of the unit's file. The causes `resume` and `direct` need it. */
+  readonly hash?: string;
+}
+
+/** Returns a run that has yet to start. */
+export function newRun({ id, cause }: Start): Run {
+  return { id, cause, once: false, requestedAt: Date.now() };
 }
 
 /** Returns the desired record of a unit that starts a new run. `known` is its present one. */
 export function withNewRun(
   known: Records["desired"] | undefined,
-  { id, cause }: Start,
+  start: Start,
+  fields: Pick<Partial<Run>, "once" | "timer"> = {},
 ): Records["desired"] {
-  return withCause({ ...known, state: "launched", run: id }, cause);
+  return encodeRun({ ...known, state: "launched" }, { ...newRun(start), ...fields }, start.hash);
 }
 
-/** Returns a desired record whose run has this cause. A new file starts a unit again within its run. */
-export function withCause(record: Records["desired"], cause: RunCause): Records["desired"] {
-  return { ...record, origin: { run: record.run ?? "", cause, at: Date.now() } };
-}
-
-/** Returns a desired record whose run no reboot, move or new file repeats. `timer` has launched it. */
-export function asSingleRun(record: Records["desired"], timer?: string): Records["desired"] {
-  const run = record.run ?? "";
-  return { ...record, timed: timer === undefined ? { run } : { run, timer } };
+/** Returns the desired record of a unit whose run a new file or a restart repeats. It has other inputs then. */
+export function withRepeatedRun(
+  known: Records["desired"],
+  run: Run,
+  cause: RunCause,
+): Records["desired"] {
+  const { inputs: _inputs, ...rest } = run;
+  return encodeRun(known, { ...rest, cause, requestedAt: Date.now() });
 }
 
 /**
@@ -53,8 +60,10 @@ export function requestedRecord(
 
   const isNewRun = known?.state !== "launched" || startsAgain(runOf(view, unit), start.again);
   if (isNewRun) return withRunOf(view, unit, requested, start);
-  const isRestarted = start.hasNewFile && timedRunOf(view, unit) === undefined;
-  return isRestarted ? withCause(requested, start.cause) : requested;
+
+  const run = recordedRunOf(view, unit);
+  if (run === undefined || run.once || !start.hasNewFile) return requested;
+  return withRepeatedRun(requested, run, start.cause);
 }
 
 /** Like {@link withNewRun}, for a unit that may be a job which only commands start. */
@@ -64,11 +73,10 @@ export function withRunOf(
   known: Records["desired"] | undefined,
   start: Start,
 ): Records["desired"] {
-  const record = withNewRun(known, start);
-  return start.cause === "command" && isJobOnDemand(view, unit) ? asSingleRun(record) : record;
+  return withNewRun(known, start, { once: start.cause === "command" && isJobOnDemand(view, unit) });
 }
 
-/** Tells whether a unit would run at each boot once it is launched, although only commands should run it. */
+/** Tells whether a unit would run with each new file once it is launched, although only commands should run it. */
 export function isJobOnDemand(view: ClusterView, unit: string): boolean {
   return view.constraints.some((rule) => rule.isJobOnDemand?.(unit, view));
 }

@@ -52,6 +52,12 @@ export function followsPod(container: string, pod: string, view: ClusterView): b
   return own.value.follows === requestOf(asked.value) || own.modRevision >= asked.modRevision;
 }
 
+/** Tells whether a container has yet to follow its pod's last request. A write of its record would drop that. */
+export function isBehindPod(unit: string, view: ClusterView): boolean {
+  const pod = podOf(view.units.get(unit)?.value.content)?.unit;
+  return pod !== undefined && !followsPod(unit, pod, view);
+}
+
 /**
  * Tells whether a container, or an instance of a template, is in a launched pod and has outdated
  * records. The leader updates them a moment after the pod's. Until then, it looks missing or stopped.

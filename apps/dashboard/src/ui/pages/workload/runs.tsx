@@ -62,7 +62,8 @@ function timeText({ startedAt, requestedAt, endedAt }: JobRun): string {
   return time === undefined ? "–" : logTime(time);
 }
 
-function resultText({ status, exitCode }: JobRun): string {
+function resultText({ status, exitCode, reason }: JobRun): string {
+  if (reason !== undefined) return `${status}: ${reason}`;
   return status === "failed" && exitCode ? `failed with code ${exitCode}` : status;
 }
 

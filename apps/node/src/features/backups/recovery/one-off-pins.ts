@@ -1,4 +1,5 @@
 import type { Records } from "../../../state/records.js";
+import { decodeRun } from "../../../state/runs/stored-run.js";
 import { inheritHash, unitHash } from "../../../state/units/unit-hash.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 
@@ -18,7 +19,8 @@ export function repinOneOff(
   const { model, oneOff } = parseUnit(unit, content);
   if (oneOff === undefined || model?.fleet.machineId === undefined) return undefined;
 
-  const isUnrecorded = desired?.state === "launched" && !desired.lastRun && !desired.exited;
+  const run = decodeRun({ desired, finished: undefined, hash: unitHash(content) });
+  const isUnrecorded = desired?.state === "launched" && run?.hash === undefined;
   if (isUnrecorded && model.service?.restart !== "always") return undefined;
 
   const edited = content.replaceAll(/^MachineID=.*$/gm, `MachineID=${machine}`);

@@ -2,6 +2,8 @@ import type { KeyValue } from "@flotilla/kv";
 import type { UnitModel } from "@flotilla/units";
 import { hostDataOf } from "../../../state/data/local-data.js";
 import { TRIAL } from "../../../state/membership/trial.js";
+import { withInputs } from "../../../state/runs/job-inputs.js";
+import { decodeRun, encodeCompletion } from "../../../state/runs/stored-run.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
 import { splitName } from "../../data/index.js";
 import { declaresHome } from "../../volumes/index.js";
@@ -253,18 +255,17 @@ async function editJobs(
 ): Promise<string[]> {
   const notes = new Set<string>();
   const [units, desired] = [await records.list("unit"), await records.list("desired")];
-  for (const [unit, result] of await records.list("finished")) {
+  for (const [unit, finished] of await records.list("finished")) {
+    const run = decodeRun({ desired: desired.get(unit), finished, hash: units.get(unit)?.hash });
+    const restored = run && !run.once && encodeCompletion(withInputs(run, { isRestored: true }));
     const { compose, folder } = parseUnit(unit, units.get(unit)?.content ?? "");
-    if (compose === undefined || desired.get(unit)?.timed) continue;
+    if (compose === undefined || !restored) continue;
     const { project, service } = compose;
     const isNewer = manifest.items
       .filter((item) => item.project === project && copies.has(item.key))
-      .some(({ key }) => result.at > (newest?.get(key)?.time ?? result.at));
+      .some(({ key }) => restored.at > (newest?.get(key)?.time ?? restored.at));
     if (!isNewer) continue;
-    await records.put("finished", unit, {
-      ...result,
-      inputs: { ...result.inputs, isRestored: true },
-    });
+    await records.put("finished", unit, restored);
     const next = folder ? `deploy of folder ${project}` : `up of project ${project}`;
     notes.add(`The data may lack the work of job ${service}. The next ${next} runs it again.`);
   }

@@ -4,6 +4,7 @@ import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-
 import { ADMIN, IMAGE, pod, service } from "../../../../test/support/deployment-world.js";
 import { retainedReferences } from "../../../state/data/retained.js";
 import { launchOf } from "../../../state/runs/launch.js";
+import { recordedRunOf } from "../../../state/runs/run-record.js";
 import { anonymousName, listVolumes } from "../../volumes/index.js";
 import { whyNotRestorable } from "../accept/restorable.js";
 
@@ -90,7 +91,7 @@ describe("the jobs of a restored revision", () => {
     const { phase } = await world.deploy(ROLLBACK);
     // A machine takes this result over, and does not start the container.
     const lastRun = (unit: string) => world.view.desired.get(unit).value.lastRun;
-    expect([phase, lastRun(init)]).toEqual(["done", completed()]);
+    expect([phase, lastRun(init)]).toMatchObject(["done", completed()]);
     expect(lastRun("shop-app@1.service")).toBeUndefined();
     expect(started(world)).toContain("start app@1 v1");
   });
@@ -123,9 +124,8 @@ describe("a restored container in a pod", () => {
 
     const { phase } = await world.deploy({ ...ROLLBACK, revision: 2 });
     expect([phase, world.view.units.get(APP).value.hash]).toEqual(["done", hash]);
-    expect(world.view.desired.get(APP).value.lastRun).toEqual({
-      launch: launchOf(world.view, APP),
-    });
+    const { cause, hash: startedWith } = recordedRunOf(world.view, APP);
+    expect([cause, startedWith]).toEqual(["resume", undefined]);
   });
 
   it("keeps its result if it does not start with the pod, and has completed", async () => {
@@ -144,7 +144,7 @@ describe("a restored container in a pod", () => {
     await world.up(withTool(2), { checkpoint: true });
 
     const { phase } = await world.deploy(ROLLBACK);
-    expect([phase, world.view.desired.get(APP).value.lastRun]).toEqual(["done", completed()]);
+    expect([phase, world.view.desired.get(APP).value.lastRun]).toMatchObject(["done", completed()]);
   });
 });
 

@@ -1,9 +1,13 @@
 import type { DeploymentFailure } from "@flotilla/client";
 import { serviceOfUnitName } from "@flotilla/internal/compose";
 import type { StartCondition } from "@flotilla/units";
-import { isHopeless, namesOf, unmetConditions } from "../../../state/ordering/start-conditions.js";
-import { launchOf } from "../../../state/runs/launch.js";
-import { hasBegun } from "../../../state/runs/run.js";
+import {
+  isHopeless,
+  namesOf,
+  unmetConditions,
+  waitOf,
+} from "../../../state/ordering/start-conditions.js";
+import { recordedRunOf } from "../../../state/runs/run-record.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
 import { hasStatus } from "../plan/project-state.js";
 import { UNPLACED, UNPLACED_MS } from "../plan/unplaced.js";
@@ -16,8 +20,8 @@ export function blockedStart(unit: ProjectUnit, run: StepRun): DeploymentFailure
   const { name, model, service, containers } = unit;
   const { view, models } = run;
   const isWaiting = containers.some(({ state }) => state !== undefined && !state.launched);
-  const launch = launchOf(view, name);
-  if (!isWaiting || launch === undefined || hasBegun(view, name, launch)) return undefined;
+  if (!isWaiting || unit.desired !== "launched") return undefined;
+  if (waitOf(recordedRunOf(view, name)) !== "conditions") return undefined;
 
   const unmet = model ? unmetConditions(model, view, models) : [];
   const hopeless = unmet.filter((condition) => isHopeless(condition, view, models));

@@ -1,5 +1,6 @@
 import type { LifecycleRequest } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
+import type { PlannedRun } from "./program.js";
 import type { ProjectUnit } from "./project-reader.js";
 import {
   conditionsOf,
@@ -24,10 +25,8 @@ export interface Service {
   readonly isBrief: boolean;
   /** The services that it waits for. */
   readonly needs: Service[];
-  /** As in Docker, it does not wait for dependencies, because the command does not start them. */
-  readonly skipsWaits: boolean;
-  /** It has run under another engine, so it waits only for dependencies that are not stopped. */
-  readonly resumes?: boolean;
+  /** `resume` if it has run under another engine, and `direct` if the command leaves its dependencies out. */
+  readonly cause?: PlannedRun["cause"];
 }
 
 /** Returns the selected services. `start` adds their dependencies, and `restart` those that follow them. */
@@ -66,6 +65,7 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
     const own = units.filter(({ service }) => service === name);
     const isAlone = request.units !== undefined || isRestartedAlone(own, request, state);
     const isListed = request.services?.includes(name) === true;
+    const isDirect = isAlone && !awaitsUnfinishedJob(own, state);
     return {
       name,
       containers: own.filter(({ role }) => role === "container"),
@@ -74,8 +74,7 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
       isAwaited: request.asDependencies?.awaited.includes(name) === true,
       isBrief: request.units !== undefined,
       needs: [],
-      skipsWaits: isAlone && !resumes && !awaitsUnfinishedJob(own, state),
-      resumes,
+      cause: resumes ? "resume" : isDirect ? "direct" : undefined,
     };
   });
 

@@ -3,6 +3,7 @@ import { hasPostStart } from "./hooks.js";
 import { isJob } from "./is-job.js";
 import type { Service } from "./lifecycle-services.js";
 import { namesOf } from "./names.js";
+import { completedRun, runsFor } from "./planned-runs.js";
 import type { Step } from "./program.js";
 import type { ProgramBuilder } from "./program-builder.js";
 import type { ProjectUnit } from "./project-reader.js";
@@ -68,7 +69,8 @@ export function completionSteps(
   const due = containers.filter((unit) => completed.includes(unit.name) && isDown(unit));
   if (due.length === 0) return [];
   builder.runs.push(...due.map(({ name, content }) => ({ name, content })));
-  return [{ type: "put", units: namesOf(due), desired: "launched", completedAt: at }];
+  const runs = runsFor(namesOf(due), completedRun(at));
+  return [{ type: "put", units: namesOf(due), desired: "launched", runs }];
 }
 
 /** Returns the step that starts a stopped timer. */
@@ -122,7 +124,7 @@ export function restartSteps(
  */
 export function launchSteps(
   builder: ProgramBuilder,
-  { skipsWaits, resumes }: Pick<Service, "skipsWaits" | "resumes">,
+  { cause }: Pick<Service, "cause">,
   stopped: readonly ProjectUnit[],
   state: ProjectState,
 ): Step[] {
@@ -137,11 +139,11 @@ export function launchSteps(
   const podMembers = state.units.filter(({ pod }) => pods.some(({ name }) => name === pod));
   const keeps = namesOf(podMembers.filter((unit) => !stopped.includes(unit)));
   const put: Step = { type: "put", units: namesOf(launched), desired: "launched", again, keeps };
-  // A container that waits already needs a new run, because only that can be marked.
   const hasWaits = launched.some(({ model }) => conditionsOf(model).length > 0);
-  const atOnce = skipsWaits && hasWaits && { again: true, hasRun: true, skipsWaits };
+  const runs = cause && hasWaits ? runsFor(namesOf(launched), { cause }) : undefined;
   return [
-    { ...put, ...atOnce, ...(resumes && hasWaits && { hasRun: true }) },
+    // A container that waits already needs a new run, because a run keeps its cause.
+    runs ? { ...put, runs, again: again || cause === "direct" } : put,
     { type: "await", until: "started", units: namesOf(stopped), mayVanish: true },
   ];
 }

@@ -116,7 +116,7 @@ function addOneOff(
   if (action === "start" && isRunning(unit) && !hasStatus(unit, "stopping")) return;
   const steps = [
     ...stopSteps(builder, { containers: [unit], timer: undefined }),
-    ...(action === "stop" ? [] : launchSteps(builder, { skipsWaits: false }, [unit], state)),
+    ...(action === "stop" ? [] : launchSteps(builder, {}, [unit], state)),
   ];
   if (steps.length === 0) return;
   builder.add({ service: unit.shortName, action, deadlineMs: builder.stopMs, after: [], steps });

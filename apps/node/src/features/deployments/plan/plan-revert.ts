@@ -1,4 +1,5 @@
 import { namesOf } from "./names.js";
+import { completedRun, RESUMED, runsFor } from "./planned-runs.js";
 import type { Revert, Step } from "./program.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { hasStatus, isLive, type ProjectState } from "./project-state.js";
@@ -80,9 +81,10 @@ function putBack(unit: ProjectUnit, all: readonly ProjectUnit[]): Step {
     units: [name],
     file: hash,
     desired: desired === "launched" && !isLive(unit) ? "loaded" : desired,
-    hasRun: true,
-    begun: namesOf(members.filter(isLive)),
-    exited: namesOf(exited),
+    runs: {
+      ...runsFor([name, ...namesOf(members.filter(isLive))], RESUMED),
+      ...runsFor(namesOf(exited), completedRun()),
+    },
     keeps: namesOf(members.filter((member) => !isLive(member) && !exited.includes(member))),
     ...(target && { machines: { [name]: target } }),
   };

@@ -6,10 +6,17 @@
 
 import type { DeploymentPlan, PostProjectCheck } from "@flotilla/client";
 import type { Desired, RolloutRecord } from "../../../state/records.js";
+import type { Run } from "../../../state/runs/run-record.js";
 import type { CaptureJob } from "../../data/index.js";
 import type { TagDigests } from "../../images/index.js";
 import type { TaskRecord } from "../records.js";
 import type { UpdateStop } from "./update-stop.js";
+
+/** A run that a step writes. By default it has the deployment's cause. With an outcome, it never starts. */
+export type PlannedRun = Pick<Run, "outcome" | "inputs"> & { readonly cause?: "resume" | "direct" };
+
+/** A step that gives units a file and a desired state. */
+export type PutStep = Extract<WriteStep, { type: "put" }>;
 
 /** A step that changes records, in the same transaction that records its completion. */
 export type WriteStep =
@@ -21,20 +28,10 @@ export type WriteStep =
       readonly file?: string;
       /** Starts another run even of a unit that has completed. */
       readonly again?: boolean;
-      /** Records the run as completed at this time, so that it never starts. */
-      readonly completedAt?: number;
-      /** The digest of the files that it has completed for. */
-      readonly completedFor?: string;
-      /** Records the run as begun. As after a reboot, it then waits for no service that is stopped. */
-      readonly hasRun?: boolean;
-      /** With `hasRun`, its first start waits for no service at all. */
-      readonly skipsWaits?: boolean;
+      /** The runs that differ from an ordinary start, by unit or by container of a pod. */
+      readonly runs?: Readonly<Record<string, PlannedRun>>;
       /** A stopped unit then counts as one that has never run, so that other units may start it. */
       readonly forgetsRun?: boolean;
-      /** Containers of the pod whose run is recorded as begun. */
-      readonly begun?: readonly string[];
-      /** Containers of the pod that are recorded as having exited successfully, so that they stay stopped. */
-      readonly exited?: readonly string[];
       /** Containers of these pods that keep their own desired state, instead of taking their pod's. */
       readonly keeps?: readonly string[];
       /** The machines of the units that these take the place of, by unit. */
@@ -92,7 +89,7 @@ export interface AwaitStep {
   readonly mayVanish?: boolean;
   /** A failure only ends the wait. */
   readonly mayFail?: boolean;
-  /** The volumes and the digest of the files to record for the jobs that have completed by its end. */
+  /** The volumes of its jobs, and the digest of their files if the deployment has started them. */
   readonly inputs?: { readonly volumes: readonly string[]; readonly files?: string };
 }
 

@@ -3,7 +3,8 @@ import { podNameOf } from "@flotilla/units/internal";
 import { encodeRecord } from "../../../state/records.js";
 import { isBatch } from "../../../state/runs/launch.js";
 import type { RunCause } from "../../../state/runs/run-record.js";
-import { requestedRecord, withNewRun, withRunOf } from "../../../state/runs/start-run.js";
+import { newRun, requestedRecord, withNewRun, withRunOf } from "../../../state/runs/start-run.js";
+import { runOps } from "../../../state/runs/write-run.js";
 import { nextFile } from "../../../state/units/next-file.js";
 import { checkPodChange, podOf } from "../../../state/units/pods.js";
 import { parseUnit } from "../../../state/units/unit-models.js";
@@ -12,9 +13,9 @@ import { putOp, unitHash } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import { containerFile } from "../../pods/index.js";
 import { homeFromContainers } from "../../volumes/index.js";
-import type { Program, WriteStep } from "./program.js";
+import type { PlannedRun, Program, PutStep as Step } from "./program.js";
 
-type PutStep = Omit<Extract<WriteStep, { type: "put" }>, "type" | "units">;
+type PutStep = Omit<Step, "type" | "units">;
 
 interface PutContext extends Pick<FeatureContext, "keys" | "view"> {
   readonly files: Program["files"];
@@ -28,7 +29,7 @@ interface PutContext extends Pick<FeatureContext, "keys" | "view"> {
 /** Returns the writes that give a unit a file and a desired state. */
 export function putOps(unit: string, step: PutStep, context: PutContext): RequestOp[] {
   const { keys, view, files } = context;
-  const { file, completedAt } = step;
+  const { file } = step;
   refuseUnreadable(unreadableOfUnit(view, unit));
   const known = view.units.get(unit)?.value;
   const content = file === undefined ? known?.content : files[file];
@@ -45,8 +46,13 @@ export function putOps(unit: string, step: PutStep, context: PutContext): Reques
   }
   if (known === undefined) ops.push(...placeOps(unit, content, step, context));
 
-  if (completedAt !== undefined)
-    return [...ops, ...completedOps(unit, content, step, completedAt, context)];
+  const planned = step.runs?.[unit];
+  if (planned?.outcome) {
+    const { model } = parseUnit(unit, content);
+    const as = model !== undefined && isBatch(model) ? "job" : "container";
+    const ended = { ...planned, outcome: { ...planned.outcome, as } } as const;
+    return [...ops, ...plannedRunOps(unit, unitHash(content), ended, context)];
+  }
   return [
     ...ops,
     desiredOp(unit, content, step, context),
@@ -55,50 +61,34 @@ export function putOps(unit: string, step: PutStep, context: PutContext): Reques
   ];
 }
 
-/** Returns the writes that give a unit a run which has completed already, and so never starts. */
-function completedOps(
+/** Returns the writes that launch a unit with a planned run. `hash` is that of its file. */
+function plannedRunOps(
   unit: string,
-  content: string,
-  { completedFor }: PutStep,
-  at: number,
+  hash: string,
+  planned: PlannedRun,
   { keys, view, id, cause }: PutContext,
 ): RequestOp[] {
-  const launch = `${unitHash(content)}/${id}`;
-  const desired = withNewRun(view.desired.get(unit)?.value, { id, cause });
-  const { model } = parseUnit(unit, content);
-  if (model === undefined || !isBatch(model)) {
-    return [putOp(keys.desired(unit), encodeRecord("desired", { ...desired, exited: launch }))];
-  }
-
-  const machine = view.schedule.get(unit)?.value.machine ?? "";
-  const finished = {
-    launch,
-    machine,
-    at,
-    ...(completedFor && { inputs: { files: completedFor } }),
-  };
-  return [
-    putOp(keys.desired(unit), encodeRecord("desired", desired)),
-    putOp(keys.finished(unit), encodeRecord("finished", finished)),
-  ];
+  const start = { id, cause: planned.cause ?? cause, hash };
+  const desired = withNewRun(view.desired.get(unit)?.value, start);
+  const machine = view.schedule.get(unit)?.value.machine;
+  const progress = planned.outcome && { hash, ...(machine && { machine }) };
+  return runOps(keys, unit, desired, { ...newRun(start), ...planned, ...progress });
 }
 
 /** Returns the write of a unit's desired state, with a new run if the step starts it. */
 function desiredOp(
   unit: string,
   content: string,
-  { desired: state, again, hasRun, skipsWaits, forgetsRun, updateStop }: PutStep,
+  { desired: state, again, runs, forgetsRun, updateStop }: PutStep,
   { keys, view, id, cause }: PutContext,
 ): RequestOp {
   const known = view.desired.get(unit)?.value;
-  const hasNewFile = unitHash(content) !== view.units.get(unit)?.value.hash;
-  let record = requestedRecord(view, unit, state, { id, cause, hasNewFile });
-  if (again && state === "launched") record = withRunOf(view, unit, record, { id, cause });
+  const hash = unitHash(content);
+  const hasNewFile = hash !== view.units.get(unit)?.value.hash;
+  const start = { id, cause: runs?.[unit]?.cause ?? cause, hash, hasNewFile };
+  let record = requestedRecord(view, unit, state, start);
+  if (again && state === "launched") record = withRunOf(view, unit, record, start);
 
-  if (hasRun && record.run !== known?.run) {
-    const lastRun = { launch: `${unitHash(content)}/${id}`, ...(skipsWaits && { skipsWaits }) };
-    record = { ...record, lastRun };
-  }
   if (updateStop) record = { ...record, updateStop: { ...updateStop, run: known?.run ?? "" } };
   if (forgetsRun) delete record.run;
   return putOp(keys.desired(unit), encodeRecord("desired", record));
@@ -139,27 +129,26 @@ function keptOps(
   });
 }
 
-/** Records the runs of a pod's containers as begun or as ended. */
+/** Returns the writes of the planned runs of a pod's containers. */
 function containerRunOps(
   pod: string,
   content: string,
-  { begun = [], exited = [] }: Pick<PutStep, "begun" | "exited">,
-  { keys, view, id, cause }: PutContext,
+  { file: key, runs }: PutStep,
+  context: PutContext,
 ): RequestOp[] {
-  const names = [...begun, ...exited];
-  const model = names.length === 0 ? undefined : parseUnit(pod, content).model;
+  const { keys, view } = context;
+  // Without a new file, the containers exist, and the step names them among its units.
+  const model = runs && key !== undefined ? parseUnit(pod, content).model : undefined;
   if (model?.pod === undefined) return [];
 
   return model.pod.containers.flatMap((container) => {
     const { name } = container.model.name;
-    if (!names.includes(name)) return [];
+    const planned = runs?.[name];
+    if (planned === undefined) return [];
     const file = containerFile(container, model, { content, hash: unitHash(content) }, view);
-    const end = exited.includes(name) && { exit: { code: 0, failed: false } };
-    const lastRun = { launch: `${file.hash}/${id}`, ...end };
-    const launched = withNewRun(view.desired.get(name)?.value, { id, cause });
     return [
       putOp(keys.unit(name), encodeRecord("unit", nextFile(view, name, file))),
-      putOp(keys.desired(name), encodeRecord("desired", { ...launched, lastRun })),
+      ...plannedRunOps(name, file.hash, planned, context),
     ];
   });
 }

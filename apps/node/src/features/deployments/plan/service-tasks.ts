@@ -6,7 +6,7 @@ import type { AwaitStep, Gate, Step, Task } from "./program.js";
 import type { ProgramBuilder } from "./program-builder.js";
 import { conditionsOf, type ProjectState } from "./project-state.js";
 import type { Regrouping } from "./regrouping.js";
-import { publicAction, type ServiceChange } from "./service-change.js";
+import { deploysNewVersion, publicAction, type ServiceChange } from "./service-change.js";
 import { createSteps, desiredOf, launchSteps } from "./service-steps.js";
 import type { StartOrder } from "./start-order.js";
 import type { Member, Wanted } from "./wanted.js";
@@ -193,7 +193,9 @@ function readinessStep(member: Member, change: ServiceChange, state: ProjectStat
   const stable = plan.action === "none" || wasMonitored ? running : [];
 
   const alreadyFailing = failedStarts(member.service, state.units);
-  const inputs = jobVolumes && { volumes: jobVolumes, ...(files && { files }) };
+  // A job that began before this deployment may not have seen its files.
+  const startsAll = deploysNewVersion(plan) || running.length === 0;
+  const inputs = jobVolumes && { volumes: jobVolumes, ...(startsAll && files && { files }) };
   return {
     type: "await",
     until: isUnawaited ? "started" : "ready",

@@ -13,6 +13,7 @@ import {
 } from "../../../state/writes/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Program } from "../plan/program.js";
+import { decodeProgram, encodeProgram } from "../plan/stored-put.js";
 import type { DeploymentRecord } from "../records.js";
 import { DeploymentQueue } from "./queue.js";
 import { isUndoable } from "./undoable.js";
@@ -219,7 +220,7 @@ export class DeploymentLog {
   /** Stores a program. Resolves to false if the deployment has one already. */
   async saveProgram(stored: StoredDeployment, program: Program): Promise<boolean> {
     const { store } = this.#options;
-    const bytes = Buffer.from(JSON.stringify(program));
+    const bytes = Buffer.from(encodeProgram(program));
     for (let start = 0; start < bytes.length; start += PART_BYTES) {
       const key = this.#prefix(stored) + `${start / PART_BYTES}`.padStart(4, "0");
       const request = { key: Buffer.from(key), value: bytes.subarray(start, start + PART_BYTES) };
@@ -233,7 +234,7 @@ export class DeploymentLog {
   async program(stored: StoredDeployment): Promise<Program | undefined> {
     const { kvs } = await this.#options.store.range(this.#prefix(stored), { prefix: true });
     try {
-      return JSON.parse(Buffer.concat(kvs.map(({ value }) => value)).toString()) as Program;
+      return decodeProgram(Buffer.concat(kvs.map(({ value }) => value)).toString());
     } catch {
       return undefined;
     }

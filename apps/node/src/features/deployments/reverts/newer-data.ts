@@ -2,9 +2,11 @@
  * The one rule for every automatic way back: an earlier image never starts on data that a newer image
  * could write to, because that may have migrated it. Data that is reached over the network is not seen.
  */
+
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import type { UnitModel } from "@flotilla/units";
 import type { UnitRecord } from "../../../state/records.js";
+import { recordedRunOf } from "../../../state/runs/run-record.js";
 import { withContainers } from "../../../state/units/pods.js";
 import {
   below,
@@ -102,7 +104,12 @@ function overlaps(a: Place, b: Place): boolean {
 /** Lists the cluster's units, except templates and those that were only submitted. */
 function deployedVersions({ view }: Known): Version[] {
   return [...view.units]
-    .filter(([unit]) => view.schedule.has(unit) || view.finished.has(unit) || view.states.has(unit))
+    .filter(
+      ([unit]) =>
+        view.schedule.has(unit) ||
+        view.states.has(unit) ||
+        recordedRunOf(view, unit)?.outcome?.as === "job",
+    )
     .map(([unit, { value: file }]) => ({ unit, file }));
 }
 

@@ -13,6 +13,7 @@ import type { UnitReader } from "../../../api/unit-info.js";
 import { isConfined } from "../../../state/capabilities/confined.js";
 import type { StateRecord, UnitRecord } from "../../../state/records.js";
 import { fileOn } from "../../../state/rollouts/file-on.js";
+import { recordedRunOf } from "../../../state/runs/run-record.js";
 import { isInCopy } from "../../../state/units/copy-pin.js";
 import type { FeatureContext } from "../../feature.js";
 import { pinnedImages } from "../../images/index.js";
@@ -174,7 +175,9 @@ function exitCodeOf(
   if (shown?.mainPid) return undefined;
   const reported = state?.container?.exitCode;
   if (reported !== undefined || !hasEnded(status) || unit.run?.type === "created") return reported;
-  const recorded = (state?.run ?? view.desired.get(unit.name)?.value.lastRun)?.exit?.code;
+  const recorded = state?.run
+    ? state.run.exit?.code
+    : recordedRunOf(view, unit.name)?.outcome?.exitCode;
   // A stored unit without a generation has no record of its exit, so it may have run.
   const hasNeverRun =
     status === "stopped" && unit.generation !== undefined && !state?.container?.startedAt;

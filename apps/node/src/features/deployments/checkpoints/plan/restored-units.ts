@@ -1,8 +1,8 @@
 import type { UnitModel } from "@flotilla/units";
 import type { Desired } from "../../../../state/records.js";
-import { hashOfLaunch, isBatch, launchOf } from "../../../../state/runs/launch.js";
-import { holdsNothing, isFinished, recordedRunOf, runOf } from "../../../../state/runs/run.js";
-import { currentRunOf } from "../../../../state/runs/run-record.js";
+import { isBatch, launchOf } from "../../../../state/runs/launch.js";
+import { holdsNothing, isFinished, runOf } from "../../../../state/runs/run.js";
+import { recordedRunOf } from "../../../../state/runs/run-record.js";
 import { withContainers } from "../../../../state/units/pods.js";
 import { isFromCompose, parseUnit } from "../../../../state/units/unit-models.js";
 import type { Checkpoint } from "../../../data/index.js";
@@ -10,6 +10,7 @@ import type { StoredRevision } from "../../../projects/index.js";
 import { isJob } from "../../plan/is-job.js";
 import { templateOf } from "../../plan/names.js";
 import { planUp, readAll, type Target } from "../../plan/plan-up.js";
+import { completedRun, RESUMED, runsFor } from "../../plan/planned-runs.js";
 import { isWrite, type Program, type Step, type WriteStep } from "../../plan/program.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
 import type { ProjectState } from "../../plan/project-state.js";
@@ -49,12 +50,12 @@ export function unitResults({ units }: ProjectState, { view }: PlanOptions): Uni
 function isStoppedAfterSuccess(unit: ProjectUnit, view: PlanOptions["view"]): boolean {
   const { name, role, desired, content, hash, pod } = unit;
   if (role !== "container" || desired !== "loaded" || !isFromCompose(content)) return false;
-  if (currentRunOf(view, name)?.outcome?.result !== "succeeded") return false;
+  const run = recordedRunOf(view, name);
+  if (run?.outcome?.result !== "succeeded") return false;
 
   // An update of a running pod changes the files of all its containers, but starts only the selected ones.
   if (pod !== undefined && launchOf(view, pod) !== undefined) return true;
-  const launch = recordedRunOf(view, name)?.launch ?? view.finished.get(name)?.value.launch;
-  return launch !== undefined && hashOfLaunch(launch) === hash;
+  return run.hash === hash;
 }
 
 /**
@@ -200,26 +201,26 @@ function withJobResults(
       const result = results[name];
       if (result ? result === "completed" : isPresumedComplete(name, file, revision)) {
         completed.add(name);
-        const completedFor = jobFiles[name];
-        return { ...put, completedAt: jobEnds[name] ?? at, ...(completedFor && { completedFor }) };
+        return { ...put, runs: { [name]: completedRun(jobEnds[name] ?? at, jobFiles[name]) } };
       }
 
       const containers = containersIn(name, file);
       const exited = containers.filter((container) => results[container] === "completed");
       for (const container of exited) completed.add(container);
-      const begun = containers.filter((container) => resumed.has(container));
+      const returning = [name, ...containers].filter((unit) => resumed.has(unit));
+      const runs = { ...runsFor(returning, RESUMED), ...runsFor(exited, completedRun()) };
       // The store refuses a transaction that writes a container's desired state twice.
       const keeps = (step.keeps ?? []).filter((container) => !exited.includes(container));
 
       // A job that has completed since must run again, because the data lacks its result.
       const again = result === "launched";
-      return { ...put, again, exited, begun, keeps, ...(resumed.has(name) && { hasRun: true }) };
+      return { ...put, again, runs, keeps };
     });
   });
   return { writes, completed };
 }
 
-/** Returns the units that start as having run before, and so wait for no service that is stopped. */
+/** Returns the units that only resume, and so wait for no service that is stopped. */
 function resumedUnits(
   program: Program,
   writes: readonly WriteStep[],
