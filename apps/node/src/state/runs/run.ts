@@ -60,8 +60,8 @@ export function staysFinished(run: UnitRun): boolean {
 /** Tells whether a unit was asked to stop after its container had exited. */
 export function isStoppedAfterExit(view: ClusterView, unit: string): boolean {
   const isStopped = view.desired.get(unit)?.value.state === "loaded";
-  const outcome = isStopped ? recordedRunOf(view, unit)?.outcome : undefined;
-  return outcome !== undefined && outcome.as !== "job";
+  const run = isStopped ? recordedRunOf(view, unit) : undefined;
+  return run?.outcome !== undefined && (run.once || run.outcome.as !== "job");
 }
 
 /** Tells whether a run is over on every machine that it may move to, and is no completed job. */

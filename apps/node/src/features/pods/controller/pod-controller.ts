@@ -77,7 +77,9 @@ export class PodController implements Controller {
     const { keys, view, models } = this.#options;
     const changes = containerChanges(pod, view, models);
     if (changes.length === 0) return this.#confirm(pod, leadership);
-    const cause = currentRunOf(view, pod)?.cause ?? "unknown";
+    // These two causes apply only to the containers that their deployment has named.
+    const ofPod = currentRunOf(view, pod)?.cause ?? "unknown";
+    const cause = ofPod === "resume" || ofPod === "direct" ? "deploy" : ofPod;
     const success = changes.flatMap(({ name, file, desired }) => [
       ...(file ? [putOp(keys.unit(name), encodeRecord("unit", nextFile(view, name, file)))] : []),
       ...(desired ? [requestOp({ keys, view }, name, desired, { cause })] : []),
