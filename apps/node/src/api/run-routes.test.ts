@@ -77,7 +77,7 @@ it("lists the current run before the earlier ones", () => {
     },
   );
   expect(job.runs).toEqual([
-    { cause: "rollback", status: "waiting", requestedAt: 40 },
+    { cause: "rollback", status: "waiting", reason: "no room", requestedAt: 40 },
     { cause: "deploy", status: "failed", machine: "m", startedAt: 20, endedAt: 30, exitCode: 3 },
   ]);
 });
